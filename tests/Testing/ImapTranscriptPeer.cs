@@ -12,7 +12,7 @@ namespace MailCluster.Testing;
 /// <summary>
 /// An IMAP session with a framer before it, as the edge has it, and with answers that follow from the question: the
 /// password is "secret", "away" finds no store, "silent" gets no answer. Options: messages=n login select
-/// tls=offer|active type=… auth=mechanism,… gone, and the limits by their names.
+/// tls=offer|active type=… auth=mechanism,… enable=extension gone, and the limits by their names.
 /// </summary>
 public sealed class ImapTranscriptPeer : ITranscriptPeer
 {
@@ -61,6 +61,12 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
         if (settings.ContainsKey("login") || settings.ContainsKey("select"))
         {
             Say("L1 LOGIN alice secret");
+            _output.Clear();
+        }
+
+        if (settings.TryGetValue("enable", out var extension))
+        {
+            Say($"L3 ENABLE {extension}");
             _output.Clear();
         }
 
@@ -126,6 +132,10 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
         {
             _mailbox.Add();
             Session.Changed(_effects);
+        }
+        else if (what.Split(' ') is ["another", "session", var does, "UID", var uid])
+        {
+            _mailbox.ChangeElsewhere(does, new Uid(uint.Parse(uid, CultureInfo.InvariantCulture)));
         }
         else
         {
@@ -259,7 +269,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
                 _output.Add($"E: Thread {thread.ByReferences}");
                 break;
             case ImapEffect.FindRemoved:
-                Answer(new RemovedUids(null));
+                Answer(new RemovedUids(_mailbox.RemovedElsewhere.IsEmpty ? null : _mailbox.RemovedElsewhere));
                 break;
             case ImapEffect.ShowQuota:
                 Answer(new QuotaShown(5000, 1024 * 1024));

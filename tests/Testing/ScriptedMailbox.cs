@@ -25,6 +25,22 @@ public sealed class ScriptedMailbox
         }
     }
 
+    public ImmutableArray<Uid> RemovedElsewhere { get; private set; } = [];
+
+    /// <summary>Another session "reads" or "removes" a message of INBOX.</summary>
+    public void ChangeElsewhere(string does, Uid uid)
+    {
+        var message = _folders[0].Messages.Single(each => each.Uid == uid);
+        RemovedElsewhere = does == "removes" ? RemovedElsewhere.Add(uid) : RemovedElsewhere;
+        Change(does switch
+        {
+            "removes" => new MailboxChange.Remove(FolderId.Inbox, [message.Number], message.Octets),
+            "reads" => new MailboxChange.SetFlags(
+                FolderId.Inbox, [message.Number], new(default, MessageAttributes.Seen, false, [], []), null),
+            _ => throw new ArgumentOutOfRangeException(nameof(does)),
+        });
+    }
+
     /// <summary>A message arrives.</summary>
     public void Add(MessageAttributes flags = MessageAttributes.None)
     {

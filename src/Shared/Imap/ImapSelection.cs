@@ -8,6 +8,9 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
 {
     public FolderView View { get; private set; } = view;
 
+    /// <summary>The view has messages that are gone, and a HIGHESTMODSEQ from before they went.</summary>
+    public bool HasUntoldRemovals { get; private set; }
+
     /// <summary>By EXAMINE.</summary>
     public bool IsReadOnly => isReadOnly;
 
@@ -23,8 +26,8 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     public int Recent => View.Count - View.FirstFrom(recentFrom);
 
     /// <summary>
-    /// What has happened since the last view, each change once. With removals that may not be told yet, all of it
-    /// waits: the client's numbers stay what they are.
+    /// What has happened since the last view, each change once. Messages whose removal may not be told yet stay in the
+    /// view, so that the client's numbers stay what they are (RFC 2180 §4).
     /// </summary>
     /// <param name="isKnown">Changes of flags that the client does not have to be told; null: none.</param>
     public void Tell(ImapSession session, FolderView next, ImapNews news, Func<FolderMessage, bool>? isKnown = null)
@@ -35,9 +38,11 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
         }
 
         var difference = next.Since(View);
-        if (difference.Removed.Count > 0 && news != ImapNews.All)
+        HasUntoldRemovals = difference.Removed.Count > 0 && news != ImapNews.All;
+        if (HasUntoldRemovals)
         {
-            return;
+            next = WithoutRemovals(next, difference);
+            difference = next.Since(View);
         }
 
         var output = session.Output;
@@ -72,5 +77,13 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
                 ImapResponses.Changed(output, this, place, session.IsCondStore);
             }
         }
+    }
+
+    /// <summary>The client's view with the new flags and new messages of <paramref name="next"/>.</summary>
+    private FolderView WithoutRemovals(FolderView next, FolderDifference difference)
+    {
+        var places = difference.Changed.Concat(Enumerable.Range(next.Count - difference.Added, difference.Added));
+        return View.With(new FolderDelta(
+            View.HighestModSeq, next.UidNext, next.Keywords, [.. places.Select(place => next[place])], []));
     }
 }

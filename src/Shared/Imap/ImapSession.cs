@@ -363,6 +363,12 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     private void Tell(string status, string? code, string text)
     {
+        if (IsQresync && Selection is { HasUntoldRemovals: true } selection)
+        {
+            // A client that kept the MODSEQ of a FETCH would miss those removals when it resynchronizes (RFC 7162 §6).
+            ImapResponses.HighestModSeq(Output, selection.View);
+        }
+
         _verdict = status.ToLowerInvariant();
         Output.Say($"{_tag} {status} ");
         if (code is not null)

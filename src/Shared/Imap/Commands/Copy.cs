@@ -37,12 +37,38 @@ internal static class Copy
         {
             ImmutableArray<FolderMessage> messages =
                 [.. selection.Find(set, isUid).Select(place => selection.View[place])];
-            Folders.Find(session, name, folder => Put(session, messages, folder.Id, isMove), "TRYCREATE");
+            Folders.Find(
+                session, name,
+                folder => session.Ask(
+                    new ImapEffect.Refresh(default),
+                    opened => Put(session, messages, opened.View ?? selection.View, folder.Id, isMove)),
+                "TRYCREATE");
         }
     }
 
-    private static void Put(ImapSession session, ImmutableArray<FolderMessage> messages, FolderId to, bool isMove)
+    /// <summary>
+    /// With the flags that other sessions have set meanwhile. A message that they removed is still copied (RFC 2180
+    /// §4.4.2), but not moved.
+    /// </summary>
+    private static IEnumerable<FolderMessage> Current(ImmutableArray<FolderMessage> named, FolderView view, bool isMove)
     {
+        foreach (var message in named)
+        {
+            if (view.IndexOf(message.Uid) is >= 0 and var place && view[place].Number == message.Number)
+            {
+                yield return view[place];
+            }
+            else if (!isMove)
+            {
+                yield return message;
+            }
+        }
+    }
+
+    private static void Put(
+        ImapSession session, ImmutableArray<FolderMessage> named, FolderView view, FolderId to, bool isMove)
+    {
+        ImmutableArray<FolderMessage> messages = [.. Current(named, view, isMove)];
         var verb = isMove ? "MOVE" : "COPY";
         if (messages.IsEmpty)
         {
@@ -50,7 +76,6 @@ internal static class Copy
             return;
         }
 
-        var view = session.Selection!.View;
         var put = isMove ? Moving(messages, view, to)
             : new MailboxChange.Put(to, [.. messages.Select(message => Of(message, view))]);
         var octets = isMove ? 0 : messages.Sum(static message => (long)message.Octets);
