@@ -220,7 +220,8 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     /// <summary>OK, after the changes of the selected folder that may be told.</summary>
     /// <param name="code">In brackets before the text; null: none.</param>
-    internal void Ok(string text, string? code = null)
+    /// <param name="withModSeq">The code is the HIGHESTMODSEQ after those changes.</param>
+    internal void Ok(string text, string? code = null, bool withModSeq = false)
     {
         if (State != ImapStates.Selected || _row is not { News: not ImapNews.None and var news })
         {
@@ -234,11 +235,14 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
             {
                 if (TakeNews(opened, news))
                 {
-                    Tell("OK", code, text);
+                    Tell("OK", withModSeq ? $"HIGHESTMODSEQ {Selection!.View.HighestModSeq.Value}" : code, text);
                 }
             },
             () => Tell("OK", code, text));
     }
+
+    /// <summary>The UID command that runs names sequence numbers: it tells no removals (RFC 7162 §3.2.10).</summary>
+    internal void KeepNumbers() => _row = _row! with { News = ImapNews.WithoutRemovals };
 
     /// <summary>OK without looking at the folder again.</summary>
     internal void OkAtOnce(string text, string? code = null) => Tell("OK", code, text);

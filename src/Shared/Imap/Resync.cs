@@ -19,7 +19,7 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
         }
 
         session.IsCondStore = true;
-        if (arguments.TryTakeWord("CONDSTORE"u8))
+        if (arguments.TryTakeWord("CONDSTORE"u8) && !arguments.TryTakeSpace())
         {
             return arguments.TryTake((byte)')');
         }
@@ -50,7 +50,8 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
         }
 
         resync = new(new UidValidity(validity), new ModSeq(since), known);
-        return arguments.TryTake((byte)')') && arguments.TryTake((byte)')');
+        return arguments.TryTake((byte)')') && (!arguments.TryTakeSpace() || arguments.TryTakeWord("CONDSTORE"u8))
+            && arguments.TryTake((byte)')');
     }
 
     /// <summary>The client gives a command that takes MODSEQs; after the first it is told the highest (§3.1).</summary>
@@ -97,8 +98,10 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
     /// <param name="known">UIDs that the client asks about; null: all.</param>
     public static void TellRemoved(ImapSession session, FolderView view, RemovedUids removed, SequenceSet? known)
     {
+        // What the client still counts vanishes later, without EARLIER.
         var gone = removed.Uids is { } uids
-            ? uids.Select(static uid => uid.Value).Distinct().Order().Select(static uid => (uid, uid)) : Missing(view);
+            ? uids.Where(uid => view.IndexOf(uid) < 0).Select(static uid => (uid.Value, uid.Value)).Distinct().Order()
+            : Missing(view);
         var text = SequenceSet.Of(known is null ? gone : known.Among(gone));
         if (text.Length > 0)
         {

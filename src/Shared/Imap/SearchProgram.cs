@@ -158,6 +158,9 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection)
     /// <summary>A MODSEQ was asked for: the response names the highest (RFC 7162 §3.1.5).</summary>
     public bool AsksModSeq { get; private set; }
 
+    /// <summary>A key names messages by their sequence numbers.</summary>
+    public bool HasNumbers { get; private set; }
+
     /// <summary>All of them have to match. Null: a syntax error, or too much.</summary>
     public SearchKey.And? ReadAll(ref ImapArguments arguments, int depth = 0)
     {
@@ -189,6 +192,7 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection)
 
         if (arguments.TryTakeSet(out var set))
         {
+            HasNumbers |= set != SequenceSet.Saved;
             return InSet(set, isUid: false);
         }
 

@@ -96,7 +96,7 @@ internal static class Copy
             {
                 // Before the messages go (RFC 6851 §4.3).
                 session.Output.Say($"* OK [{code}] Moved\r\n");
-                session.Ok("MOVE completed");
+                session.Ok("MOVE completed", withModSeq: session.IsQresync);
             }
             else
             {

@@ -5,6 +5,7 @@ namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>
 /// EXPUNGE. RFC 9051 §6.4.3; UID EXPUNGE removes of the deleted only those that it names (RFC 4315 §2.1).
+/// With QRESYNC the OK names the new HIGHESTMODSEQ (RFC 7162 §3.2.7, §3.2.9).
 /// </summary>
 internal static class Expunge
 {
@@ -25,7 +26,7 @@ internal static class Expunge
         }
         else if (IsAllowed(session))
         {
-            Remove(session, null, () => session.Ok("EXPUNGE completed"));
+            Remove(session, null, () => session.Ok("EXPUNGE completed", withModSeq: session.IsQresync));
         }
     }
 
@@ -39,7 +40,7 @@ internal static class Expunge
         {
             Remove(
                 session, set == SequenceSet.Saved ? session.Selection!.SavedUids : set,
-                () => session.Ok("UID EXPUNGE completed"));
+                () => session.Ok("UID EXPUNGE completed", withModSeq: session.IsQresync));
         }
     }
 

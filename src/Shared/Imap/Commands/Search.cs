@@ -35,30 +35,26 @@ internal static class Search
             return;
         }
 
-        if (arguments.TryTakeWord("CHARSET"u8) && !TryTakeCharset(session, ref arguments))
-        {
-            return;
-        }
-
         var selection = session.Selection!;
         var view = selection.View;
-        var reader = new SearchReader(session.Now, selection);
-        if (reader.ReadAll(ref arguments) is not { } keys || !arguments.IsAtEnd)
+        var errors = session.ProtocolErrors;
+        var program = TakeProgram(session, ref arguments, hasCharset: arguments.TryTakeWord("CHARSET"u8));
+        if ((results & Results.Save) != 0 && errors == session.ProtocolErrors)
         {
-            session.Bad("This search cannot be read");
-            return;
+            // A search that ends in NO leaves nothing saved; one that is BAD changes nothing (RFC 5182 §2.1).
+            selection.SavedUids = new([]);
         }
 
-        if (reader.AsksModSeq)
+        if (program is not var (keys, asksModSeq))
         {
-            Resync.UseModSeqs(session);
+            return;
         }
 
         var tag = session.Tag;
         session.Ask(new ImapEffect.Search(keys, view), found =>
         {
             var chosen = Chosen(results, found.Places);
-            var modSeq = reader.AsksModSeq && !chosen.IsEmpty ? chosen.Max(place => view[place].ModSeq.Value) : 0;
+            var modSeq = asksModSeq && !chosen.IsEmpty ? chosen.Max(place => view[place].ModSeq.Value) : 0;
             uint[] numbers =
                 [.. found.Places.Select(place => isUid ? view[place].Uid.Value : (uint)place + 1)];
             if ((results & Results.Save) != 0)
@@ -99,21 +95,33 @@ internal static class Search
         return true;
     }
 
-    /// <summary>The end of SORT and THREAD: charset SP search-key. Null: it was answered.</summary>
-    public static SearchKey.And? TakeProgram(ImapSession session, ref ImapArguments arguments)
+    /// <summary>The end of SEARCH, SORT and THREAD: [charset SP] search-key. Null: it was answered.</summary>
+    public static (SearchKey.And Keys, bool AsksModSeq)? TakeProgram(
+        ImapSession session, ref ImapArguments arguments, bool hasCharset = true)
     {
-        if (!TryTakeCharset(session, ref arguments))
+        if (hasCharset && !TryTakeCharset(session, ref arguments))
         {
             return null;
         }
 
-        if (new SearchReader(session.Now, session.Selection!).ReadAll(ref arguments) is { } keys && arguments.IsAtEnd)
+        var reader = new SearchReader(session.Now, session.Selection!);
+        if (reader.ReadAll(ref arguments) is not { } keys || !arguments.IsAtEnd)
         {
-            return keys;
+            session.Bad("This search cannot be read");
+            return null;
         }
 
-        session.Bad("This search cannot be read");
-        return null;
+        if (reader.AsksModSeq)
+        {
+            Resync.UseModSeqs(session);
+        }
+
+        if (reader.HasNumbers)
+        {
+            session.KeepNumbers();
+        }
+
+        return (keys, reader.AsksModSeq);
     }
 
     /// <summary>

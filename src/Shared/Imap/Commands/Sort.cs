@@ -22,7 +22,7 @@ internal static class Sort
             return;
         }
 
-        if (Search.TakeProgram(session, ref arguments) is not { } keys)
+        if (Search.TakeProgram(session, ref arguments) is not var (keys, asksModSeq))
         {
             return;
         }
@@ -36,7 +36,9 @@ internal static class Sort
                 session.Output.Say($" {(isUid ? view[place].Uid.Value : (uint)place + 1)}");
             }
 
-            session.Output.Say("\r\n");
+            // RFC 7162 §3.1.9.
+            session.Output.Say(asksModSeq && !found.Places.IsEmpty
+                ? $" (MODSEQ {found.Places.Max(place => view[place].ModSeq.Value)})\r\n" : "\r\n");
             session.Ok("SORT completed");
         });
     }

@@ -24,7 +24,7 @@ internal static class Thread
             return;
         }
 
-        if (Search.TakeProgram(session, ref arguments) is not { } keys)
+        if (Search.TakeProgram(session, ref arguments) is not var (keys, _))
         {
             return;
         }
