@@ -102,6 +102,11 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
             }
 
             var isRead = _framer.TryRead(rest, Session.LineOctetsMax, out var line, out var consumed, out var fault);
+            if (!isRead || fault != LineFault.None)
+            {
+                Session.Skipped(rest.Slice(rest.Start, consumed));
+            }
+
             if (isRead && fault == LineFault.None)
             {
                 Session.Line(line.ToArray(), _effects);

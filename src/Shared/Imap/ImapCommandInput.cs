@@ -27,7 +27,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
     /// <summary>Some of a command is here, and its end is not.</summary>
     public bool IsBegun => _text is not null;
 
-    public void Forget() => (_text, Arrived, _isRefused) = (null, [], false);
+    private void Forget() => (_text, Arrived, _isRefused) = (null, [], false);
 
     public void Take(ImapSession session, ReadOnlySpan<byte> line)
     {
@@ -73,6 +73,23 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
                 _text.Add("\r\n"u8);
                 _text.Add(literal);
             });
+        }
+    }
+
+    /// <summary>The command ends in BAD; a literal that is under way is not taken for commands (RFC 7888 §3).</summary>
+    public void Take(ImapSession session, FaultyLine line, string text)
+    {
+        if (!_isRefused)
+        {
+            session.Bad(_text is null ? line.Start : _text.Octets, text);
+        }
+
+        Forget();
+        if (session.State != ImapStates.Closed
+            && ImapCommandText.TryFindLiteral(line.End, out var octets, out var isWaiting))
+        {
+            _isRefused = true;
+            PassOver(session, octets < 0 ? long.MaxValue : octets, isWaiting);
         }
     }
 

@@ -19,6 +19,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     private Action<object>? _then;
     private Action? _otherwise;
     private ImapCommandSpec? _row;
+    private FaultyLine? _faultyLine;
     private string _tag = "";
     private string? _verdict;
     private int _errorsInARow;
@@ -125,16 +126,37 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Flush();
     }
 
+    /// <summary>Octets of a line that will end in <see cref="LineFault"/>, in their order.</summary>
+    public void Skipped(in ReadOnlySequence<byte> octets)
+    {
+        foreach (var segment in octets)
+        {
+            (_faultyLine ??= new()).Add(segment.Span);
+        }
+    }
+
     /// <summary>The line was skipped to its end, so the session is in sync.</summary>
     public void LineFault(Wire.LineFault fault, List<ImapEffect> effects)
     {
         Demand(ImapExpects.Line);
         Begin(effects);
         CommandName = ImapCommandTable.UnknownName;
-        Login.Cancel(this);
-        _input.Forget();
-        _tag = "*";
-        Bad(fault == Wire.LineFault.TooLong ? "Line too long" : "Lines end in CRLF");
+        var text = fault == Wire.LineFault.TooLong ? "Line too long" : "Lines end in CRLF";
+        if (State == ImapStates.Sasl)
+        {
+            Login.Cancel(this);
+            Bad(text);
+        }
+        else if (State == ImapStates.Idle)
+        {
+            Commands.Idle.End(this, []);
+        }
+        else
+        {
+            _input.Take(this, _faultyLine ?? new(), text);
+        }
+
+        _faultyLine = null;
         Flush();
     }
 
@@ -252,6 +274,13 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     {
         _ = ImapCommandText.TryReadTag(command, out _tag, out _);
         No(null, text);
+    }
+
+    /// <summary>BAD to a command that cannot be read to its end.</summary>
+    internal void Bad(ReadOnlySpan<byte> command, string text)
+    {
+        _ = ImapCommandText.TryReadTag(command, out _tag, out _);
+        Bad(text);
     }
 
     internal void No(string? code, string text) => Tell("NO", code, text);

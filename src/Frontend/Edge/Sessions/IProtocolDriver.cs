@@ -1,3 +1,4 @@
+using System.Buffers;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Shared;
 using MailCluster.Shared.Wire;
@@ -27,6 +28,11 @@ internal interface IProtocolDriver
     void Start(ConnectionPlace place, DateTimeOffset now);
 
     void Line(ReadOnlySpan<byte> line, DateTimeOffset now);
+
+    /// <summary>Octets of a line that will end in <see cref="Fault"/>.</summary>
+    void Skipped(in ReadOnlySequence<byte> octets)
+    {
+    }
 
     void Fault(LineFault fault, DateTimeOffset now);
 

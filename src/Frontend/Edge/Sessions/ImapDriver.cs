@@ -64,6 +64,8 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         EndStep();
     }
 
+    public void Skipped(in ReadOnlySequence<byte> octets) => session.Skipped(octets);
+
     public void Fault(LineFault fault, DateTimeOffset now)
     {
         Commands++;

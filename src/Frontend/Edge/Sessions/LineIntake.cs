@@ -23,6 +23,12 @@ internal struct LineIntake
         {
             var isComplete =
                 _framer.TryRead(buffer, driver.LineOctetsMax, out var line, out var consumed, out var fault);
+            if ((!isComplete || fault != LineFault.None)
+                && buffer.Slice(buffer.Start, consumed) is { IsEmpty: false } skipped)
+            {
+                driver.Skipped(skipped);
+            }
+
             if (isComplete)
             {
                 Take(line, fault, driver, time.GetUtcNow());
