@@ -4,6 +4,7 @@ using System.Text;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Imap;
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Wire;
 
@@ -12,7 +13,7 @@ namespace MailCluster.Testing;
 /// <summary>
 /// An IMAP session with a framer before it, as the edge has it, and with answers that follow from the question: the
 /// password is "secret", "away" finds no store, "silent" gets no answer. Options: messages=n login select
-/// tls=offer|active type=… auth=mechanism,… enable=extension gone, and the limits by their names.
+/// tls=offer|active type=… auth=mechanism,… enable=extension subscribed=n gone, and the limits by their names.
 /// </summary>
 public sealed class ImapTranscriptPeer : ITranscriptPeer
 {
@@ -52,6 +53,11 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
     {
         _settings = settings;
         _mailbox = new ScriptedMailbox(Number(settings, "messages", 0));
+        if (Number(settings, "subscribed", 0) is > 0 and var names)
+        {
+            _mailbox.Change(new MailboxChange.Subscribe([.. Enumerable.Range(1, names).Select(n => $"f{n}")], true));
+        }
+
         _session = new ImapSession(Options(settings), settings.GetValueOrDefault("tls") == "active")
         {
             Now = DateTimeOffset.FromUnixTimeSeconds(1_000_000_000),

@@ -17,7 +17,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     public DateTimeOffset? SentAt =>
         First("Date") is { } date && MimeKit.Utils.DateUtils.TryParse(date, out var sent) ? sent : null;
 
-    public string Header => HeaderText.All(header);
+    public string Header => field ??= HeaderText.All(header);
 
     /// <summary>Null: the message is gone.</summary>
     public static async ValueTask<SearchedMessage?> ReadAsync(MessageText text, SearchDepth depth)

@@ -56,16 +56,18 @@ public abstract record SearchKey
 
     public sealed record InSet(SequenceSet Set, bool IsUid) : SearchKey
     {
-        private (FolderView View, HashSet<int> Places)? _found;
+        private (FolderView View, List<(int First, int End)> Ranges)? _found;
 
         public override bool Matches(FolderView view, int place, ISearchedText? text)
         {
             if (_found is not { } found || found.View != view)
             {
-                _found = found = (view, [.. Set.Find(view, IsUid)]);
+                _found = found = (view, Set.FindRanges(view, IsUid));
             }
 
-            return found.Places.Contains(place);
+            // The last range that begins at the place or before it.
+            var at = ~found.Ranges.BinarySearch((place, int.MaxValue)) - 1;
+            return at >= 0 && place < found.Ranges[at].End;
         }
     }
 

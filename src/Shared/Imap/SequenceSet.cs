@@ -14,7 +14,11 @@ public sealed class SequenceSet(ImmutableArray<(uint First, uint Last)> ranges)
     public ImmutableArray<(uint First, uint Last)> Ranges => ranges;
 
     /// <summary>Places in the view, ascending, each once; what is not there is passed over.</summary>
-    public int[] Find(FolderView view, bool isUid)
+    public int[] Find(FolderView view, bool isUid) =>
+        [.. FindRanges(view, isUid).SelectMany(static range => Enumerable.Range(range.First, range.End - range.First))];
+
+    /// <summary>The same as ascending ranges that do not overlap; End is the place behind a range.</summary>
+    internal List<(int First, int End)> FindRanges(FolderView view, bool isUid)
     {
         var found = new List<(int First, int End)>(ranges.Length);
         foreach (var (one, other) in ranges)
@@ -27,19 +31,18 @@ public sealed class SequenceSet(ImmutableArray<(uint First, uint Last)> ranges)
         }
 
         found.Sort();
-        var places = new List<int>();
+        var places = new List<(int First, int End)>(found.Count);
         var next = 0;
         foreach (var (first, end) in found)
         {
-            for (var place = Math.Max(first, next); place < end; place++)
+            if (end > next)
             {
-                places.Add(place);
+                places.Add((Math.Max(first, next), end));
+                next = end;
             }
-
-            next = Math.Max(next, end);
         }
 
-        return [.. places];
+        return places;
     }
 
     /// <summary>The parts of ascending UID ranges that this set names; the UIDs need not be there any more.</summary>
@@ -78,7 +81,7 @@ public sealed class SequenceSet(ImmutableArray<(uint First, uint Last)> ranges)
     /// False: a number is above that of the last message (RFC 9051 §6.4.8: only UIDs may be of none).
     /// </summary>
     public bool IsWithin(FolderView view) => ranges.All(
-        range => Math.Max(range.First, range.Last) <= (uint)view.Count && (view.Count > 0 || range.First == 0));
+        range => Math.Max(range.First, range.Last) <= (uint)view.Count && view.Count > 0);
 
     /// <summary>The shortest text for ascending numbers.</summary>
     public static string Of(IEnumerable<uint> numbers) => Of(numbers.Select(static number => (number, number)));
@@ -121,7 +124,7 @@ public sealed class SequenceSet(ImmutableArray<(uint First, uint Last)> ranges)
     private static (int First, int End) FindNumbers(FolderView view, uint one, uint other)
     {
         var (first, last) = InOrder(one, other, (uint)view.Count);
-        return ((int)Math.Min(first, int.MaxValue) - 1, (int)Math.Min(last, (uint)view.Count));
+        return ((int)Math.Clamp(first, 1, int.MaxValue) - 1, (int)Math.Min(last, (uint)view.Count));
     }
 
     /// <summary>A range to "*" has the last message, whatever its other end is (RFC 9051 §9, seq-range).</summary>

@@ -58,7 +58,13 @@ internal static class Rename
         {
             var renamed = folders.Folders.Where(each => each.Id == folder.Id || FolderName.IsBelow(each.Name, from))
                 .Select(each => (each.Id, to + each.Name[from.Length..]));
-            MailboxChange rename = new MailboxChange.RenameFolders([.. renamed]);
+            var rename = new MailboxChange.RenameFolders([.. renamed]);
+            if (!rename.Folders.All(static each => FolderName.IsValid(each.Name)))
+            {
+                session.No("CANNOT", "A name below it would be too long or too deep");
+                return;
+            }
+
             if (made.Length == 1)
             {
                 Folders.Change(session, rename, "RENAME completed");

@@ -60,7 +60,11 @@ internal static class Sort
                 return null;
             }
 
-            order.Add(new SortKey(field, isReverse));
+            // A field that is named again decides nothing, and would cost memory for every message.
+            if (!order.Any(key => key.Field == field))
+            {
+                order.Add(new SortKey(field, isReverse));
+            }
         }
         while (arguments.TryTakeSpace());
         return arguments.TryTake((byte)')') ? order.ToImmutable() : null;

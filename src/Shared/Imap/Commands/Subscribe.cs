@@ -22,9 +22,29 @@ internal static class Subscribe
         }
         else
         {
-            Folders.Change(
-                session, new MailboxChange.Subscribe([FolderName.Normalize(name)], isSubscribed),
-                isSubscribed ? "SUBSCRIBE completed" : "UNSUBSCRIBE completed");
+            Change(session, FolderName.Normalize(name), isSubscribed);
         }
+    }
+
+    private static void Change(ImapSession session, string name, bool isSubscribed)
+    {
+        var change = new MailboxChange.Subscribe([name], isSubscribed);
+        if (!isSubscribed)
+        {
+            Folders.Change(session, change, "UNSUBSCRIBE completed");
+            return;
+        }
+
+        session.Ask(new ImapEffect.ListFolders(), folders =>
+        {
+            if (folders.Subscribed.Length >= FolderBook.FoldersMost && !folders.Subscribed.Contains(name))
+            {
+                Folders.Refuse(session, ChangeOutcome.LimitReached);
+            }
+            else
+            {
+                Folders.Change(session, change, "SUBSCRIBE completed");
+            }
+        });
     }
 }
