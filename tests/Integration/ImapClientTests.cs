@@ -545,8 +545,7 @@ public sealed class ImapClientTests(ImapNode fixture) : IClassFixture<ImapNode>
         folder.Open(FolderAccess.ReadOnly, Token);
         IMessageSummary summary = Assert.Single(folder.Fetch(
             0, -1, MessageSummaryItems.UniqueId | MessageSummaryItems.BodyStructure | MessageSummaryItems.Size, Token));
-        // No string of IMAP4rev1 has a NUL (RFC 3501 §4.3).
-        string sent = Encoding.Latin1.GetString(sample.Octets).Replace('\0', '\u0080');
+        string sent = sample.Fetched;
         string whole = Read(folder, summary.UniqueId.Id, "");
         Assert.Equal((long)whole.Length, (long)summary.Size!.Value);
         sent += sent.EndsWith("\r\n", StringComparison.Ordinal) ? "" : "\r\n";
@@ -558,8 +557,7 @@ public sealed class ImapClientTests(ImapNode fixture) : IClassFixture<ImapNode>
 
         foreach ((string section, string text) in sample.Sections)
         {
-            string expected = text.Replace('\0', '\u0080');
-            Assert.Equal((section, expected), (section, Read(folder, summary.UniqueId.Id, section)));
+            Assert.Equal((section, text), (section, Read(folder, summary.UniqueId.Id, section)));
         }
 
         Assert.All(Leaves(summary.Body!).Where(part => sample.Sections.ContainsKey(part.PartSpecifier)), part =>

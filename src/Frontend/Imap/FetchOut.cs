@@ -5,6 +5,7 @@ using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Frontend.Imap;
@@ -26,7 +27,17 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     private readonly bool _needsHead = (fetch.Plan.Items & FetchItems.Envelope) != 0
         || fetch.Plan.Sections.Any(IsOfHead);
 
+    /// <summary>Something is asked for that differs in a <see cref="Surrogate"/>.</summary>
+    private readonly bool _showsText = !fetch.Plan.Sections.IsEmpty
+        || (fetch.Plan.Items & (FetchItems.Size | FetchItems.Envelope | FetchItems.OfBody)) != 0;
+
+    private readonly bool _isAllOfHead = fetch.Plan.Sections.All(IsOfHead);
+
+    // The message whose response is being written.
     private MessageText? _text;
+    private MessageStructure? _structure;
+    private int _sectionsLeft;
+
     private int _next;
 
     /// <summary>Up to this place it is in memory what the store keeps of the messages.</summary>
@@ -56,6 +67,10 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
                     return false;
                 }
             }
+            else if (_sectionsLeft > 0)
+            {
+                return false;
+            }
             else if (_next == fetch.Places.Length)
             {
                 return true;
@@ -78,7 +93,11 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
                 return await _pieces.ReadAsync(_text!).ConfigureAwait(false);
             }
 
-            if (_next >= _lookedUp && (_needsHead || NeedsStructure))
+            if (_sectionsLeft > 0)
+            {
+                await AddSectionsAsync(new(64)).ConfigureAwait(false);
+            }
+            else if (_next >= _lookedUp && (_needsHead || NeedsStructureOf(fetch.View[fetch.Places[_next]])))
             {
                 await LookUpAsync().ConfigureAwait(false);
             }
@@ -130,9 +149,15 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     {
         head = _needsHead ? cache.FindHead(message.Body) : null;
         structure = AsksForStructure ? cache.FindStructure(message.Body) : null;
-        return fetch.Plan.Sections.All(IsOfHead) && (!_needsHead || head is not null)
+        return _isAllOfHead && SurrogateReasons(message) == MessageTraits.None && (!_needsHead || head is not null)
             && (!AsksForStructure || structure is not null);
     }
+
+    private MessageTraits SurrogateReasons(in FolderMessage message) =>
+        _showsText ? Surrogate.Reasons(message, fetch.IsUtf8) : MessageTraits.None;
+
+    private bool NeedsStructureOf(in FolderMessage message) =>
+        NeedsStructure || (SurrogateReasons(message) & MessageTraits.Binary) != 0;
 
     private bool AsksForStructure => (fetch.Plan.Items & FetchItems.OfBody) != 0;
 
@@ -151,13 +176,14 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             _lookedUp < fetch.Places.Length && Math.Max(heads.Count, structures.Count) < IMessageCache.ReadMost;
             _lookedUp++)
         {
-            var body = fetch.View[fetch.Places[_lookedUp]].Body;
+            var message = fetch.View[fetch.Places[_lookedUp]];
+            var body = message.Body;
             if (_needsHead && cache.FindHead(body) is null)
             {
                 heads.Add(body);
             }
 
-            if (NeedsStructure && cache.FindStructure(body) is null)
+            if (NeedsStructureOf(message) && cache.FindStructure(body) is null)
             {
                 structures.Add(body);
             }
@@ -193,9 +219,14 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             return;
         }
 
-        var plan = fetch.Plan;
-        var structure = NeedsStructure ? await cache.ReadStructureAsync(message, _text).ConfigureAwait(false) : null;
-        var head = _needsHead ? await cache.ReadHeadAsync(message, _text).ConfigureAwait(false) : null;
+        var (stored, reasons) = (_text, SurrogateReasons(message));
+        _text = await Surrogate.OpenAsync(message, stored, reasons, cache).ConfigureAwait(false);
+        _structure = !NeedsStructure ? null
+            : _text == stored ? await cache.ReadStructureAsync(message, _text).ConfigureAwait(false)
+            : await cache.ReadStructureAsync(message.Body, reasons, _text).ConfigureAwait(false);
+        var head = !_needsHead ? null
+            : _text == stored ? await cache.ReadHeadAsync(message, _text).ConfigureAwait(false)
+            : await _text.ReadHeaderAsync().ConfigureAwait(false) is { } header ? MessageHead.Of(header) : null;
         if (_needsHead && head is null)
         {
             IsAnyGone = true;
@@ -203,17 +234,29 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         }
 
         var output = new ArrayBufferWriter<byte>(512);
-        WriteBeginning(output, place, message);
-        WriteTexts(output, head, structure);
-        foreach (var section in plan.Sections)
+        WriteBeginning(output, place, message with { WireOctets = (uint)_text.Length });
+        WriteTexts(output, head, _structure);
+        _sectionsLeft = fetch.Plan.Sections.Length;
+        await AddSectionsAsync(output).ConfigureAwait(false);
+    }
+
+    /// <summary>Up to the first section that has a response: many copies of a long header are not held at once.
+    /// </summary>
+    private async ValueTask AddSectionsAsync(ArrayBufferWriter<byte> output)
+    {
+        while (_sectionsLeft > 0)
         {
-            output = await AddAsync(section, structure, output).ConfigureAwait(false);
+            output = await AddAsync(fetch.Plan.Sections[^_sectionsLeft], _structure, output).ConfigureAwait(false);
+            if (--_sectionsLeft > 0 && !_isFirstItem)
+            {
+                break;
+            }
         }
 
+        // A response has items; of a part that nobody can decode there is none.
         if (!_isFirstItem)
         {
-            // A response has items; of a part that nobody can decode there is none.
-            output.Say(")\r\n");
+            output.Write(_sectionsLeft == 0 ? ")\r\n"u8 : ""u8);
             _pieces.Add(output.WrittenMemory);
         }
     }
@@ -239,7 +282,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             WriteFields(
                 head, section,
                 (IsOfHeader(section) ? await _text!.ReadHeaderAsync().ConfigureAwait(false) ?? default
-                    : await ReadAllAsync(start, end).ConfigureAwait(false)).Span);
+                    : await _text!.ReadRangeAsync(start, end).ConfigureAwait(false)).Span);
             return head;
         }
 
@@ -328,24 +371,6 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         _pieces.AddRange(first, last, decoded);
 
         return new(64);
-    }
-
-    /// <summary>Octets of a header; bounded, as the message was when it came.</summary>
-    private async ValueTask<byte[]> ReadAllAsync(long start, long end)
-    {
-        var octets = new byte[end - start];
-        for (var at = 0; at < octets.Length;)
-        {
-            var count = await _text!.ReadAsync(start + at, octets.AsMemory(at)).ConfigureAwait(false);
-            if (count <= 0)
-            {
-                return octets[..at];
-            }
-
-            at += count;
-        }
-
-        return octets;
     }
 
     /// <summary>What only the text tells, as far as it was asked for.</summary>

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Frontend.Imap;
@@ -30,6 +31,9 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
 
     private readonly BoundedCache<BodyId, MessageStructure> _longStructures =
         new(LongStructuresMost, TimeSpan.FromHours(1), time);
+
+    private readonly BoundedCache<(BodyId, MessageTraits), MessageStructure> _surrogates =
+        new(StructuresMost, TimeSpan.FromHours(1), time);
 
     /// <summary>Null: it has to be looked up, or worked out.</summary>
     public MessageHead? FindHead(BodyId body) => _heads.TryGet(body, out var head) ? head : null;
@@ -105,6 +109,22 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
         else if (structure.Octets <= LongOctetsMost)
         {
             _longStructures.Set(message.Body, structure);
+        }
+
+        return structure;
+    }
+
+    /// <summary>The structure of a <see cref="Surrogate"/>, which is kept in memory only.</summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    public async ValueTask<MessageStructure> ReadStructureAsync(BodyId body, MessageTraits reasons, MessageText text)
+    {
+        if (!_surrogates.TryGet((body, reasons), out var structure))
+        {
+            structure = await MessageStructure.ReadAsync(text).ConfigureAwait(false);
+            if (structure.Octets <= OctetsMost)
+            {
+                _surrogates.Set((body, reasons), structure);
+            }
         }
 
         return structure;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -32,8 +33,32 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
     /// <summary>As RFC822.SIZE names it.</summary>
     public long Length => message.WireOctets;
 
+    /// <summary>Read in place of the store; null: the text is the stored one.</summary>
+    private EditedText? Edited { get; init; }
+
     private bool IsStoredSo =>
         message.Octets == message.WireOctets || (message.Traits & MessageTraits.Binary) != 0;
+
+    /// <summary>This text with some ranges in another form; itself when there are none.</summary>
+    public MessageText With(ImmutableArray<TextEdit> edits)
+    {
+        if (edits.IsEmpty)
+        {
+            return this;
+        }
+
+        var edited = new EditedText(this, edits);
+        var octets = checked((uint)edited.Length);
+        return new(bodies, message with { Octets = octets, WireOctets = octets }) { Edited = edited };
+    }
+
+    /// <summary>A range that is small enough to be held, such as a header. Empty: the message is gone.</summary>
+    public async ValueTask<byte[]> ReadRangeAsync(long start, long end)
+    {
+        var octets = new byte[end - start];
+        var count = await ReadAsync(start, octets).ConfigureAwait(false);
+        return count == octets.Length ? octets : octets[..Math.Max(count, 0)];
+    }
 
     /// <summary>How many were read; fewer than there is room for only at the end. -1: the message is gone.</summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
@@ -193,7 +218,8 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
     }
 
     private ValueTask<int> FetchAsync(long offset, Memory<byte> destination) =>
-        bodies.ReadAsync(message.Body, offset, destination, CancellationToken.None);
+        Edited?.ReadAsync(offset, destination)
+            ?? bodies.ReadAsync(message.Body, offset, destination, CancellationToken.None);
 
     /// <summary>A binary message that does not end in CRLF gets one, which <see cref="Length"/> counts.</summary>
     private int WriteLastLineEnd(long offset, Span<byte> destination)

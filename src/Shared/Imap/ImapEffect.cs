@@ -71,7 +71,9 @@ public abstract record ImapEffect
     public sealed record Change(MailboxChange Value, long Octets = 0) : Question<MailboxChanged>;
 
     /// <summary>One FETCH response for each message, written by the shell as it reads them.</summary>
-    public sealed record Fetch(FetchPlan Plan, FolderView View, Uid RecentFrom, ImmutableArray<int> Places)
+    /// <param name="IsUtf8">The client reads headers in UTF-8 (RFC 6855 §3).</param>
+    public sealed record Fetch(
+        FetchPlan Plan, FolderView View, Uid RecentFrom, ImmutableArray<int> Places, bool IsUtf8 = false)
         : Question<Fetched>;
 
     public sealed record Search(SearchKey.And Keys, FolderView View) : Question<Found>;

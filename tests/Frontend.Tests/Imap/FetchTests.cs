@@ -5,6 +5,7 @@ using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Imap;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -273,6 +274,66 @@ public sealed class FetchTests : IAsyncDisposable
             message, FetchItems.None,
             new BodySection("HEADER.FIELDS (SUBJECT)", [], SectionText.HeaderFields, ["SUBJECT"])));
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(57)]
+    [InlineData(58)]
+    [InlineData(300_001)]
+    public async Task A_binary_part_is_sent_and_counted_in_base64_and_BINARY_gives_it_raw(int length)
+    {
+        static string Message(string outer, string inner, string content) =>
+            $"Content-Type: multipart/mixed; boundary=q\r\nContent-Transfer-Encoding: {outer}\r\n\r\n--q\r\n"
+            + $"Content-Transfer-Encoding: {inner}\r\nContent-Type: image/png\r\n\r\n{content}\r\n--q\r\n\r\nx\r\n--q--\r\n";
+
+        var octets = new byte[length];
+        new Random(length).NextBytes(octets.AsSpan(1));
+        var raw = Encoding.Latin1.GetString(octets);
+        var encoded = Convert.ToBase64String(octets, Base64FormattingOptions.InsertLineBreaks) + "\r\n";
+        var sent = Message("8bit", "base64", encoded);
+        var stored = _bodies.Add(Message("binary", "binary", raw));
+        var view = StoredMessages.View(stored with { WireOctets = stored.Octets, Traits = MessageTraits.Binary });
+        var whole = new BodySection("", [], SectionText.All, []);
+        var part = new BodySection("1", [1], SectionText.All, []);
+
+        Assert.Equal($"* 1 FETCH (RFC822.SIZE {sent.Length})\r\n", await AskAsync(FetchItems.Size));
+        Assert.Contains($"\"base64\" {encoded.Length})", await AskAsync(FetchItems.Body), StringComparison.Ordinal);
+        Assert.Equal(
+            $"* 1 FETCH (BODY[] {{{sent.Length}}}\r\n{sent} BODY[1] {{{encoded.Length}}}\r\n{encoded}"
+                + $" BINARY[1] ~{{{length}}}\r\n{raw})\r\n",
+            await AskAsync(FetchItems.None, whole, part, part with { Form = SectionForm.Decoded }));
+        for (var offset = Math.Max(0, sent.Length - 200); offset < sent.Length - 9; offset++)
+        {
+            Assert.Equal(
+                $"* 1 FETCH (BODY[]<{offset}> {{9}}\r\n{sent.Substring(offset, 9)})\r\n",
+                await AskAsync(FetchItems.None, whole with { Offset = (uint)offset, Length = 9 }));
+        }
+
+        async Task<string> AskAsync(FetchItems items, params BodySection[] sections) =>
+            (await FetchAsync(view, new FetchPlan(items, [.. sections], false))).Text;
+    }
+
+    [Fact]
+    public async Task A_header_in_UTF8_is_sent_as_it_is_only_to_a_client_that_accepts_it()
+    {
+        var stored = _bodies.Add([.. "From: jörg@example.test\r\nSubject: Grüße\r\n\r\ntext\r\n"u8]);
+        var view = StoredMessages.View(stored with { Traits = MessageTraits.Utf8Header });
+        var plan = new FetchPlan(
+            FetchItems.Size | FetchItems.Envelope,
+            [new("TEXT", [], SectionText.Text, []), new("", [], SectionText.All, [])], false);
+
+        var (original, _) = await FetchAsync(view, plan, isUtf8: true);
+        var (readable, fetch) = await FetchAsync(view, plan);
+
+        Assert.EndsWith($"{_bodies.Text(stored)})\r\n", original, StringComparison.Ordinal);
+        Assert.True(Ascii.IsValid(readable), readable);
+        Assert.Contains($"RFC822.SIZE {fetch.Sent.Octets} ", readable, StringComparison.Ordinal);
+        Assert.Contains("BODY[TEXT] {6}\r\ntext\r\n ", readable, StringComparison.Ordinal);
+        using var octets = new MemoryStream(Encoding.ASCII.GetBytes(readable[^((int)fetch.Sent.Octets + 3)..^3]));
+        using var message = await MimeKit.MimeMessage.LoadAsync(octets, TestContext.Current.CancellationToken);
+        Assert.Equal(("Grüße", "jörg@example.test"), (message.Subject, message.From[0].Name));
+        Assert.Equal(original, (await FetchAsync(view, plan, isUtf8: true)).Text);
+    }
+
     private Task<string> FetchAsync(string message, FetchItems items, string section)
     {
         var numbers = section.Split('.').TakeWhile(static part => int.TryParse(part, out _)).Select(int.Parse)
@@ -293,11 +354,11 @@ public sealed class FetchTests : IAsyncDisposable
         (await FetchAsync(
             StoredMessages.View(_bodies.Add(message)), new FetchPlan(items, [.. sections], false))).Text;
 
-    private async Task<(string Text, FetchOut Fetch)> FetchAsync(FolderView view, FetchPlan plan)
+    private async Task<(string Text, FetchOut Fetch)> FetchAsync(FolderView view, FetchPlan plan, bool isUtf8 = false)
     {
         var fetch = new FetchOut(
-            new ImapEffect.Fetch(plan, view, new Uid(uint.MaxValue), [.. Enumerable.Range(0, view.Count)]), _bodies,
-            _cache, NullLogger.Instance);
+            new ImapEffect.Fetch(plan, view, new Uid(uint.MaxValue), [.. Enumerable.Range(0, view.Count)], isUtf8),
+            _bodies, _cache, NullLogger.Instance);
         var stream = new MemoryStream();
         var output = PipeWriter.Create(stream);
         while (!fetch.Write(output))

@@ -19,6 +19,9 @@ internal sealed record ImapSample(
         WithLineFeeds(), Wide(10_000), Deep(200),
     ];
 
+    /// <summary>What BODY[] gives; binary parts come in base64 (RFC 3516 §6).</summary>
+    public string Fetched { get; private init; } = Encoding.Latin1.GetString(Octets);
+
     public override string ToString() => Kind;
 
     /// <summary>RFC 6047 §2.4: an invitation as a text that a mail program shows and as a file.</summary>
@@ -94,12 +97,15 @@ internal sealed record ImapSample(
 
     private static ImapSample WithNul()
     {
-        // The last line has no end and gets one, as for POP3.
-        const string Text = "one\0two\nthree\rfour";
+        const string Fields = Head + "Content-Type: application/octet-stream\r\nContent-Transfer-Encoding: ";
+        byte[] content = [.. "one\0two\nthree\rfour"u8];
+        string encoded = Convert.ToBase64String(content) + "\r\n";
         return new(
-            "NUL", Encoding.Latin1.GetBytes(
-                Head + "Content-Type: application/octet-stream\r\nContent-Transfer-Encoding: binary\r\n\r\n" + Text),
-            "application/octet-stream", new Dictionary<string, string> { ["1"] = Text + "\r\n" }, IsBinary: true);
+            "NUL", [.. Encoding.Latin1.GetBytes(Fields + "binary\r\n\r\n"), .. content], "application/octet-stream",
+            new Dictionary<string, string> { ["1"] = encoded }, IsBinary: true)
+        {
+            Fetched = $"{Fields}base64\r\n\r\n{encoded}\r\n",
+        };
     }
 
     private static ImapSample WithLineFeeds()

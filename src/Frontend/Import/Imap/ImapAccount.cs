@@ -157,6 +157,12 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
 
         await _client.ConnectAsync(server.Host, server.Port, server.Security, cancellationToken);
         await _client.AuthenticateAsync(user, password, cancellationToken);
+        if (_client.Capabilities.HasFlag(ImapCapabilities.UTF8Accept))
+        {
+            // Otherwise a server may send headers in UTF-8 in a form that has lost some of them.
+            await _client.EnableUTF8Async(cancellationToken);
+        }
+
         _hasLoggedIn = true;
         return _client;
     }

@@ -69,7 +69,7 @@ internal static class Fetch
     private static void Send(ImapSession session, FetchPlan plan, ImmutableArray<int> places)
     {
         var selection = session.Selection!;
-        session.Ask(new ImapEffect.Fetch(plan, selection.View, selection.RecentFrom, places), fetched =>
+        session.Ask(new ImapEffect.Fetch(plan, selection.View, selection.RecentFrom, places, session.IsUtf8), fetched =>
         {
             if (fetched.IsAnyUnknown)
             {
