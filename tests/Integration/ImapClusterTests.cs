@@ -37,6 +37,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
         }
 
         AssertAllAreHeard(cluster, 1, new Random(Seed));
+        AssertIdleOutlivesHomes(cluster, 2);
     }
 
     /// <summary>Several to a mailbox, at all nodes, while mail arrives.</summary>
@@ -114,6 +115,25 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
             cluster[other].Mailbox(1).Select(message => message.Text.Split("\r\n")
                 .First(line => line.StartsWith("Subject: ", StringComparison.Ordinal))["Subject: ".Length..])
                 .Order(StringComparer.Ordinal));
+    }
+
+    /// <summary>The other nodes go, the mailbox's home first: one drains, one is killed. No BYE comes.</summary>
+    private static void AssertIdleOutlivesHomes(NodeCluster cluster, int user)
+    {
+        int home = HomeOf(cluster, user);
+        int[] others = [.. Enumerable.Range(1, Nodes).Where(node => node != home)];
+        using ImapObserver first = new(Imaps(cluster, others[0]), user);
+        using ImapObserver second = new(Imaps(cluster, others[1]), user);
+
+        Assert.Equal(0, cluster[home].Stop());
+        cluster[others[0]].Deliver(user, "Subject: after a move\r\n\r\nhello\r\n");
+        Assert.Equal(("1 EXISTS", "1 EXISTS"), (first.Next(), second.Next()));
+
+        home = HomeOf(cluster, user);
+        cluster.Kill(home);
+        int left = others.Single(node => node != home);
+        cluster[left].Deliver(user, "Subject: after a failover\r\n\r\nhello\r\n");
+        Assert.Equal("2 EXISTS", (left == others[0] ? first : second).Next());
     }
 
     /// <summary>Whether mbsync noticed that something happened while it stored messages.</summary>

@@ -38,6 +38,8 @@ public sealed class OpenFolders : IDisposable
             _ = new FolderAnswers(region, asks);
             asks.Handle(Envelope.BodyOneofCase.MailboxHasChanged, OnChanged);
             asks.Homes.Changed += WatchAll;
+            asks.LinkDown += OnLinkDown;
+            asks.LinkUp += _ => WatchAll();
             _watching = asks.Time.CreateTimer(_ => WatchAll(), null, WatchEvery, WatchEvery);
         }
     }
@@ -157,6 +159,18 @@ public sealed class OpenFolders : IDisposable
         }
     }
 
+    /// <summary>The home forgets who watches: views are checked against the store until it answers again.</summary>
+    private void OnLinkDown(NodePeer peer)
+    {
+        foreach (var mailbox in _heard.Keys)
+        {
+            if (_asks!.Homes.Find(ShardId.Of(mailbox)) is not { Kind: HomeKind.There } home || home.Peer == peer)
+            {
+                _heard.TryRemove(mailbox, out _);
+            }
+        }
+    }
+
     private void OnChanged(RemoteAsk tell)
     {
         var changed = tell.Envelope.MailboxHasChanged;
@@ -180,7 +194,8 @@ public sealed class OpenFolders : IDisposable
             {
                 folder.Told(new ModSeq(changed.Modseq));
             }
-            else if (!wasHeard)
+
+            if (!wasHeard)
             {
                 folder.Doubt();
             }
