@@ -86,7 +86,10 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         engine.ReadAsync(async session =>
         {
             var head = await HeadAsync(session, mailbox, since.Folder).ConfigureAwait(false);
-            if (head.IsEmpty || head[0].Validity != since.UidValidity || head[0].Floor > since.HighestModSeq.Value)
+
+            // The floor is the mailbox's: a folder that has not changed misses no removal below it.
+            if (head.IsEmpty || head[0].Validity != since.UidValidity
+                || (head[0].Floor > since.HighestModSeq.Value && head[0].Highest != since.HighestModSeq))
             {
                 return null;
             }

@@ -249,6 +249,9 @@ public sealed class SqliteStoreTests : IDisposable
         _engine.Configure = options => options with { TombstonesPerMailbox = 10 };
         await using var store = await _engine.OpenAsync(TimeProvider.System);
         var alice = await store.AddUserAsync();
+        await store.CommitAsync(new StoreOperation.InsertFolder(alice, new(2), "Quiet", new UidValidity(9), null));
+        var quiet = await store.Folders.LoadAsync(alice, new(2), CancellationToken.None);
+        var inbox = await store.Folders.LoadAsync(alice, FolderId.Inbox, CancellationToken.None);
         for (var number = 1; number <= 50; number++)
         {
             await store.DeliverAsync(alice, number * 10, "x");
@@ -256,6 +259,9 @@ public sealed class SqliteStoreTests : IDisposable
             Assert.Equal(CommitOutcome.Committed, outcome);
         }
 
+        // Only the folder that has changed has to be loaded anew.
+        Assert.Null(await store.Folders.ReadChangesAsync(alice, inbox!, CancellationToken.None));
+        Assert.NotNull(await store.Folders.ReadChangesAsync(alice, quiet!, CancellationToken.None));
         var kept = Scalar("SELECT count(*) FROM tombstone");
         var floor =
             Scalar("SELECT tombstone_floor FROM mailbox WHERE id = "
