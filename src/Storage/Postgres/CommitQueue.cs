@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Numerics;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
@@ -21,16 +20,24 @@ internal sealed class CommitQueue : ICommitter
     private readonly StorageMetrics _metrics;
     private readonly long _octetsMax;
     private readonly int _unitsMax;
+    private readonly CommitPace _pace;
+    private readonly ITimer _paceTimer;
     private long _octets;
     private int _units;
+
+    // The part of them that no writer has taken yet.
+    private long _waitingOctets;
+    private int _waitingUnits;
     private long _sequence;
     private bool _closed;
 
-    public CommitQueue(PostgresStoreOptions options, StorageMetrics metrics)
+    public CommitQueue(PostgresStoreOptions options, StorageMetrics metrics, TimeProvider time)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.CommitConnections, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.CommitConnections, LanesMax);
         _metrics = metrics;
+        _pace = new CommitPace(time);
+        _paceTimer = time.CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _octetsMax = options.LaneOctetsMax;
         _unitsMax = options.LaneUnitsMax;
         _lanes = new Lane[options.CommitConnections];
@@ -64,6 +71,8 @@ internal sealed class CommitQueue : ICommitter
 
             _octets += weight;
             _units++;
+            _waitingOctets += weight;
+            _waitingUnits++;
             var entry = new CommitEntry(unit, lanes == 0 ? _allLanes : lanes, weight, ++_sequence);
             for (var lane = 0; lane < _lanes.Length; lane++)
             {
@@ -84,10 +93,7 @@ internal sealed class CommitQueue : ICommitter
     {
         lock (_gate)
         {
-            foreach (var lane in _lanes)
-            {
-                WakeLane(lane);
-            }
+            WakeIfDue();
         }
     }
 
@@ -113,7 +119,7 @@ internal sealed class CommitQueue : ICommitter
         lock (_gate)
         {
             claimed = 0;
-            if (_lanes[lane].IsBusy)
+            if (_lanes[lane].IsBusy || !IsDue())
             {
                 return false;
             }
@@ -134,6 +140,7 @@ internal sealed class CommitQueue : ICommitter
 
             claimed = mine;
             Mark(mine, true);
+            _pace.Begin();
             return true;
         }
     }
@@ -149,15 +156,14 @@ internal sealed class CommitQueue : ICommitter
     }
 
     /// <summary>The lanes are free for others, who are told.</summary>
-    public void Release(uint claimed)
+    /// <param name="units">How many were taken.</param>
+    public void Release(uint claimed, int units)
     {
         lock (_gate)
         {
             Mark(claimed, false);
-            foreach (var lane in _lanes)
-            {
-                WakeLane(lane);
-            }
+            _pace.End(units + _waitingUnits);
+            WakeIfDue();
         }
     }
 
@@ -167,6 +173,7 @@ internal sealed class CommitQueue : ICommitter
         lock (_gate)
         {
             _closed = true;
+            _paceTimer.Dispose();
             foreach (var lane in _lanes)
             {
                 lane.Wake();
@@ -263,7 +270,7 @@ internal sealed class CommitQueue : ICommitter
         return lanes != 0 ? lanes : other;
     }
 
-    /// <summary>The lane alone when its own head cannot go.</summary>
+    /// <summary>The lane with all idle ones whose head can go; alone when its own cannot.</summary>
     private uint Joined(int lane)
     {
         var mine = 1u << lane;
@@ -272,7 +279,7 @@ internal sealed class CommitQueue : ICommitter
             return mine;
         }
 
-        for (var other = 0; other < _lanes.Length && BitOperations.PopCount(mine) < _lanes.Length / 2; other++)
+        for (var other = 0; other < _lanes.Length; other++)
         {
             if (!_lanes[other].IsBusy && _lanes[other].Waiting.TryPeek(out var waiting) && CanGo(waiting, mine))
             {
@@ -324,6 +331,8 @@ internal sealed class CommitQueue : ICommitter
 
     private void Dequeue(CommitEntry entry)
     {
+        _waitingOctets -= entry.Weight;
+        _waitingUnits--;
         for (var lane = 0; lane < _lanes.Length; lane++)
         {
             if ((entry.Lanes >> lane & 1) != 0 && _lanes[lane].Waiting.TryPeek(out var head)
@@ -345,11 +354,39 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    private static void WakeLane(Lane lane)
+    /// <summary>False: nothing waits, or it waits for the timer, which this sets.</summary>
+    private bool IsDue()
     {
-        if (!lane.IsBusy && lane.Waiting.TryPeek(out var head) && head.Unit.IsComplete)
+        if (_waitingUnits == 0)
         {
-            lane.Wake();
+            return false;
+        }
+
+        var delay = _pace.Delay(_waitingUnits, _waitingOctets);
+        if (_closed || delay <= TimeSpan.Zero)
+        {
+            return true;
+        }
+
+        // Timers count whole milliseconds, and one of less would fire at once.
+        _ = _paceTimer.Change(
+            TimeSpan.FromMilliseconds(Math.Ceiling(delay.TotalMilliseconds)), Timeout.InfiniteTimeSpan);
+        return false;
+    }
+
+    private void WakeIfDue()
+    {
+        if (!IsDue())
+        {
+            return;
+        }
+
+        foreach (var lane in _lanes)
+        {
+            if (!lane.IsBusy && lane.Waiting.TryPeek(out var head) && head.Unit.IsComplete)
+            {
+                lane.Wake();
+            }
         }
     }
 

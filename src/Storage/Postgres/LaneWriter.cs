@@ -85,8 +85,8 @@ internal sealed class LaneWriter(
                 out var claimed))
             {
                 await WriteTakenAsync().ConfigureAwait(false);
+                queue.Release(claimed, _taken.Count);
                 _taken.Clear();
-                queue.Release(claimed);
             }
 
             if (Volatile.Read(ref _taking) is not null)

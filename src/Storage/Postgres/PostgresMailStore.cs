@@ -40,7 +40,9 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         _time = time;
         _metrics = new StorageMetrics(meters);
         _availability = new Availability(time, log);
-        _queue = new CommitQueue(options, _metrics);
+
+        // The pace follows the database, whose commits take real time whatever clock dates the mail.
+        _queue = new CommitQueue(options, _metrics, TimeProvider.System);
         _metrics.ObserveLane(() => _queue.Octets);
     }
 

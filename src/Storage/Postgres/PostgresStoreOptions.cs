@@ -6,7 +6,7 @@ namespace MailCluster.Storage.Postgres;
 public sealed record PostgresStoreOptions
 {
     /// <summary>
-    /// Connections that commit, each with lanes of its own. Four: while one waits for the disk the next ones write.
+    /// Connections that commit, each with lanes of its own. Several write at once when a commit is slow or much waits.
     /// </summary>
     public int CommitConnections { get; init; } = 4;
 
