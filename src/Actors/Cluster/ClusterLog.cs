@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>Of membership; event ids 3000 to 3099.</summary>
+/// <summary>Log of membership; event ids 3000 to 3099.</summary>
 internal static partial class ClusterLog
 {
     [LoggerMessage(

@@ -9,7 +9,7 @@ namespace MailCluster.Actors.Cluster;
 /// </summary>
 internal interface IClusterSystems
 {
-    /// <summary>Of whom nothing has been heard for a while.</summary>
+    /// <summary>Peers from which nothing has been heard for a while.</summary>
     ImmutableArray<NodePeer> Silent { get; }
 
     /// <summary>Who is to be linked, whenever the table has changed.</summary>

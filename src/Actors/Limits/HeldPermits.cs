@@ -219,7 +219,7 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
 
         public ref readonly BindingTally Tally => ref _tally;
 
-        /// <summary>Of them, those without an answer.</summary>
+        /// <summary>Permits that were asked for and are not answered yet.</summary>
         public ref readonly BindingTally Asked => ref _asked;
 
         public void Count(in HeldPermit permit, int change)

@@ -248,7 +248,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
 
         public bool IsVouched { get; set; }
 
-        /// <summary>Of the report that is coming in; 0: none.</summary>
+        /// <summary>Number of the report that is coming in; 0: none.</summary>
         public long Round { get; set; }
     }
 }

@@ -117,7 +117,7 @@ public sealed class LimitsMetrics
             "Sources and names with failed logins that are remembered.");
     }
 
-    /// <summary>Of a node in a cluster.</summary>
+    /// <summary>Registers the gauges that only a node in a cluster has.</summary>
     public void Observe(Func<int> known, Func<int> silent)
     {
         _meter.CreateObservableGauge(

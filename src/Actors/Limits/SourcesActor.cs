@@ -10,7 +10,7 @@ namespace MailCluster.Actors.Limits;
 /// </summary>
 internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimers
 {
-    /// <summary>Of one source, while it is not known what other nodes hold. Another one is refused.</summary>
+    /// <summary>Requests of one source that may wait for the reports of other nodes; more are refused.</summary>
     private const int WaitingMax = 1024;
 
     private const string SweepTimer = "sweep";

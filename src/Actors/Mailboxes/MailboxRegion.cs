@@ -76,7 +76,7 @@ public sealed class MailboxRegion
         where TReply : notnull =>
         _shards.AskAsync<TReply>(ShardId.Of(mailbox), new ShardProtocol.ToMailbox(mailbox, request), deadline);
 
-    /// <summary>Of a mailbox whose home is here.</summary>
+    /// <summary>Asks a mailbox whose home is here.</summary>
     internal async ValueTask<MaildropSnapshot?> SnapshotAsync(MailboxId mailbox, TimeSpan deadline) =>
         (await AskAsync<MailboxProtocol.Snapshot>(mailbox, new MailboxProtocol.TakeSnapshot(), deadline)).Maildrop;
 

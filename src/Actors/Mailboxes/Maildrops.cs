@@ -23,7 +23,7 @@ public sealed class Maildrops
         _options = new MaildropLinkOptions();
     }
 
-    /// <summary>Of a cluster; other nodes are answered from now on.</summary>
+    /// <summary>For a node in a cluster; other nodes are answered from now on.</summary>
     public Maildrops(MailboxRegion region, ShardAsks asks, MaildropLinkOptions options, MaildropMetrics metrics)
     {
         _region = region;

@@ -37,7 +37,7 @@ internal sealed class OutstandingWrites
     /// <summary>What an empty unit placed now would not stand behind.</summary>
     public Deliver? Held(MailboxId mailbox) => _writes.TryGetValue(mailbox, out var writes) ? writes.Held : null;
 
-    /// <summary>Of all mailboxes of these shards.</summary>
+    /// <summary>Held deliveries of all mailboxes of these shards.</summary>
     public Deliver[] Held(IReadOnlySet<int> shards) =>
     [
         .. _writes.Where(entry => entry.Value.Held is not null && shards.Contains(entry.Key.Shard))

@@ -102,7 +102,7 @@ internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActor
 
     public IActorRef Asker { get; } = asker;
 
-    /// <summary>Of a removal from a mailbox that has had its notice: with fewer octets the next one may come.</summary>
+    /// <summary>Mailbox size in octets below which this removal allows the next quota notice.</summary>
     public long? RearmBelow { get; init; }
 
     public bool IsNotice { get; init; }

@@ -19,7 +19,7 @@ public sealed class ShardActors(ActorSystem system)
     /// <summary>Said by the region itself, before the first message to a mailbox.</summary>
     internal MailboxRegion? Mailboxes { get; set; }
 
-    /// <summary>Of the table of sources of each; said by the limits, before the first message to a source.</summary>
+    /// <summary>Props of each shard's table of sources; set before the first message to a source.</summary>
     internal Props? Sources { get; set; }
 
     /// <summary>

@@ -51,7 +51,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
 
     public ClusterMember Member { get; }
 
-    /// <summary>Of all nodes that are there, this one first: what stands in "by" of Received: (OXSMTP-EV-06).</summary>
+    /// <summary>Names of all nodes, this one first: what stands in "by" of Received: (OXSMTP-EV-06).</summary>
     public ImmutableArray<string> Names
     {
         get

@@ -38,7 +38,7 @@ internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
     /// <summary>All expected peers, ascending by id.</summary>
     public ImmutableArray<LinkStatus> Status => _around.Table.Status;
 
-    /// <summary>Of whom nothing has been heard for a while.</summary>
+    /// <summary>Peers from which nothing has been heard for a while.</summary>
     public ImmutableArray<NodePeer> Silent => [.. Status.Where(link => link.IsSilent).Select(link => link.Peer)];
 
     /// <summary>For the systems that are to join: where they listen, and how they are connected.</summary>

@@ -46,7 +46,7 @@ public sealed class ShardLease(LeaseSettings settings, ActorSystem system) : Lea
 
     public override bool CheckLease() => _claims.Find(_group) is not null;
 
-    /// <summary>Of one start of the shard.</summary>
+    /// <summary>The request for the lease by one start of the shard.</summary>
     private sealed class Wish
     {
         private volatile bool _isOver;

@@ -19,7 +19,7 @@ internal static class EdgeEndpoints
     /// <summary>Octets that wait in a connection's pipe in each direction (I8).</summary>
     public const long PipeOctetsMax = 64 * 1024;
 
-    /// <summary>Of all POP3 bindings; no binding's name is blank.</summary>
+    /// <summary>Limit scope that all POP3 bindings share; no binding's name is blank.</summary>
     private const string Pop3Scope = " ";
 
     /// <inheritdoc cref="Pop3Scope"/>

@@ -19,7 +19,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
 {
     private const int FirstHeadOctets = 4 * 1024;
 
-    /// <summary>Of a header that is searched for forged results: few enough for the stack.</summary>
+    /// <summary>Header octets searched at a time for forged results: few enough for the stack.</summary>
     private const int HeaderPieceOctets = 512;
 
     private readonly BodyStaging _staging;

@@ -11,7 +11,7 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// </summary>
 internal interface IProtocolDriver
 {
-    /// <summary>Of the next line, CRLF included.</summary>
+    /// <summary>Most octets of the next line, CRLF included.</summary>
     int LineOctetsMax { get; }
 
     /// <summary>False: nothing is lost when this client is sent away while the node drains.</summary>
