@@ -19,7 +19,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         + "CAST(sum(CASE WHEN (m.flags & 8) <> 0 THEN 1 ELSE 0 END) AS bigint), "
         + "CAST(sum(CASE WHEN m.uid >= f.recent_from THEN 1 ELSE 0 END) AS bigint), "
         + "CAST(sum(m.wire_octets) AS bigint) FROM message m JOIN folder f ON f.mailbox = m.mailbox "
-        + "AND f.id = m.folder WHERE m.mailbox = $1 GROUP BY m.folder";
+        + "AND f.id = m.folder WHERE m.mailbox = $1 ";
 
     private static readonly FolderCounts None = new(0, 0, 0, 0, 0);
 
@@ -49,9 +49,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
             if (withCounts)
             {
                 var rows = await session.ListAsync(
-                    Counts,
-                    static row => (Folder: (int)row.Number(0), Value: new FolderCounts(
-                        (int)row.Number(1), (int)row.Number(2), (int)row.Number(3), (int)row.Number(4), row.Number(5))),
+                    Counts + "GROUP BY m.folder", static row => (Folder: (int)row.Number(0), Value: ReadCounts(row)),
                     mailbox.Value).ConfigureAwait(false);
                 var counts = rows.ToDictionary(static row => row.Folder, static row => row.Value);
                 folders =
@@ -61,6 +59,13 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
             return new MailboxFolders(folders, subscribed, IsNew: next[0] == FolderId.Inbox.Value + 1);
         },
         cancellationToken);
+
+    public async ValueTask<FolderCounts> CountAsync(
+        MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(
+            session => session.ListAsync(
+                Counts + "AND m.folder = $2 GROUP BY m.folder", ReadCounts, mailbox.Value, (long)folder.Value),
+            cancellationToken).ConfigureAwait(false) is [var counts] ? counts : None;
 
     public ValueTask<FolderView?> LoadAsync(
         MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
@@ -141,6 +146,9 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         await session.ListAsync(
             "SELECT name FROM keyword WHERE mailbox = $1 ORDER BY id", static row => row.Text(0), mailbox.Value)
             .ConfigureAwait(false);
+
+    private static FolderCounts ReadCounts(ISqlRow row) =>
+        new((int)row.Number(1), (int)row.Number(2), (int)row.Number(3), (int)row.Number(4), row.Number(5));
 
     private static FolderMessage Read(ISqlRow row) => new(
         new MessageNumber(row.Number(0)), new Uid((uint)row.Number(1)), new ModSeq(row.Number(2)),

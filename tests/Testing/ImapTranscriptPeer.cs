@@ -13,7 +13,7 @@ namespace MailCluster.Testing;
 /// <summary>
 /// An IMAP session with a framer before it, as the edge has it, and with answers that follow from the question: the
 /// password is "secret", "away" finds no store, "silent" gets no answer. Options: messages=n login select
-/// tls=offer|active type=… auth=mechanism,… enable=extension subscribed=n gone, and the limits by their names.
+/// tls=offer|active type=… auth=mechanism,… enable=extension subscribed=n exact gone, and limits by name.
 /// </summary>
 public sealed class ImapTranscriptPeer : ITranscriptPeer
 {
@@ -251,6 +251,9 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
             case ImapEffect.ListFolders:
                 Answer(_mailbox.List());
                 break;
+            case ImapEffect.CountFolder count:
+                Answer(_mailbox.List().Folders.Single(folder => folder.Id == count.Folder).Counts!);
+                break;
             case ImapEffect.OpenFolder open:
                 Answer(new OpenedFolder(_mailbox.View(open.Folder)));
                 break;
@@ -258,7 +261,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
                 Answer(new OpenedFolder(_mailbox.View(read.Folder)));
                 break;
             case ImapEffect.Refresh:
-                Answer(new OpenedFolder(_mailbox.View(FolderId.Inbox)));
+                Answer(new OpenedFolder(_mailbox.View(FolderId.Inbox), _settings.ContainsKey("exact")));
                 break;
             case ImapEffect.Change change:
                 Change(change);

@@ -12,6 +12,9 @@ public interface IFolderStore
     /// <param name="withCounts">Reads all messages of the mailbox, though not their texts.</param>
     ValueTask<MailboxFolders?> ListAsync(MailboxId mailbox, bool withCounts, CancellationToken cancellationToken);
 
+    /// <summary>All zero for a folder that is not there.</summary>
+    ValueTask<FolderCounts> CountAsync(MailboxId mailbox, FolderId folder, CancellationToken cancellationToken);
+
     /// <summary>Null: there is no such folder.</summary>
     ValueTask<FolderView?> LoadAsync(MailboxId mailbox, FolderId folder, CancellationToken cancellationToken);
 

@@ -58,6 +58,8 @@ public abstract record ImapEffect
 
     public sealed record ListFolders(bool WithCounts = false) : Question<MailboxFolders>;
 
+    public sealed record CountFolder(FolderId Folder) : Question<FolderCounts>;
+
     /// <summary>The folder is selected from now on.</summary>
     public sealed record OpenFolder(FolderId Folder) : Question<OpenedFolder>;
 
@@ -105,7 +107,8 @@ public sealed record TlsStarted(ChannelBinding? Binding);
 public sealed record CompressionStarted;
 
 /// <param name="View">Null: the folder is not there any more.</param>
-public sealed record OpenedFolder(FolderView? View);
+/// <param name="IsExact">It has every acknowledged change; in a cluster the news of one may be on its way.</param>
+public sealed record OpenedFolder(FolderView? View, bool IsExact = false);
 
 /// <param name="IsAnyGone">Some messages have been removed meanwhile and could not be read.</param>
 /// <param name="IsAnyUnknown">Some were not decoded, as nobody knows their transfer encoding.</param>

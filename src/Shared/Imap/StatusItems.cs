@@ -36,9 +36,12 @@ internal sealed class StatusItems(ImmutableArray<string> names)
 
     public bool HasModSeq => names.Contains("HIGHESTMODSEQ");
 
+    /// <summary>The folder's messages have to be counted.</summary>
+    public bool NeedsCounts =>
+        names.Any(static name => name is "MESSAGES" or "RECENT" or "UNSEEN" or "DELETED" or "SIZE");
+
     public void Write(IBufferWriter<byte> output, FolderRow folder, bool isUtf8, long appendLimit)
     {
-        var counts = folder.Counts ?? throw new InvalidOperationException("The counts were not asked for.");
         output.Say("* STATUS ");
         output.SayFolder(folder.Name, isUtf8);
         var before = " (";
@@ -54,13 +57,13 @@ internal sealed class StatusItems(ImmutableArray<string> names)
 
             output.Say(name switch
             {
-                "MESSAGES" => counts.Messages,
-                "RECENT" => counts.Recent,
+                "MESSAGES" => folder.Counts!.Messages,
+                "RECENT" => folder.Counts!.Recent,
                 "UIDNEXT" => folder.UidNext.Value,
                 "UIDVALIDITY" => folder.UidValidity.Value,
-                "UNSEEN" => counts.Unseen,
-                "DELETED" => counts.Deleted,
-                "SIZE" => counts.Octets,
+                "UNSEEN" => folder.Counts!.Unseen,
+                "DELETED" => folder.Counts!.Deleted,
+                "SIZE" => folder.Counts!.Octets,
                 "HIGHESTMODSEQ" => folder.HighestModSeq.Value,
                 _ => appendLimit,
             });

@@ -53,6 +53,10 @@ public sealed class FolderWatchTests
             MailboxId mailbox, bool withCounts, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
+        public ValueTask<FolderCounts> CountAsync(
+            MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
         public ValueTask<ImmutableArray<Uid>?> FindRemovedAsync(
             MailboxId mailbox, FolderId folder, ModSeq since, CancellationToken cancellationToken) =>
             throw new NotSupportedException();

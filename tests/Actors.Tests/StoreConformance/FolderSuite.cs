@@ -77,6 +77,8 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
             StoreSteps.Removal(alice, 4, 1) with { IsMove = true }));
 
         var folders = (await Store.Folders.ListAsync(alice, withCounts: true, Token))!;
+        Assert.Equal(folders.Folders[0].Counts, await Store.Folders.CountAsync(alice, FolderId.Inbox, Token));
+        Assert.Equal(folders.Folders[1].Counts, await Store.Folders.CountAsync(alice, Second, Token));
         Assert.Equal([0, 1], folders.Folders.Select(folder => folder.Counts!.Messages));
         Assert.Equal("\\Archive", folders.Find("Archive")!.SpecialUse);
         Assert.Empty(await Store.Removed.ListMessagesAsync(alice, default, 10, Token));

@@ -44,6 +44,9 @@ public sealed class OpenFolders : IDisposable
         }
     }
 
+    /// <summary>On a lone node, open folders hear of each change before it is acknowledged.</summary>
+    public bool AreExact => _asks is null;
+
     /// <summary>Folders that sessions have selected.</summary>
     public int Count
     {
@@ -60,6 +63,11 @@ public sealed class OpenFolders : IDisposable
     public ValueTask<MailboxFolders?> ListAsync(
         MailboxId mailbox, bool withCounts, CancellationToken cancellationToken) =>
         _store.ListAsync(mailbox, withCounts, cancellationToken);
+
+    /// <inheritdoc cref="IFolderStore.CountAsync"/>
+    public ValueTask<FolderCounts> CountAsync(
+        MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
+        _store.CountAsync(mailbox, folder, cancellationToken);
 
     /// <inheritdoc cref="IFolderStore.FindRemovedAsync"/>
     public ValueTask<ImmutableArray<Uid>?> FindRemovedAsync(

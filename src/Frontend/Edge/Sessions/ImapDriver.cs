@@ -186,6 +186,10 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
             case ImapEffect.ListFolders list:
                 Ask(() => services.Folders.ListAsync(mailbox, list.WithCounts, CancellationToken.None));
                 break;
+            case ImapEffect.CountFolder count:
+                Ask<FolderCounts>(async () => await services.Folders
+                    .CountAsync(mailbox, count.Folder, CancellationToken.None).ConfigureAwait(false));
+                break;
             case ImapEffect.OpenFolder open:
                 LeaveFolder();
                 _folder = services.Folders.Open(mailbox, open.Folder);
@@ -355,8 +359,8 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         _messages.Clear();
     }
 
-    private static async ValueTask<OpenedFolder?> RefreshAsync(OpenFolder folder, ModSeq atLeast) =>
-        new(await folder.RefreshAsync(atLeast).ConfigureAwait(false));
+    private async ValueTask<OpenedFolder?> RefreshAsync(OpenFolder folder, ModSeq atLeast) =>
+        new(await folder.RefreshAsync(atLeast).ConfigureAwait(false), services.Folders.AreExact);
 
     private async ValueTask<OpenedFolder?> ReadFolderAsync(MailboxId mailbox, FolderId id)
     {

@@ -30,7 +30,7 @@ internal static class List
             return;
         }
 
-        session.Ask(new ImapEffect.ListFolders(WithCounts: options.Status is not null), folders =>
+        session.Ask(new ImapEffect.ListFolders(WithCounts: options.Status is { NeedsCounts: true }), folders =>
         {
             foreach (var folder in new ListedFolders(folders, options.IsSubscribed).Matching(patterns))
             {

@@ -1,3 +1,5 @@
+using MailCluster.Shared.Mailboxes.Folders;
+
 namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>STATUS. RFC 9051 §6.3.11.</summary>
@@ -19,16 +21,24 @@ internal static class Status
             Resync.UseModSeqs(session);
         }
 
-        session.Ask(new ImapEffect.ListFolders(WithCounts: true), folders =>
+        Folders.Find(session, name, folder =>
         {
-            if (name is null || folders.Find(name) is not { } folder)
+            if (items.NeedsCounts)
             {
-                Folders.NotThere(session);
-                return;
+                session.Ask(
+                    new ImapEffect.CountFolder(folder.Id),
+                    counts => Tell(session, items, folder with { Counts = counts }));
             }
-
-            items.Write(session.Output, folder, session.IsUtf8, session.Options.MaxMessageSize);
-            session.Ok("STATUS completed");
+            else
+            {
+                Tell(session, items, folder);
+            }
         });
+    }
+
+    private static void Tell(ImapSession session, StatusItems items, FolderRow folder)
+    {
+        items.Write(session.Output, folder, session.IsUtf8, session.Options.MaxMessageSize);
+        session.Ok("STATUS completed");
     }
 }

@@ -54,13 +54,46 @@ internal static class Store
 
         var store = new MailboxChange.SetFlags(
             selection.View.Folder, [.. messages.Select(static message => message.Number)], change, unchangedSince);
+        Change(session, store, messages, (now, modSeq) => Tell(session, now, messages, store, modSeq, isSilent, isUid));
+    }
+
+    /// <summary>Flags that are certainly as wanted already cost no commit.</summary>
+    /// <param name="then">Gets the folder afterwards, and the MODSEQ of the commit if there was one.</param>
+    private static void Change(
+        ImapSession session, MailboxChange.SetFlags store, ImmutableArray<FolderMessage> messages,
+        Action<OpenedFolder, ModSeq> then)
+    {
+        if (!ChangesNothing(store.Flags, messages, session.Selection!.View))
+        {
+            Commit(session, store, then);
+            return;
+        }
+
+        session.Ask(new ImapEffect.Refresh(default), opened =>
+        {
+            if (opened is { IsExact: true, View: { } view } && ChangesNothing(store.Flags, messages, view))
+            {
+                then(opened, default);
+            }
+            else
+            {
+                Commit(session, store, then);
+            }
+        });
+    }
+
+    private static bool ChangesNothing(FlagChange change, ImmutableArray<FolderMessage> messages, FolderView view) =>
+        change.KeywordsAdded.All(name => view.Keywords.Contains(name, StringComparer.OrdinalIgnoreCase))
+        && messages.All(message => view.IndexOf(message.Uid) is >= 0 and var place
+            && IsAsExpected(view[place], view[place], change, view));
+
+    private static void Commit(ImapSession session, MailboxChange.SetFlags store, Action<OpenedFolder, ModSeq> then)
+    {
         session.Ask(new ImapEffect.Change(store), changed =>
         {
             if (changed.Outcome == ChangeOutcome.Done)
             {
-                session.Ask(
-                    new ImapEffect.Refresh(changed.ModSeq),
-                    opened => Tell(session, opened, messages, store, changed.ModSeq, isSilent, isUid));
+                session.Ask(new ImapEffect.Refresh(changed.ModSeq), opened => then(opened, changed.ModSeq));
             }
             else
             {
