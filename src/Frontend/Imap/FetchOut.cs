@@ -445,10 +445,12 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     /// <summary>date-time (RFC 9051 §9).</summary>
     private static void SayDate(ArrayBufferWriter<byte> output, DateTimeOffset date)
     {
-        _ = date.UtcDateTime.TryFormat(
-            output.GetSpan(40), out var written, "\\\"dd-MMM-yyyy HH:mm:ss +0000\\\"",
-            System.Globalization.CultureInfo.InvariantCulture);
-        output.Advance(written);
+        // From "Sun, 06 Nov 1994 08:49:37 GMT", which the runtime writes much faster than a custom format.
+        Span<byte> text = stackalloc byte[29];
+        _ = date.UtcDateTime.TryFormat(text, out _, "R", System.Globalization.CultureInfo.InvariantCulture);
+        (text[4], text[7], text[11]) = ((byte)'"', (byte)'-', (byte)'-');
+        output.Write(text[4..26]);
+        output.Write("+0000\""u8);
     }
 
     private void SayNumber(ArrayBufferWriter<byte> output, FetchItems item, ReadOnlySpan<byte> name, long number)

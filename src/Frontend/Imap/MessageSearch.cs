@@ -25,10 +25,11 @@ internal sealed class MessageSearch(IBodyStore bodies, MessageCache cache)
     {
         var found = ImmutableArray.CreateBuilder<T>();
         var depth = (SearchDepth)Math.Max((int)keys.Depth, (int)least);
-        var places = Enumerable.Range(0, view.Count).Where(place => keys.MayMatch(view, place));
+        var ofView = keys.OfView();
+        var places = Enumerable.Range(0, view.Count).Where(place => ofView.Matches(view, place, null));
         if (depth == SearchDepth.View)
         {
-            return [.. places.Where(place => keys.Matches(view, place, null)).Select(place => make(place, null))];
+            return [.. places.Select(place => make(place, null))];
         }
 
         var ahead = new TextsAhead(bodies);

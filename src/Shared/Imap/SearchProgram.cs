@@ -75,17 +75,27 @@ public abstract record SearchKey
     {
         public override SearchDepth Depth => Keys.IsEmpty ? SearchDepth.View : Keys.Max(static key => key.Depth);
 
-        public override bool Matches(FolderView view, int place, ISearchedText? text) =>
-            Keys.All(key => key.Matches(view, place, text));
+        public override bool Matches(FolderView view, int place, ISearchedText? text)
+        {
+            // No lambda: this runs for every message of the folder.
+            foreach (var key in Keys)
+            {
+                if (!key.Matches(view, place, text))
+                {
+                    return false;
+                }
+            }
+
+            return true;
+        }
 
         public override bool MayMatchWith(Func<string, bool> mayContain) =>
             Keys.All(key => key.MayMatchWith(mayContain));
 
         public override bool LooksOnlyAt(Func<string, bool> fields) => Keys.All(key => key.LooksOnlyAt(fields));
 
-        /// <summary>False: what the view tells is enough to leave this message out.</summary>
-        public bool MayMatch(FolderView view, int place) =>
-            Keys.All(key => key.Depth != SearchDepth.View || key.Matches(view, place, null));
+        /// <summary>The keys that the view alone decides, without reading any text.</summary>
+        public And OfView() => new([.. Keys.Where(static key => key.Depth == SearchDepth.View)]);
     }
 
     public sealed record Or(SearchKey One, SearchKey Other) : SearchKey

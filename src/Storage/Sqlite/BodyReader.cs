@@ -60,30 +60,22 @@ internal static class BodyReader
     /// <summary>How many of the first ones were there.</summary>
     public static int ReadBeginnings(Database database, ReadOnlySpan<BodyBeginning> beginnings, Span<byte> destination)
     {
-        // One transaction, as above.
-        database.Get("BEGIN").Run();
-        try
+        using var heads = database.Blobs("body", "head");
+        var count = 0;
+        foreach (var (body, octets) in beginnings)
         {
-            var count = 0;
-            foreach (var (body, octets) in beginnings)
+            var taken = heads.Read(body.Value, 0, destination[..octets]);
+            if (taken < 0
+                || (taken < octets && taken + Read(database, body.Value, taken, destination[taken..octets]) != octets))
             {
-                var head = database.Get(HeadOfBody);
-                head.Bind(1, body.Value);
-                if (ReadHead(database, head, body.Value, destination[..octets], -1) != octets)
-                {
-                    break;
-                }
-
-                destination = destination[octets..];
-                count++;
+                break;
             }
 
-            return count;
+            destination = destination[octets..];
+            count++;
         }
-        finally
-        {
-            database.Rollback();
-        }
+
+        return count;
     }
 
     /// <exception cref="StoreUnavailableException">The body is not there: its message is gone for longer than
@@ -167,7 +159,8 @@ internal static class BodyReader
     private static void Take(Database database, string table, string column, long row, int offset,
         Span<byte> destination)
     {
-        if (!database.ReadBlob(table, column, row, offset, destination))
+        using var blobs = database.Blobs(table, column);
+        if (blobs.Read(row, offset, destination) != destination.Length)
         {
             throw Missing(row);
         }

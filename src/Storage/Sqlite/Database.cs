@@ -56,16 +56,14 @@ internal sealed class Database : IDisposable
     }
 
     /// <summary>Prepared at first use and kept: <paramref name="sql"/> has to be a constant.</summary>
-    public Statement Get(string sql)
-    {
-        if (!_statements.TryGetValue(sql, out var statement))
-        {
-            statement = new Statement(_handle, sql);
-            _statements.Add(sql, statement);
-        }
+    public Statement Get(string sql) =>
+        _statements.TryGetValue(sql, out var statement) ? statement : _statements[sql] = new(_handle, sql);
 
-        return statement;
-    }
+    /// <summary>
+    /// The same for a statement of both engines. Its $1 would be a name to SQLite, numbered by its first place.
+    /// </summary>
+    public Statement GetShared(string sql) => _statements.TryGetValue(sql, out var statement)
+        ? statement : _statements[sql] = new(_handle, sql.Replace('$', '?'));
 
     /// <summary>The first column of the first row; 0 when there is none.</summary>
     public long Scalar(string sql)
@@ -89,34 +87,29 @@ internal sealed class Database : IDisposable
         // A full disk or a failed write may have rolled it back already.
         if (InTransaction)
         {
-            Execute("ROLLBACK");
+            Get("ROLLBACK").Run();
         }
     }
 
     /// <summary>
-    /// Part of a blob without making the whole: the read walks the overflow chain and copies only what is asked.
-    /// False when there is no such row.
+    /// Several reads in one transaction: each transaction takes a lock in the file, and after a commit of the writer it
+    /// begins with an empty cache.
     /// </summary>
-    public bool ReadBlob(string table, string column, long row, int offset, Span<byte> destination)
+    public T ReadTogether<T>(Func<T> read)
     {
-        var result = raw.sqlite3_blob_open(_handle, "main", table, column, row, 0, out var blob);
-        if (result != raw.SQLITE_OK)
-        {
-            blob?.Dispose();
-            return result == raw.SQLITE_ERROR ? false : throw SqliteFault.Of(_handle);
-        }
-
+        Get("BEGIN").Run();
         try
         {
-            return raw.sqlite3_blob_read(blob, destination, offset) == raw.SQLITE_OK
-                ? true
-                : throw SqliteFault.Of(_handle);
+            return read();
         }
         finally
         {
-            blob.Dispose();
+            Rollback();
         }
     }
+
+    /// <inheritdoc cref="BlobCursor"/>
+    public BlobCursor Blobs(string table, string column) => new(_handle, table, column);
 
     /// <summary>Copies of the log what no reader needs there; waits for nobody.</summary>
     /// <returns>Frames in the log and frames of them copied to the database; equal when the log can start

@@ -29,8 +29,7 @@ internal sealed class SqliteQueries(Database database) : ISqlSession
 
     private Statement Prepare(string sql, object[] values)
     {
-        // $1 would be a name to SQLite, numbered by its first place.
-        var statement = database.Get(sql.Replace('$', '?'));
+        var statement = database.GetShared(sql);
         for (var i = 0; i < values.Length; i++)
         {
             switch (values[i])
@@ -67,7 +66,8 @@ internal sealed class SqliteRow(Statement statement) : ISqlRow
 internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, Action changed) : ISqlEngine
 {
     public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
-        new(readers.Ask(database => Completed(read(new SqliteQueries(database))), cancellationToken));
+        new(readers.Ask(
+            database => database.ReadTogether(() => Completed(read(new SqliteQueries(database)))), cancellationToken));
 
     public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)
     {

@@ -64,7 +64,7 @@ public sealed class FolderView
         get
         {
             ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((uint)index, (uint)Count);
-            var block = Array.BinarySearch(_ends, index + 1);
+            var block = _ends.AsSpan().BinarySearch(index + 1);
             block = block < 0 ? ~block : block;
             return _blocks[block][index - (_ends[block] - _blocks[block].Length)];
         }
@@ -111,29 +111,34 @@ public sealed class FolderView
     /// </summary>
     public FolderView With(FolderDelta delta)
     {
-        var last = _blocks.IsEmpty ? 0 : _blocks[^1][^1].Uid.Value;
-        var removed = delta.Removed.Select(static uid => uid.Value).ToHashSet();
-        var named = new SortedDictionary<uint, FolderMessage>();
+        // By UID: the message as it is now, or null for one that is gone.
+        var changes = new Dictionary<uint, FolderMessage?>();
         foreach (var message in delta.Messages)
         {
-            if (!removed.Contains(message.Uid.Value))
-            {
-                named[message.Uid.Value] = message;
-            }
+            changes[message.Uid.Value] = message;
         }
 
-        uint[] touched = [.. removed.Concat(named.Keys).Where(uid => uid <= last).Distinct().Order()];
+        foreach (var uid in delta.Removed)
+        {
+            changes[uid.Value] = null;
+        }
+
+        Span<uint> uids = [.. changes.Keys];
+        uids.Sort();
         var blocks = ImmutableArray.CreateBuilder<FolderMessage[]>(_blocks.Length + 1);
         foreach (var block in _blocks)
         {
-            var changed = IsTouched(block, touched) ? Change(block, named, removed) : block;
-            if (changed.Length > 0)
+            var count = uids.BinarySearch(block[^1].Uid.Value);
+            count = count < 0 ? ~count : count + 1;
+            if ((count == 0 ? block : Change(block, uids[..count], changes)) is { Length: > 0 } changed)
             {
                 blocks.Add(changed);
             }
+
+            uids = uids[count..];
         }
 
-        Append(blocks, [.. named.Where(each => each.Key > last).Select(static each => each.Value)]);
+        Append(blocks, uids.IsEmpty ? [] : [.. uids.ToArray().Select(uid => changes[uid]).OfType<FolderMessage>()]);
         var highest = new ModSeq(Math.Max(HighestModSeq.Value, delta.HighestModSeq.Value));
         var next = new Uid(Math.Max(UidNext.Value, delta.UidNext.Value));
         var all = blocks.DrainToImmutable();
@@ -199,19 +204,26 @@ public sealed class FolderView
         return blocks.DrainToImmutable();
     }
 
-    private static bool IsTouched(FolderMessage[] block, uint[] touched)
-    {
-        var at = Array.BinarySearch(touched, block[0].Uid.Value);
-        at = at < 0 ? ~at : at;
-        return at < touched.Length && touched[at] <= block[^1].Uid.Value;
-    }
-
+    /// <param name="uids">Ascending: those of the changes that may be in this block.</param>
     private static FolderMessage[] Change(
-        FolderMessage[] block, SortedDictionary<uint, FolderMessage> named, HashSet<uint> removed) =>
-    [
-        .. block.Where(message => !removed.Contains(message.Uid.Value))
-            .Select(message => named.GetValueOrDefault(message.Uid.Value, message)),
-    ];
+        FolderMessage[] block, ReadOnlySpan<uint> uids, Dictionary<uint, FolderMessage?> changes)
+    {
+        var (changed, count) = (new FolderMessage[block.Length], 0);
+        foreach (ref readonly var message in block.AsSpan())
+        {
+            var uid = message.Uid.Value;
+            if (uid < uids[0] || uid > uids[^1] || !changes.TryGetValue(uid, out var now))
+            {
+                changed[count++] = message;
+            }
+            else if (now is { } kept)
+            {
+                changed[count++] = kept;
+            }
+        }
+
+        return count == changed.Length ? changed : changed[..count];
+    }
 
     private static void Append(ImmutableArray<FolderMessage[]>.Builder blocks, FolderMessage[] added)
     {
@@ -235,7 +247,7 @@ public sealed class FolderView
 
         public readonly bool IsAtEnd => _block == view._blocks.Length;
 
-        public readonly FolderMessage Message => view._blocks[_block][_offset];
+        public readonly ref readonly FolderMessage Message => ref view._blocks[_block][_offset];
 
         public readonly bool IsBlockOf(in Place other) =>
             _offset == 0 && other._offset == 0 && ReferenceEquals(view._blocks[_block], other.Block);
