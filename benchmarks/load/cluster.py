@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""cluster.py idle|cost|failover|drain|news [--nodes N] [--runs R] [--other TREE]   a cluster on a PostgreSQL of its own.
+"""cluster.py idle|cost|failover|drain|news|upgrade [--nodes N] [--runs R] [--other TREE]   a cluster on a PostgreSQL of its own.
 
 idle       what each node uses of a core while nobody is there
 cost       CPU seconds per 1000 messages of 1 KiB, all processes of the program and of PostgreSQL counted
 failover   kill -9 of a node: how long until each of 200 mailboxes answers again
 drain      SIGTERM of a node while mailboxes are opened without a pause: the longest that one did not answer
 news       a message is delivered at one node: how long from its 250 until a client that idles at another hears EXISTS
+upgrade    from the version 0.3.0 in --other to this one, by the steps of docs/deployment.md: how long no node serves
 
 With --other, another tree of the same program takes turns with this one, a fresh cluster each time.
 The program has to be built (dotnet build -c Release); root, or a user that PostgreSQL runs as.
@@ -84,6 +85,7 @@ class Cluster:
             if process.poll() is not None:
                 raise SystemExit(open(os.path.join(place, "log")).read())
             time.sleep(0.05)
+        self.ready = time.monotonic()
         self.nodes[number] = process
         self.balance(number)
 
@@ -241,15 +243,66 @@ def news(cluster, nodes, runs):
               f"last {times[-1] * 1000:.1f} ms, {len(times)} messages", flush=True)
 
 
+def upgrade(cluster, nodes, new):
+    """Fails unless each version refuses to run beside the other, and all mail is as it was."""
+    def refusal(program):
+        running, cluster.program = cluster.program, program
+        try:
+            cluster.start(nodes + 1)
+        except SystemExit as refused:
+            return str(refused).strip().splitlines()[-1]
+        finally:
+            cluster.program = running
+        raise SystemExit(f"{program} has joined nodes of the other version")
+
+    def mail(user):
+        pop3 = poplib.POP3(f"127.0.0.{1 + user % nodes}", 14110, timeout=30)
+        pop3.user(f"user{user:04d}@example.test")
+        pop3.pass_(f"pass{user:04d}")
+        found = pop3.uidl()[1], pop3.retr(1)[1]
+        pop3.quit()
+        return found
+
+    old, users = cluster.program, range(1, USERS + 1)
+    with smtplib.SMTP("127.0.0.1", 14525, timeout=30) as smtp:
+        for user in users:
+            smtp.sendmail("a@elsewhere.test", f"user{user:04d}@example.test", f"Subject: {user}\r\n\r\nhello\r\n")
+    before = list(map(mail, users))
+    print("new beside old:", refusal(new), flush=True)
+
+    # The refused node has migrated nothing: an old one can still restart.
+    cluster.nodes[nodes].terminate()
+    cluster.nodes[nodes].wait(60)
+    cluster.start(nodes)
+
+    since = time.monotonic()
+    for process in cluster.nodes.values():
+        process.terminate()
+    for process in cluster.nodes.values():
+        process.wait(60)
+    cluster.program = new
+    cluster.start(nodes)
+    print(f"from the stop of the old nodes until a new one is ready: {cluster.ready - since:.1f} s", flush=True)
+    for number in range(1, nodes):
+        cluster.start(number)
+    print("old beside new:", refusal(old))
+    if list(map(mail, users)) != before:
+        raise SystemExit("messages or unique-ids have changed")
+    print(f"{USERS} mailboxes are as they were")
+
+
 def main():
     options = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    options.add_argument("what", choices=["idle", "cost", "failover", "drain", "news"])
+    options.add_argument("what", choices=["idle", "cost", "failover", "drain", "news", "upgrade"])
     options.add_argument("--nodes", type=int, default=3)
     options.add_argument("--runs", type=int, default=3)
     options.add_argument("--other", help="a tree")
     given = options.parse_args()
-    work = {"idle": idle, "cost": cost, "failover": failover, "drain": drain, "news": news}[given.what]
     this = os.path.join(HERE, "../..")
+    if given.what == "upgrade":
+        with Cluster(given.nodes, given.other or options.error("upgrade needs --other")) as cluster:
+            return upgrade(cluster, given.nodes, os.path.join(this, BUILT))
+    work = {"idle": idle, "cost": cost, "failover": failover, "drain": drain, "news": news}[given.what]
     for _ in range(given.runs if given.other else 1):
         for tree in (given.other, this) if given.other else (this,):
             with Cluster(given.nodes, tree) as cluster:
