@@ -31,6 +31,8 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
         Give(Node, "", forwarded.Sender, "Subject: a bounce\r\n\r\nno such user\r\n");
         ReceivedMail bounce = outside.Single();
         Assert.Equal(("", Stranger), (bounce.Sender, Assert.Single(bounce.Recipients)));
+        // It leaves as forwarded mail, which is never signed for its From:.
+        Assert.StartsWith($"Delivered-To: {forwarded.Sender}\r\n", bounce.Text, StringComparison.OrdinalIgnoreCase);
         Assert.Contains("Subject: a bounce\r\n", bounce.Text, StringComparison.Ordinal);
     }
 

@@ -27,7 +27,7 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
         var verdict = await directory.ResolveAsync(path.LocalPart, path.Domain, cancellationToken);
         if (verdict is RecipientVerdict.Unknown && SenderRewriting.IsRewritten(path.LocalPart))
         {
-            return await FirstSenderAsync(path, cancellationToken);
+            return AsForwarded(await FirstSenderAsync(path, cancellationToken), TraceHeaders.AddressOf(path));
         }
 
         if (verdict is not RecipientVerdict.NotLocal || (party.User is null && !party.IsTrusted))
@@ -79,6 +79,17 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
             && await directory.ResolveAsync(from.LocalPart, from.Domain, cancellationToken)
                 is RecipientVerdict.Local { Mailboxes: var mailboxes }
             && mailboxes.Contains(user.Account.Mailbox));
+
+    /// <summary>
+    /// Anybody can write to an SRS address. Marking the copy as forwarded keeps it from being signed as our own mail.
+    /// </summary>
+    private static RecipientVerdict AsForwarded(RecipientVerdict verdict, string address) =>
+        verdict is RecipientVerdict.Local local
+            ? local with
+            {
+                Elsewhere = [.. local.Elsewhere.Select(to => to with { ForwardedBy = to.ForwardedBy ?? address })],
+            }
+            : verdict;
 
     private static RecipientVerdict.Local Elsewhere(string address, string domain, TenantId tenant) => new([])
     {

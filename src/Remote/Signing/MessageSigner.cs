@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using MailCluster.Remote.Origin;
-using MailCluster.Shared;
 
 namespace MailCluster.Remote.Signing;
 
@@ -23,11 +22,9 @@ internal sealed class MessageSigner(SigningDomains domains, TimeProvider time)
     /// <summary>Of a longer header nothing is known, and it leaves unsigned: far above what is accepted.</summary>
     private const int HeaderOctetsMax = 4 * 1024 * 1024;
 
-    /// <param name="tenant">As in <see cref="QueueKey.Tenant"/>.</param>
-    /// <param name="sender">The reverse-path.</param>
     /// <param name="readsBody">Also when nobody signs it.</param>
     public async Task<SignedMessage> SignAsync(
-        IOctets message, TenantId tenant, string sender, bool readsBody, CancellationToken cancellationToken)
+        IOctets message, MessageSource source, bool readsBody, CancellationToken cancellationToken)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(BufferOctets);
         try
@@ -55,7 +52,7 @@ internal sealed class MessageSigner(SigningDomains domains, TimeProvider time)
             }
 
             var deliveredTo = ForwardLoop.Read(header);
-            var domain = await domains.FindAsync(header, tenant, sender, cancellationToken).ConfigureAwait(false);
+            var domain = await domains.FindAsync(header, source, cancellationToken).ConfigureAwait(false);
             if (domain is null && !readsBody)
             {
                 return new SignedMessage(

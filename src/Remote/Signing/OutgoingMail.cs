@@ -50,9 +50,8 @@ public sealed class OutgoingMail : IOutgoingMail
         }
 
         var isBinary = transfer.Kind == SmtpBodyKind.BinaryMime || (transfer.Traits & MessageTraits.Binary) != 0;
-        var form = new Form(
-            transfer.Body, transfer.Octets, transfer.Queue.Tenant, transfer.Sender,
-            ReadsBody: !abilities.TakesEightBit);
+        var source = new MessageSource(transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null);
+        var form = new Form(transfer.Body, transfer.Octets, source, ReadsBody: !abilities.TakesEightBit);
         var signed = await _signed.GetAsync(form, SignAsync, cancellationToken).ConfigureAwait(false);
         if (transfer.ForwardedBy is { } alias && signed.DeliveredTo.Contains(DomainName.FoldAddress(alias)))
         {
@@ -80,9 +79,7 @@ public sealed class OutgoingMail : IOutgoingMail
 
         if (converted.Octets is { } octets)
         {
-            signed = await _signer.SignAsync(
-                octets, transfer.Queue.Tenant, transfer.Sender, readsBody: true, cancellationToken)
-                .ConfigureAwait(false);
+            signed = await _signer.SignAsync(octets, source, readsBody: true, cancellationToken).ConfigureAwait(false);
         }
 
         // Such as text before the first part, which has no encoding.
@@ -115,11 +112,10 @@ public sealed class OutgoingMail : IOutgoingMail
     }
 
     private Task<SignedMessage> SignAsync(Form form) => _signer.SignAsync(
-        new StoredOctets(_bodies, form.Body, form.Octets), form.Tenant, form.Sender, form.ReadsBody,
-        CancellationToken.None);
+        new StoredOctets(_bodies, form.Body, form.Octets), form.Source, form.ReadsBody, CancellationToken.None);
 
     /// <summary>Messages of one form leave with the same octets.</summary>
-    private readonly record struct Form(BodyId Body, long Octets, TenantId Tenant, string Sender, bool ReadsBody);
+    private readonly record struct Form(BodyId Body, long Octets, MessageSource Source, bool ReadsBody);
 }
 
 /// <summary>What a message has and its host does not take.</summary>

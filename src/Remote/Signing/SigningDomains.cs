@@ -12,7 +12,7 @@ namespace MailCluster.Remote.Signing;
 /// <summary>Finds the domain whose keys sign a message.</summary>
 /// <remarks>
 /// Receivers compare that domain with the one of From:. So From: decides when the domain is the sender's tenant's, else
-/// the reverse-path. Mail from others that is forwarded may claim to be from one of the tenant's users: it is never
+/// the reverse-path. Mail that is forwarded may claim to be from one of the tenant's users: it is never
 /// signed as from the domain that it claims.
 /// </remarks>
 internal sealed class SigningDomains(
@@ -26,17 +26,23 @@ internal sealed class SigningDomains(
     private readonly BriefCache<string, SigningDomain?> _domains = new(DomainsMax, Lifetime, time);
 
     /// <summary>Null: it is not signed.</summary>
-    /// <param name="tenant">Who sends or forwards it; 0: nobody of them, and so the operator.</param>
-    /// <param name="sender">As in <see cref="Actors.Outbound.Transfer.Sender"/>.</param>
     /// <exception cref="StoreUnavailableException">Nobody can tell now.</exception>
     public async ValueTask<SigningDomain?> FindAsync(
-        MessageHeader header, TenantId tenant, string sender, CancellationToken cancellationToken)
+        MessageHeader header, MessageSource source, CancellationToken cancellationToken)
     {
+        var (tenant, sender, isForwarded) = source;
+        if (isForwarded && tenant.Value == 0)
+        {
+            // Mail to an SRS address: no tenant has asked for it to be forwarded, so none signs it.
+            return null;
+        }
+
+        // A login proves nothing about forwarded mail: any user may write to an alias under any reverse-path.
         var from = DomainOfFrom(header);
-        var isOwn = tenant.Value == 0 || WroteItself(header)
+        var isOwn = !isForwarded && (tenant.Value == 0 || WroteItself(header)
             || (HasLoggedIn(header)
                 && await LookUpAsync(DomainOf(header.ReturnPath), tenant, cancellationToken).ConfigureAwait(false)
-                    is not null);
+                    is not null));
         if (isOwn && await LookUpAsync(from, tenant, cancellationToken).ConfigureAwait(false)
             is { Keys.IsEmpty: false } author)
         {
@@ -44,7 +50,7 @@ internal sealed class SigningDomains(
         }
 
         var returns = DomainOf(sender);
-        return (isOwn || !IsAlike(from, returns))
+        return (isOwn || !MayClaim(header, returns))
             && await LookUpAsync(returns, tenant, cancellationToken).ConfigureAwait(false)
                 is { Keys.IsEmpty: false } envelope ? envelope : null;
     }
@@ -110,9 +116,30 @@ internal sealed class SigningDomains(
         address.LastIndexOf('@') is >= 0 and var at ? DomainName.ToAscii(address[(at + 1)..]) : "";
 
     /// <summary>
-    /// Receivers might take one for the other (RFC 9989: the same organisation). Without a list of who registers names
-    /// below which, two labels decide: at worst a forwarded message lacks a signature.
+    /// Whether a receiver might read any From: field as naming the organisation of this domain. Parsers disagree about
+    /// malformed fields, so a field that cannot be parsed counts, and so does any mention of the name.
     /// </summary>
-    private static bool IsAlike(string one, string other) =>
-        string.Join('.', one.Split('.').TakeLast(2)) == string.Join('.', other.Split('.').TakeLast(2));
+    private static bool MayClaim(MessageHeader header, string domain)
+    {
+        var organisation = OrganisationOf(domain);
+        for (var at = header.LastIndexOf("From"u8, header.Count); at >= 0; at = header.LastIndexOf("From"u8, at))
+        {
+            var text = Encoding.UTF8.GetString(header.ValueOf(at));
+            if (!string.IsNullOrWhiteSpace(text)
+                && (text.Contains(organisation, StringComparison.OrdinalIgnoreCase)
+                    || !InternetAddressList.TryParse(text, out var authors)
+                    || authors.Mailboxes.Any(author => OrganisationOf(DomainOf(author.Address)) == organisation)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// DMARC accepts a signature of any domain of the same organisation (RFC 9989). Without a list of public suffixes
+    /// the last two labels stand for it: at worst a forwarded message lacks a signature.
+    /// </summary>
+    private static string OrganisationOf(string domain) => string.Join('.', domain.Split('.').TakeLast(2));
 }

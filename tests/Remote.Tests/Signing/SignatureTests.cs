@@ -110,6 +110,27 @@ public sealed class SignatureTests
         Assert.Equal(Both, Verifier.Check(sent, run.Keys));
     }
 
+    /// <summary>Tenant 0 is mail to an SRS address. The stored header says that its sender had logged in.</summary>
+    [Theory]
+    [InlineData("alice@example.test", 0, false)]
+    [InlineData("bob@other.test", 0, false)]
+    [InlineData("eve@elsewhere.test", 0, false)]
+    [InlineData("alice@example.test", 1, false)]
+    [InlineData("eve@elsewhere.test, alice@example.test", 1, false)]
+    [InlineData("alice@example.test\r\nFrom: eve@elsewhere.test", 1, false)]
+    [InlineData("\"Alice <alice@example.test>", 1, false)]
+    [InlineData("eve@elsewhere.test", 1, true)]
+    public async Task Forwarded_mail_is_never_signed_for_a_domain_in_its_From(string from, long tenant, bool isSigned)
+    {
+        var run = new SigningRun();
+        var direct = run.Store($"From: {from}\r\n\r\nx\r\n", tenant: tenant);
+
+        // The cached signature of a direct copy must not be reused for the forwarded one.
+        await run.SendAsync(direct, SigningRun.All);
+        var sent = await run.SendAsync(direct with { ForwardedBy = "away@example.test" }, SigningRun.All);
+        Assert.Equal(isSigned, Encoding.Latin1.GetString(sent).Contains("DKIM-Signature", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Only_active_keys_sign_and_each_kind_once()
     {
