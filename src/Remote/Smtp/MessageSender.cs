@@ -5,6 +5,7 @@ using System.Text;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Smtp.Client;
+using MailCluster.Shared.Text;
 using MailCluster.Shared.Wire;
 
 namespace MailCluster.Remote.Smtp;
@@ -44,6 +45,16 @@ internal sealed class MessageSender(
         if (text is not OutgoingText.Ready ready)
         {
             return new SendEnd(Refuse(connection, transfer, ((OutgoingText.Unsuitable)text).Why));
+        }
+
+        if (!host.Offers(HostExtensions.SmtpUtf8) && HasOtherThanAscii(transfer))
+        {
+            transfer = transfer with
+            {
+                Sender = WithAsciiDomain(transfer.Sender),
+                Recipients =
+                    [.. transfer.Recipients.Select(static to => to with { Address = WithAsciiDomain(to.Address) })],
+            };
         }
 
         var needsUtf8 = ready.NeedsSmtpUtf8 || HasOtherThanAscii(transfer);
@@ -324,6 +335,14 @@ internal sealed class MessageSender(
                 System.Globalization.CultureInfo.InvariantCulture,
                 $"The message has {ready.Octets.Length} octets, and the host takes {host.OctetsMax}"))
             : null;
+    }
+
+    /// <summary>A domain written with A-labels needs no SMTPUTF8 (RFC 6531 §3.2).</summary>
+    private static string WithAsciiDomain(string address)
+    {
+        var domain = address.LastIndexOf('@') + 1;
+        return domain == 0 || Ascii.IsValid(address.AsSpan(domain))
+            ? address : address[..domain] + DomainName.ToAscii(address[domain..]);
     }
 
     private static bool HasControl(string address) => address.AsSpan().IndexOfAnyInRange('\0', '\x1F') >= 0;
