@@ -14,6 +14,10 @@ internal sealed class ConnectionOpener(
     private static readonly HostFault InputBeforeTls = new(
         HostFailure.Protocol, new HostReply(0, "4.7.5", "The host sent more than its answer to STARTTLS in the clear"));
 
+    /// <summary>Counts as a failure of TLS, so that opportunistic mail is tried again in the clear.</summary>
+    private static readonly HostFault NoAnswerToStartTls = new(
+        HostFailure.Tls, new HostReply(0, "4.7.5", "The host gave no valid answer to STARTTLS"));
+
     private readonly HashSet<string> _ownNames =
         new([.. options.OwnNames, options.HostName], StringComparer.OrdinalIgnoreCase);
 
@@ -150,15 +154,23 @@ internal sealed class ConnectionOpener(
 
         connection.Output.Write("STARTTLS\r\n"u8);
         connection.Allow(options.Times.Hello);
-        if (await ReadAsync(connection).ConfigureAwait(false) is { } fault)
+        try
         {
-            return fault;
+            if (await ReadAsync(connection).ConfigureAwait(false) is not null)
+            {
+                return NoAnswerToStartTls;
+            }
+        }
+        catch (Exception e) when (RemoteConnection.IsBreak(e))
+        {
+            return NoAnswerToStartTls;
         }
 
         connection.TryRead(out var reply, out _);
         if (!reply.IsPositive)
         {
-            return isDemanded ? new HostFault(HostFailure.Tls, reply.Keep()) : null;
+            // After 421 the host closes, so mail in the clear needs a new connection.
+            return isDemanded || reply.Code == 421 ? new HostFault(HostFailure.Tls, reply.Keep()) : null;
         }
 
         return connection.HasInput ? InputBeforeTls

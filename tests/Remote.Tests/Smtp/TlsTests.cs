@@ -178,6 +178,33 @@ public sealed class TlsTests : IDisposable
             status == "2.0.0", host.Lines.Contains("MAIL FROM:<alice@example.com> REQUIRETLS"));
     }
 
+    /// <param name="answer">What the host says before it closes; null: it stays silent.</param>
+    [Theory]
+    [InlineData(null)]
+    [InlineData("")]
+    [InlineData("421 4.7.0 bye\r\n")]
+    public async Task A_host_that_gives_up_at_STARTTLS_gets_opportunistic_mail_only(string? answer)
+    {
+        await using var host = new ScriptedHost(async peer =>
+        {
+            await peer.GreetAsync("STARTTLS");
+            if (await peer.HearAsync() == "STARTTLS")
+            {
+                await (answer is null ? peer.StayAsync() : peer.SayAsync(answer));
+                return;
+            }
+
+            await peer.SayAsync("250 ok\r\n");
+            await peer.TakeAllAsync();
+        });
+        await using var outside = new Outside().To(host.Port);
+        outside.Options = outside.Options with { Times = Outside.Short(answer is null ? 2000 : 30_000) };
+        Assert.Equal(Taken, (await outside.SendAsync()).Fates());
+
+        outside.Forget().To(host.Port, TlsDemand.Encrypted.Instance);
+        Assert.IsType<TransferEnd.Unreachable>(await outside.SendAsync());
+    }
+
     private static async Task ExpectAsync(Outside outside, bool isGood)
     {
         var end = await outside.SendAsync();
