@@ -51,9 +51,12 @@ public sealed record RemoteLogin(string User, string Password, string? Mechanism
 /// <param name="Name">With A-labels, or an address literal.</param>
 /// <param name="Addresses">At least one, in the order to try them.</param>
 /// <param name="IsTlsFromStart">Port 465: TLS comes before the greeting (RFC 8314 §3.3).</param>
+/// <param name="IsNameTrusted">
+/// Forged DNS cannot have chosen the name: it comes from a route or a signed MX record, or is the recipient's domain.
+/// </param>
 public sealed record RemoteHost(
     string Name, int Port, ImmutableArray<IPAddress> Addresses, TlsDemand Tls, RemoteLogin? Login = null,
-    bool IsTlsFromStart = false);
+    bool IsTlsFromStart = false, bool IsNameTrusted = false);
 
 public abstract record RouteAnswer
 {

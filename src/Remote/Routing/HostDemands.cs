@@ -25,7 +25,8 @@ internal sealed class HostDemands(RouteOptions options, IDnsLookup dns, StsPolic
         ImmutableArray<RemoteHost> known =
         [
             .. hosts.Zip(demands).Where(static pair => pair.Second is not null).Select(pair => new RemoteHost(
-                pair.First.Name, options.ExchangerPort, pair.First.Host.InOrder, pair.Second!)),
+                pair.First.Name, options.ExchangerPort, pair.First.Host.InOrder, pair.Second!,
+                IsNameTrusted: exchangers.IsAuthentic || exchangers.Status == DnsStatus.NoRecords)),
         ];
         if (known.IsEmpty)
         {

@@ -34,7 +34,7 @@ public sealed class RouteFinder(
         [
             .. found.Where(static pair => !pair.Host.InOrder.IsEmpty).Select(static pair => new RemoteHost(
                 pair.Relay.Name, pair.Relay.Port, pair.Host.InOrder, DemandOf(pair.Relay), pair.Relay.Login,
-                pair.Relay.IsTlsFromStart)),
+                pair.Relay.IsTlsFromStart, IsNameTrusted: true)),
         ];
         // A relay that DNS does not know is a fault of ours: the mail waits until it is corrected.
         return hosts.IsEmpty ? RouteReplies.NoRelay(route.Hosts[0].Name) : new RouteAnswer.Hosts(hosts);

@@ -87,7 +87,10 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
             }
 
             last = used.Fault!;
-            isUnmet &= last.IsUnmetRequirement;
+
+            // Where only this message demands TLS, broken TLS must not make the domain's other mail wait.
+            isUnmet &= last.IsUnmetRequirement
+                || (last.Reason == HostFailure.Tls && host.Tls is TlsDemand.Opportunistic);
             if (last.Reason == HostFailure.Loop)
             {
                 // RFC 5321 §5.1: hosts behind ourselves are farther from the mailbox. The first one: nobody is nearer.
@@ -178,12 +181,13 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// What the host has to show for this message. REQUIRETLS needs a name that was found safely (RFC 8689 §4.2.1): a
-    /// route or a signed answer says <see cref="TlsDemand.Encrypted"/> at least. Null: it cannot be had here.
+    /// What the host has to show for this message. REQUIRETLS needs a name that was found safely (RFC 8689 §4.2.1)
+    /// and a certificate for that name. Null: it cannot be had here.
     /// </summary>
     private static TlsDemand? DemandOf(RemoteHost host, Transfer transfer) => host.Tls switch
     {
         _ when !transfer.RequiresTls => host.Tls,
+        TlsDemand.Opportunistic when host.IsNameTrusted => new TlsDemand.Verified([host.Name]),
         TlsDemand.Opportunistic or TlsDemand.Never => null,
         TlsDemand.Encrypted => new TlsDemand.Verified([host.Name]),
         TlsDemand.Dane dane when !CertificateCheck.IsUsable(dane) => new TlsDemand.Verified(dane.Names),

@@ -181,6 +181,14 @@ public sealed class HostDemandsTests : IAsyncLifetime
         Assert.Equal("b.test", Assert.Single(policyOnly).Name);
     }
 
+    [Fact]
+    public async Task The_name_of_an_exchanger_is_trusted_when_its_record_is_signed()
+    {
+        Assert.False((await HostsAsync())[0].IsNameTrusted);
+        Sign("example.test");
+        Assert.True((await HostsAsync())[0].IsNameTrusted);
+    }
+
     private void Sign(params string[] names) => Array.ForEach(names, name => _dns.SetAuthentic(name));
 
     private void SetPolicy(string mode, string exchanger)

@@ -81,6 +81,13 @@ internal sealed class Outside : IRouteFinder, IBodyStore, IMeterFactory, IAsyncD
         return this;
     }
 
+    /// <summary>The host that was added last comes from a signed MX record.</summary>
+    public Outside Signed()
+    {
+        _hosts[^1] = _hosts[^1] with { IsNameTrusted = true };
+        return this;
+    }
+
     /// <summary>The domain has other hosts from now on.</summary>
     public Outside Forget()
     {

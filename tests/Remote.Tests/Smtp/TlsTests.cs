@@ -205,6 +205,19 @@ public sealed class TlsTests : IDisposable
         Assert.IsType<TransferEnd.Unreachable>(await outside.SendAsync());
     }
 
+    [Theory]
+    [InlineData("mx.example.test", "2.0.0")]
+    [InlineData("another.test", "5.7.10")]
+    public async Task REQUIRETLS_goes_to_a_signed_exchanger_with_a_certificate_for_its_name(string name, string status)
+    {
+        using var certificate = _certificates.For(name);
+        await using var host = Host(certificate, null, "REQUIRETLS");
+        await using var outside = new Outside().To(host.Port).Signed();
+        outside.Options = outside.Options with { Roots = [_certificates.Root] };
+        var end = await outside.SendAsync(outside.Mail() with { RequiresTls = true });
+        Assert.Equal(status, Assert.Single(end.Fates()).Status);
+    }
+
     private static async Task ExpectAsync(Outside outside, bool isGood)
     {
         var end = await outside.SendAsync();
