@@ -8,6 +8,13 @@ public readonly record struct PeerAbilities(
     bool TakesEightBit, bool TakesBinary, bool TakesSmtpUtf8, bool TakesReportWishes, bool TakesRequireTls,
     long? OctetsMax);
 
+/// <summary>What allows a message to leave with less TLS than was demanded (RFC 8689).</summary>
+/// <param name="IsReport">
+/// It arrived with the null sender (§5). The transfer cannot tell: forwarding also empties a sender that is too long.
+/// </param>
+/// <param name="IsTlsOptional">Its header says "TLS-Required: No" (§4.2.2).</param>
+public readonly record struct TlsExemptions(bool IsReport, bool IsTlsOptional);
+
 /// <summary>Octets that can be read more than once, from anywhere.</summary>
 public interface IOctets
 {
@@ -40,4 +47,7 @@ public interface IOutgoingMail
 {
     ValueTask<OutgoingText> PrepareAsync(
         Transfer transfer, PeerAbilities abilities, CancellationToken cancellationToken);
+
+    /// <summary>Reads the stored header. Called only after an attempt with all demands for TLS has failed.</summary>
+    ValueTask<TlsExemptions> ReadExemptionsAsync(Transfer transfer, CancellationToken cancellationToken);
 }

@@ -64,6 +64,11 @@ public abstract record RouteAnswer
     {
     }
 
+    /// <summary>
+    /// The hosts as they would be without DANE and MTA-STS, for mail with "TLS-Required: No". Null: neither applies.
+    /// </summary>
+    public Hosts? WithoutPolicies { get; init; }
+
     /// <summary>At least one, in the order to try them.</summary>
     public sealed record Hosts(ImmutableArray<RemoteHost> InOrder) : RouteAnswer;
 

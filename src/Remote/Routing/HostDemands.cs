@@ -17,6 +17,20 @@ internal sealed class HostDemands(RouteOptions options, IDnsLookup dns, StsPolic
         string domain, DnsAnswer<MailExchanger> exchangers, ImmutableArray<(string Name, HostAddresses Host)> hosts,
         CancellationToken cancellationToken)
     {
+        var answer = await FindDemandsAsync(domain, exchangers, hosts, cancellationToken);
+        var isUnrestricted = answer is RouteAnswer.Hosts { InOrder: var allowed } && allowed.Length == hosts.Length
+            && allowed.All(static host => host.Tls is TlsDemand.Opportunistic);
+        return isUnrestricted ? answer : answer with
+        {
+            WithoutPolicies = new([.. hosts.Select(host => new RemoteHost(
+                host.Name, options.ExchangerPort, host.Host.InOrder, TlsDemand.Opportunistic.Instance))]),
+        };
+    }
+
+    private async ValueTask<RouteAnswer> FindDemandsAsync(
+        string domain, DnsAnswer<MailExchanger> exchangers, ImmutableArray<(string Name, HostAddresses Host)> hosts,
+        CancellationToken cancellationToken)
+    {
         ImmutableArray<string> domains = exchangers.Canonical is { } canonical ? [domain, canonical] : [domain];
         var demands = await Task.WhenAll(hosts.Select(host =>
             exchangers.IsAuthentic && host.Host.IsAuthentic && options.UsesDane

@@ -24,6 +24,9 @@ public sealed class OutgoingMail : IOutgoingMail
     /// </summary>
     private const int SignedMax = 2000;
 
+    /// <summary>How much of a message is searched for TLS-Required:. A field beyond it is ignored.</summary>
+    private const int SearchedOctetsMax = 64 * 1024;
+
     /// <summary>Short, as the signature tells when it was made.</summary>
     private static readonly TimeSpan SignedLifetime = TimeSpan.FromMinutes(2);
 
@@ -98,6 +101,18 @@ public sealed class OutgoingMail : IOutgoingMail
                 new PrecededOctets(first, message, reading.Start), kind,
                 isUtf8 && abilities.TakesSmtpUtf8 && reading.HasNonAsciiHeader);
         }
+    }
+
+    public async ValueTask<TlsExemptions> ReadExemptionsAsync(Transfer transfer, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(transfer);
+        var octets = new byte[Math.Min(transfer.Octets, SearchedOctetsMax)];
+        var count = await _bodies.ReadAsync(transfer.Body, 0, octets, cancellationToken).ConfigureAwait(false);
+        var header = MessageHeader.Read(octets.AsMemory(0, count), isWhole: true)!;
+        var at = header.LastIndexOf("TLS-Required"u8, header.Count);
+        return new(
+            IsReport: header is { Start: > 0, ReturnPath.Length: 0 },
+            IsTlsOptional: at >= 0 && System.Text.Ascii.EqualsIgnoreCase(header.ValueOf(at).Trim(" \t\r\n"u8), "No"u8));
     }
 
     /// <summary>

@@ -16,6 +16,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     private static readonly RemoteReply Draining = new(0, "4.3.2", "This node is going down");
 
     private readonly IRouteFinder _routes;
+    private readonly IOutgoingMail _mail;
     private readonly SmtpClientOptions _options;
     private readonly RemoteMetrics _metrics;
     private readonly ConnectionPlaces _places;
@@ -27,6 +28,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         IRouteFinder routes, IOutgoingMail mail, SmtpClientOptions options, RemoteMetrics metrics, TimeProvider clock)
     {
         _routes = routes;
+        _mail = mail;
         _options = options;
         _metrics = metrics;
         _places = new ConnectionPlaces(options, metrics, clock);
@@ -38,13 +40,20 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(transfer);
         cancellationToken.ThrowIfCancellationRequested();
-        return await _routes.FindAsync(transfer.Queue, cancellationToken).ConfigureAwait(false) switch
+        var route = await _routes.FindAsync(transfer.Queue, cancellationToken).ConfigureAwait(false);
+        var end = route switch
         {
             RouteAnswer.Hosts hosts => await TryAsync(hosts, transfer, cancellationToken).ConfigureAwait(false),
             RouteAnswer.Never never => new TransferEnd.Impossible("", never.Why),
             RouteAnswer.NotNow notNow => new TransferEnd.Unreachable("", notNow.Why),
             _ => throw new UnreachableException(),
         };
+
+        // RFC 8689 §4.2.2: "TLS-Required: No" follows the domain's policies if it can. REQUIRETLS overrules it (§4.1).
+        return end is TransferEnd.Unreachable && !transfer.RequiresTls && route.WithoutPolicies is { } unrestricted
+            && (await _mail.ReadExemptionsAsync(transfer, cancellationToken).ConfigureAwait(false)).IsTlsOptional
+                ? await TryAsync(unrestricted, transfer, cancellationToken).ConfigureAwait(false)
+                : end;
     }
 
     /// <summary>Takes no more transfers, waits for those on their way, and ends all connections.</summary>
@@ -98,6 +107,14 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
                     ? new TransferEnd.Impossible(host.Name, HostFault.ReplyOf(last.Reply))
                     : new TransferEnd.Unreachable(host.Name, new RemoteReply(0, "4.4.6", last.Reply.Text));
             }
+        }
+
+        if (isUnmet && transfer.Sender.Length == 0
+            && (await _mail.ReadExemptionsAsync(transfer, cancellationToken).ConfigureAwait(false)).IsReport)
+        {
+            // RFC 8689 §5: a report cannot be returned, so it goes like ordinary mail rather than being lost.
+            return await TryAsync(hosts, transfer with { RequiresTls = false }, cancellationToken)
+                .ConfigureAwait(false);
         }
 
         // RFC 8689 §4.2.1: a message that needs what no host has goes back.

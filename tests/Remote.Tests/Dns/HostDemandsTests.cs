@@ -189,6 +189,20 @@ public sealed class HostDemandsTests : IAsyncLifetime
         Assert.True((await HostsAsync())[0].IsNameTrusted);
     }
 
+    [Theory]
+    [InlineData("b.test")]
+    [InlineData("c.test")]
+    public async Task All_exchangers_stay_known_for_mail_that_may_ignore_the_policy(string named)
+    {
+        Assert.Null((await FindAsync()).WithoutPolicies);
+        SetPolicy("enforce", named);
+
+        var hosts = (await FindAsync()).WithoutPolicies!.InOrder;
+
+        Assert.Equal(["a.test", "b.test"], hosts.Select(static host => host.Name));
+        Assert.All(hosts, static host => Assert.IsType<TlsDemand.Opportunistic>(host.Tls));
+    }
+
     private void Sign(params string[] names) => Array.ForEach(names, name => _dns.SetAuthentic(name));
 
     private void SetPolicy(string mode, string exchanger)

@@ -52,7 +52,12 @@ internal sealed class Outside : IRouteFinder, IBodyStore, IMeterFactory, IAsyncD
     };
 
     public SmtpTransport Transport => _transport ??= new SmtpTransport(
-        this, new StoredMail(this), Options, new RemoteMetrics(this), TimeProvider.System);
+        this, new StoredMail(this, Exemptions), Options, new RemoteMetrics(this), TimeProvider.System);
+
+    public TlsExemptions Exemptions { get; init; }
+
+    /// <summary>The demands for TLS come from the domain's policy, not from a route.</summary>
+    public bool HasPolicy { get; init; }
 
     public Exception? StoreFault { get; set; }
 
@@ -120,7 +125,11 @@ internal sealed class Outside : IRouteFinder, IBodyStore, IMeterFactory, IAsyncD
         ReturnedPart.Unsaid, null, MessageTraits.None);
 
     public ValueTask<RouteAnswer> FindAsync(QueueKey queue, CancellationToken cancellationToken) =>
-        ValueTask.FromResult<RouteAnswer>(new RouteAnswer.Hosts([.. _hosts]));
+        ValueTask.FromResult<RouteAnswer>(new RouteAnswer.Hosts([.. _hosts])
+        {
+            WithoutPolicies = HasPolicy
+                ? new([.. _hosts.Select(static host => host with { Tls = TlsDemand.Opportunistic.Instance })]) : null,
+        });
 
     public ValueTask<int> ReadAsync(
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken)

@@ -10,7 +10,7 @@ namespace MailCluster.Remote.Tests.Smtp;
 /// Messages as they are stored, without our Return-Path: line. Nothing is converted: what a host cannot take is
 /// unsuitable for it.
 /// </summary>
-internal sealed class StoredMail(IBodyStore bodies) : IOutgoingMail
+internal sealed class StoredMail(IBodyStore bodies, TlsExemptions exemptions = default) : IOutgoingMail
 {
     /// <summary>
     /// Read to find the end of the first line. Default 4 KiB: most messages are in it as a whole, so that the store is
@@ -50,6 +50,9 @@ internal sealed class StoredMail(IBodyStore bodies) : IOutgoingMail
             new StoredOctets(bodies, transfer.Body, head.AsMemory(0, count), first, transfer.Octets - first),
             kind, hasUtf8Header);
     }
+
+    public ValueTask<TlsExemptions> ReadExemptionsAsync(Transfer transfer, CancellationToken cancellationToken) =>
+        ValueTask.FromResult(exemptions);
 
     /// <summary>0 when it is not ours: nothing of a message is lost.</summary>
     private static int FirstLineOctets(ReadOnlySpan<byte> head) =>

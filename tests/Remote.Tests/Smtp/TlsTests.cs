@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using MailCluster.Actors.Outbound;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Smtp;
+using MailCluster.Remote.Tests.Signing;
 using Xunit;
 
 namespace MailCluster.Remote.Tests.Smtp;
@@ -216,6 +217,50 @@ public sealed class TlsTests : IDisposable
         outside.Options = outside.Options with { Roots = [_certificates.Root] };
         var end = await outside.SendAsync(outside.Mail() with { RequiresTls = true });
         Assert.Equal(status, Assert.Single(end.Fates()).Status);
+    }
+
+    [Theory]
+    [InlineData("REQUIRETLS", true, "MAIL FROM:<> REQUIRETLS")]
+    [InlineData("", true, "MAIL FROM:<>")]
+    [InlineData("", false, null)]
+    public async Task Only_a_report_goes_without_REQUIRETLS_when_no_host_offers_it(
+        string extensions, bool isReport, string? command)
+    {
+        using var certificate = _certificates.For("mx.example.test");
+        await using var host = Host(certificate, null, extensions);
+        await using var outside = new Outside { Exemptions = new(isReport, false) }.To(host.Port).Signed();
+        outside.Options = outside.Options with { Roots = [_certificates.Root] };
+        var end = await outside.SendAsync(outside.Mail() with { Sender = "", RequiresTls = true });
+        Assert.Equal(isReport ? "2.0.0" : "5.7.30", Assert.Single(end.Fates()).Status);
+        Assert.Equal(command, host.Lines.SingleOrDefault(line => line.StartsWith("MAIL", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData(true, true, false, true)]
+    [InlineData(false, true, false, false)]
+    [InlineData(true, false, false, false)]
+    [InlineData(true, true, true, false)]
+    public async Task TLS_Required_No_overrules_a_policy_but_neither_a_route_nor_REQUIRETLS(
+        bool isOptional, bool hasPolicy, bool requiresTls, bool isSent)
+    {
+        using var certificate = _certificates.For("another.test");
+        await using var host = Host(certificate);
+        await using var outside = new Outside { Exemptions = new(false, isOptional), HasPolicy = hasPolicy }
+            .To(host.Port, new TlsDemand.Verified(["mx.example.test"]));
+        await outside.SendAsync(outside.Mail() with { RequiresTls = requiresTls });
+        Assert.Equal(isSent, host.Lines.Contains("DATA"));
+    }
+
+    [Theory]
+    [InlineData("Return-Path: <>\r\n\r\nTLS-Required: No\r\n", true, false)]
+    [InlineData("Return-Path: <a@b.test>\r\ntls-required:\r\n NO\r\n\r\n", false, true)]
+    [InlineData("Return-Path: <a@b.test>\r\nTLS-Required: Nope\r\n\r\n", false, false)]
+    public async Task Exemptions_are_read_from_the_stored_header(string stored, bool isReport, bool isOptional)
+    {
+        var run = new SigningRun();
+        Assert.Equal(
+            new TlsExemptions(isReport, isOptional),
+            await run.Mail.ReadExemptionsAsync(run.Store(stored, own: ""), TestContext.Current.CancellationToken));
     }
 
     private static async Task ExpectAsync(Outside outside, bool isGood)

@@ -59,7 +59,9 @@ public sealed class SenderReports(
         }
 
         metrics.Reported(action);
-        return MailOf(report, body, to, now);
+
+        // A report quotes the header, so it needs the same protection as the message (RFC 8689 §5).
+        return MailOf(report, body, to, now, (first.Remote?.Marks ?? SpoolMarks.None) & SpoolMarks.RequiresTls);
     }
 
     /// <summary>An automatic reply, from the null sender; none when nobody is there to read it.</summary>
@@ -112,14 +114,16 @@ public sealed class SenderReports(
     }
 
     /// <summary>From the null sender, so that nobody answers it.</summary>
-    private ReportMail MailOf(WrittenMessage mail, BodyId body, RecipientVerdict.Local to, DateTimeOffset now)
+    private ReportMail MailOf(
+        WrittenMessage mail, BodyId body, RecipientVerdict.Local to, DateTimeOffset now,
+        SpoolMarks marks = SpoolMarks.None)
     {
         var wire = default(WireOctetCounter);
         wire.Add(mail.Octets);
         ImmutableArray<SpoolRow> rows =
         [
             .. to.Mailboxes.Select(mailbox => Row(mailbox, mail.Recipient, null)),
-            .. to.Elsewhere.Select(target => Row(default, target.Address, new RemoteCopy(target.Queue))),
+            .. to.Elsewhere.Select(target => Row(default, target.Address, new RemoteCopy(target.Queue, marks))),
         ];
         return new(
             [
