@@ -133,7 +133,6 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 
     private void OnTransferEnded(OutboundProtocol.TransferEnded ended)
     {
-        _parts.Budget.Return(ended.Queue.Tenant);
         var rows = Rows(ended.Queue);
         rows?.Ended(ended.Rows, ended.End is SendEnd.Settled);
         switch (ended.End)
@@ -297,9 +296,19 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             failure: _ => new OutboundProtocol.TransferEnded(from.Queue, rows, SendEnd.Untouched.Instance));
     }
 
-    private async Task<SendEnd> SendAsync(QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving) =>
-        await _parts.Rate.TryTakeAsync(queue.Tenant)
-            ? await _parts.Courier.SendAsync(queue, rows, leaving) : SendEnd.TooMany.Instance;
+    private async Task<SendEnd> SendAsync(QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving)
+    {
+        try
+        {
+            return await _parts.Rate.TryTakeAsync(queue.Tenant)
+                ? await _parts.Courier.SendAsync(queue, rows, leaving) : SendEnd.TooMany.Instance;
+        }
+        finally
+        {
+            // Not in a message handler: the actor may have been stopped before the transfer ends.
+            _parts.Budget.Return(queue.Tenant);
+        }
+    }
 
     private void Read(TenantRows rows)
     {

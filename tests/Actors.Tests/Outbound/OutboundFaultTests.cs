@@ -1,0 +1,45 @@
+using MailCluster.Actors.Outbound;
+using MailCluster.Shared;
+using MailCluster.Shared.Smtp;
+using Xunit;
+
+namespace MailCluster.Actors.Tests.Outbound;
+
+/// <summary>The outbound queue when domains are busy, parts fail, or an operator steps in.</summary>
+public sealed class OutboundFaultTests : IDisposable
+{
+    private OutboundRun _run = new();
+
+    public void Dispose() => _run.Dispose();
+
+    [Fact]
+    public void A_transfer_gives_its_slot_back_when_its_shard_has_moved_away()
+    {
+        Use(new() { TransfersMax = 1 });
+        _run.Hosts.Time = TimeSpan.FromSeconds(2);
+        Send("bob@a.test");
+        Pass(1);
+        _run.Scheduler.Run(async () =>
+        {
+            await _run.Queue.LeaveAsync([QueueKey.ShardOf("a.test")]);
+            return true;
+        });
+        _run.Queue.HomesArrived();
+        Send("carol@b.test");
+
+        Pass(10);
+
+        Assert.Equal(1, _run.Hosts.Taken("carol@b.test"));
+    }
+
+    private void Use(OutboundOptions options)
+    {
+        _run.Dispose();
+        _run = new OutboundRun(options: options with { IsOn = true });
+    }
+
+    private void Pass(double seconds) => _run.Scheduler.Advance(TimeSpan.FromSeconds(seconds));
+
+    private void Send(string address, long tenant = 1) => Assert.Equal(AcceptVerdict.Committed, _run.Scheduler.Run(
+        () => _run.SendAsync(new SmtpPath("alice", "example.test"), _run.User with { Tenant = new(tenant) }, address)));
+}
