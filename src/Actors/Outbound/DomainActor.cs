@@ -279,7 +279,6 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             var index = (_turn + step) % _tenants.Count;
             if (_tenants[index].HasWaiting && _tenants[index].RestsUntil <= now)
             {
-                _turn = index;
                 return _tenants[index];
             }
         }
@@ -289,6 +288,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 
     private void Send(TenantRows from)
     {
+        _turn = _tenants.IndexOf(from);
         var rows = from.Take(_parts.Options.RecipientsPerTransfer);
         _pace.Begun(_parts.Time.GetUtcNow());
         SendAsync(from.Queue, rows, _leaving.Token).PipeTo(

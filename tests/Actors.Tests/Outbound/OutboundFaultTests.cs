@@ -32,6 +32,19 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Equal(1, _run.Hosts.Taken("carol@b.test"));
     }
 
+    [Fact]
+    public void Two_tenants_alternate_at_a_domain_that_has_no_free_connection()
+    {
+        Use(new() { TransfersPerDomain = 1 });
+        _run.Hosts.Time = TimeSpan.FromSeconds(1);
+        SendMany(20, tenant: 2);
+        SendMany(20, tenant: 3);
+
+        Pass(15);
+
+        Assert.Equal(5, _run.Hosts.Transfers.Take(10).Count(transfer => transfer.Queue.Tenant.Value == 3));
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();
@@ -42,4 +55,12 @@ public sealed class OutboundFaultTests : IDisposable
 
     private void Send(string address, long tenant = 1) => Assert.Equal(AcceptVerdict.Committed, _run.Scheduler.Run(
         () => _run.SendAsync(new SmtpPath("alice", "example.test"), _run.User with { Tenant = new(tenant) }, address)));
+
+    private void SendMany(int count, long tenant = 1)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            Send($"user{i}.{tenant}@a.test", tenant);
+        }
+    }
 }
