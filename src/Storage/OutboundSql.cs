@@ -39,6 +39,12 @@ internal static class OutboundSql
         + " AND shard = $1 AND destination = $2 AND tenant = $3 AND next_attempt <= $4 "
         + "ORDER BY next_attempt, id LIMIT $5";
 
+    /// <summary>The same without new rows, which are stored as due at time 0.</summary>
+    public const string ListDueRetries =
+        $"SELECT {SpoolColumns.Names} FROM spool WHERE " + Active
+        + " AND shard = $1 AND destination = $2 AND tenant = $3 AND next_attempt > 0 AND next_attempt <= $4 "
+        + "ORDER BY next_attempt, id LIMIT $5";
+
     /// <summary>Of domain $1 in shard $5, accepted before $2 and without the marks $3.</summary>
     public const string ListLate =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE " + Active

@@ -20,9 +20,22 @@ internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore
     public ValueTask<ImmutableArray<SpoolRow>> ListDueAsync(
         QueueKey queue, DateTimeOffset until, int limit, CancellationToken cancellationToken) =>
         engine.ReadAsync(
-            session => session.ListAsync(
-                OutboundSql.ListDue, SpoolColumns.Read, (long)queue.Shard, queue.Domain, queue.Tenant.Value,
-                until.ToUnixTimeMilliseconds(), (long)limit),
+            async session =>
+            {
+                object[] values =
+                    [(long)queue.Shard, queue.Domain, queue.Tenant.Value, until.ToUnixTimeMilliseconds(), (long)limit];
+                var rows = await session.ListAsync(OutboundSql.ListDue, SpoolColumns.Read, values)
+                    .ConfigureAwait(false);
+                if (rows.Length == limit && rows.Any(static row => row.NextAttempt == DateTimeOffset.UnixEpoch))
+                {
+                    // New rows come first in the index, so a full page may hide retries that have waited longer.
+                    var retries = await session.ListAsync(OutboundSql.ListDueRetries, SpoolColumns.Read, values)
+                        .ConfigureAwait(false);
+                    rows = [.. rows.UnionBy(retries, static row => row.Id)];
+                }
+
+                return rows.OrderBy(static row => row.DueSince).Take(limit).ToImmutableArray();
+            },
             cancellationToken);
 
     public ValueTask<ImmutableArray<SpoolRow>> ListLateAsync(

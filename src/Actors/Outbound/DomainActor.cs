@@ -18,6 +18,11 @@ internal sealed record DomainParts(
 internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 {
     private const int TenantsMax = 1000;
+    private const int TenantsFirstRead = 8;
+
+    /// <summary>How often a busy domain asks the store whether deferred rows have become due.</summary>
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(30);
+
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan BudgetPause = TimeSpan.FromMilliseconds(100);
 
@@ -47,6 +52,12 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             _heard++;
             Rows(arrived.Queue)?.Arrived(arrived.Rows);
         });
+        On<OutboundProtocol.Retry>(retry =>
+        {
+            _heard++;
+            Rows(retry.Queue)?.Arrived([]);
+        });
+        On<OutboundProtocol.Refresh>(_ => Refresh());
         On<OutboundProtocol.RowsRead>(read =>
         {
             Rows(read.Queue)?.ReadEnded(read.Rows, read.IsAll);
@@ -82,7 +93,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         _parts.Courier.IsTroubledAsync(_domain).PipeTo(
             Self, useConfigureAwait: true, success: isNoted => new OutboundProtocol.TroubleRead(isNoted),
             failure: static _ => new OutboundProtocol.TroubleRead(IsNoted: true));
-        ReadQueues();
+        Refresh();
     }
 
     /// <summary>What has not been said whole yet is not sent; what has been is waited for by who sends it.</summary>
@@ -99,6 +110,15 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         handle(message);
         Work();
     });
+
+    private void Refresh()
+    {
+        Timers.StartSingleTimer("refresh", OutboundProtocol.Refresh.Instance, RefreshInterval);
+        if (!_isReadingQueues && !_isResting)
+        {
+            ReadQueues();
+        }
+    }
 
     private void OnQueuesRead(OutboundProtocol.QueuesRead read)
     {
@@ -125,7 +145,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             }
         }
 
-        if (!isAnyDue && !IsBusy)
+        if (!isAnyDue && !IsBusy && !_isResting)
         {
             Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, next, IsResting: false));
         }
@@ -339,7 +359,14 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     private async Task<ImmutableArray<QueueDue>> ReadQueuesAsync()
     {
         var first = new QueueKey(_domain, new TenantId(long.MinValue));
-        var queues = await _parts.Store.ListQueuesAsync(first, TenantsMax, CancellationToken.None);
+
+        // The list runs on into other domains, and most domains have few tenants: try a short page first.
+        var queues = await _parts.Store.ListQueuesAsync(first, TenantsFirstRead, CancellationToken.None);
+        if (queues.Length == TenantsFirstRead && queues[^1].Queue.Domain == _domain)
+        {
+            queues = await _parts.Store.ListQueuesAsync(first, TenantsMax, CancellationToken.None);
+        }
+
         return [.. queues.TakeWhile(due => due.Queue.Domain == _domain)];
     }
 }

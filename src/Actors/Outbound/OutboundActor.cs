@@ -34,11 +34,11 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
     public OutboundActor(DomainParts parts, IShardHomes homes)
     {
         (_parts, _homes) = (parts, homes);
-        On<OutboundProtocol.Arrived>(OnArrived);
+        On<OutboundProtocol.Arrived>(arrived => TellOrStart(arrived.Queue.Domain, arrived));
         On<OutboundProtocol.Retry>(retry =>
         {
-            _planned.Remove(retry.Domain);
-            Plan(retry.Domain, _parts.Time.GetUtcNow(), isResting: false);
+            _planned.Remove(retry.Queue.Domain);
+            TellOrStart(retry.Queue.Domain, retry);
         });
         On<OutboundProtocol.HomesArrived>(_ =>
         {
@@ -99,9 +99,8 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
         WakeInTime();
     });
 
-    private void OnArrived(OutboundProtocol.Arrived arrived)
+    private void TellOrStart(string domain, object message)
     {
-        var domain = arrived.Queue.Domain;
         if (!IsHome(domain))
         {
             return;
@@ -110,7 +109,7 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
         if (_active.TryGetValue(domain, out var active))
         {
             _active[domain] = active with { Told = active.Told + 1 };
-            active.Actor.Tell(arrived);
+            active.Actor.Tell(message);
         }
         else
         {

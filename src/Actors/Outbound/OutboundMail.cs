@@ -58,7 +58,7 @@ public sealed class OutboundMail
             shard => homes.Find(shard).Kind == HomeKind.Here);
         _actor = system.ActorOf(OutboundActor.Props(parts, homes), "outbound");
         tells.Here = (queue, rows) => _actor.Tell(new OutboundProtocol.Arrived(queue, rows));
-        tells.RetriedHere = domain => _actor.Tell(new OutboundProtocol.Retry(domain));
+        tells.RetriedHere = queue => _actor.Tell(new OutboundProtocol.Retry(queue));
     }
 
     /// <summary>Tries a domain now, whatever its hosts answered before.</summary>

@@ -12,7 +12,7 @@ internal static class OutboundProtocol
     public sealed record Arrived(QueueKey Queue, ImmutableArray<SpoolRow> Rows);
 
     /// <summary>An operator wants the domain tried now, whatever it answered before.</summary>
-    public sealed record Retry(string Domain);
+    public sealed record Retry(QueueKey Queue);
 
     /// <summary>This node has become the home of domains.</summary>
     public sealed record HomesArrived
@@ -63,6 +63,12 @@ internal static class OutboundProtocol
     public sealed record GoOn
     {
         public static readonly GoOn Instance = new();
+    }
+
+    /// <summary>Time for a domain's actor to read from the store what is due.</summary>
+    public sealed record Refresh
+    {
+        public static readonly Refresh Instance = new();
     }
 
     public sealed record IdleOver

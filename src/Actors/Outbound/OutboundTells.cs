@@ -37,7 +37,7 @@ public sealed class OutboundTells
     internal Action<QueueKey, ImmutableArray<SpoolRow>>? Here { get; set; }
 
     /// <summary>Hears of domains whose home is here and that an operator wants tried now.</summary>
-    internal Action<string>? RetriedHere { get; set; }
+    internal Action<QueueKey>? RetriedHere { get; set; }
 
     /// <summary>These rows are committed; those for mailboxes are passed over.</summary>
     internal void Committed(ImmutableArray<SpoolRow> rows)
@@ -62,7 +62,7 @@ public sealed class OutboundTells
         }
         else
         {
-            RetriedHere?.Invoke(queue.Domain);
+            RetriedHere?.Invoke(queue);
         }
     }
 
@@ -101,7 +101,7 @@ public sealed class OutboundTells
         {
             if (arrived.IsRetry)
             {
-                RetriedHere?.Invoke(queue.Domain);
+                RetriedHere?.Invoke(queue);
             }
             else
             {

@@ -72,4 +72,10 @@ public sealed record SpoolRow(
     public int Shard => Remote?.Queue.Shard ?? Mailbox.Shard;
 
     public bool IsParked => NextAttempt is null;
+
+    /// <summary>
+    /// When it became due. New rows are stored as due in 1970, so that no clock delays them; for those this is
+    /// the time of acceptance.
+    /// </summary>
+    public DateTimeOffset? DueSince => NextAttempt == DateTimeOffset.UnixEpoch ? Queued : NextAttempt;
 }

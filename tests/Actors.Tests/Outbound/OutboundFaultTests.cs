@@ -1,4 +1,5 @@
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using Xunit;
@@ -8,6 +9,8 @@ namespace MailCluster.Actors.Tests.Outbound;
 /// <summary>The outbound queue when domains are busy, parts fail, or an operator steps in.</summary>
 public sealed class OutboundFaultTests : IDisposable
 {
+    private static readonly RecipientEnd NotNow = new(RecipientFate.Deferred, new RemoteReply(451, "4.7.1", "Later"));
+
     private OutboundRun _run = new();
 
     public void Dispose() => _run.Dispose();
@@ -45,6 +48,32 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Equal(5, _run.Hosts.Transfers.Take(10).Count(transfer => transfer.Queue.Tenant.Value == 3));
     }
 
+    [Theory]
+    [InlineData(false, 340)]
+    [InlineData(true, 8)]
+    public void A_domain_that_is_never_idle_retries_deferred_mail(bool isByOperator, int seconds)
+    {
+        _run.Hosts.Time = TimeSpan.FromSeconds(1.5);
+        _run.Hosts.Judge = _ => NotNow;
+        Send("bob@a.test");
+        Pass(2);
+        _run.Hosts.Judge = _ => null;
+        if (isByOperator)
+        {
+            var row = RowOf("bob@a.test");
+            _run.Store.Spool.Write(new StoreOperation.DeferSpooled(row.Id, 1, _run.Scheduler.Time.GetUtcNow(), null));
+            _run.Queue.Retry(row.Remote!.Queue);
+        }
+
+        for (var i = 0; i < seconds; i++)
+        {
+            Send($"user{i}@a.test");
+            Pass(1);
+        }
+
+        Assert.Equal(1, _run.Hosts.Taken("bob@a.test"));
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();
@@ -63,4 +92,7 @@ public sealed class OutboundFaultTests : IDisposable
             Send($"user{i}.{tenant}@a.test", tenant);
         }
     }
+
+    private SpoolRow RowOf(string address) =>
+        _run.Store.Spool.Rows.Values.Single(row => row.Envelope.Recipient == address);
 }

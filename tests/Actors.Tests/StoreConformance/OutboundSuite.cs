@@ -164,6 +164,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.InRange(after, 1, 100 * 200);
         Assert.InRange(await Engine.CostAsync(OutboundSql.ListQueues, nextPage), 1, 100 * 200);
         Assert.InRange(await Engine.CostAsync(OutboundSql.ListDue, due), 1, 1000);
+        Assert.InRange(await Engine.CostAsync(OutboundSql.ListDueRetries, due), 1, 1000);
 
         async Task AddAsync(IEnumerable<QueueKey> queues)
         {
@@ -371,6 +372,20 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal([worse], await Store.Outbound.ListTroublesAsync(other.Domain, 10, Token));
         await Store.CommitAsync(new StoreOperation.ClearTrouble("remote.test"));
         Assert.Null(await Store.Outbound.FindTroubleAsync("remote.test", Token));
+    }
+
+    [Fact]
+    public async Task A_retry_goes_before_mail_that_was_accepted_after_it_became_due()
+    {
+        var body = Store.Body("text");
+        SpoolRow[] rows = [New(-1), New(1), New(2), New(3), Row(Queue, body)];
+        await Store.CommitAsync([body, .. rows.Select(Insert)]);
+
+        Assert.Equal(
+            [rows[0], rows[4], rows[1]], await Store.Outbound.ListDueAsync(Queue, Start.AddHours(1), 3, Token));
+
+        SpoolRow New(int minute) =>
+            Row(Queue, body) with { Queued = Start.AddMinutes(minute), NextAttempt = DateTimeOffset.UnixEpoch };
     }
 
     private static StoreOperation Insert(SpoolRow row) => new StoreOperation.InsertSpool(row);

@@ -61,7 +61,7 @@ public sealed class SimulatedOutbound(Func<IEnumerable<SpoolRow>> rows)
     public ImmutableArray<SpoolRow> ListDue(QueueKey queue, DateTimeOffset until, int limit) =>
     [
         .. Active().Where(row => row.Remote!.Queue == queue && row.NextAttempt <= until)
-            .OrderBy(row => row.NextAttempt).Take(limit),
+            .OrderBy(row => row.DueSince).Take(limit),
     ];
 
     public ImmutableArray<SpoolRow> ListLate(
