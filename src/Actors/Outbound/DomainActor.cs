@@ -217,7 +217,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             return null;
         }
 
-        var added = new TenantRows(queue, _parts.Options.RowsMax);
+        var added = new TenantRows(queue, _parts.Options.RowsMax, _parts.Time.GetUtcNow());
         _tenants.Add(added);
         return added;
     }

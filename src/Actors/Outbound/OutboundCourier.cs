@@ -32,6 +32,9 @@ internal sealed class OutboundCourier(
     /// <summary>Commits of a fact, half a second apart, before it is given up: the store is away for good.</summary>
     private const int FactAttemptsMax = 120;
 
+    /// <summary>Of those, how many wait for a report of success. Losing it is better than sending twice.</summary>
+    private const int ReportAttemptsMax = 10;
+
     private const int LatePage = 100;
     private static readonly TimeSpan FactPause = TimeSpan.FromMilliseconds(500);
 
@@ -231,7 +234,14 @@ internal sealed class OutboundCourier(
     {
         for (var attempt = 1; ; attempt++)
         {
-            var report = await reports.WriteAsync(ReportedAction.Relayed, successes);
+            var report = await TryReportAsync(ReportedAction.Relayed, successes);
+            if (report is null && attempt < ReportAttemptsMax)
+            {
+                await Task.Delay(FactPause, time, CancellationToken.None);
+                continue;
+            }
+
+            report ??= ReportMail.None;
             var outcome = await CommitAsync(null, [
                 .. report.Operations, .. rows.Select(static row => new StoreOperation.TakeSpooled(row.Id)),
             ]);
@@ -293,6 +303,20 @@ internal sealed class OutboundCourier(
         committed(failure.Rows);
         committed(delay.Rows);
         return true;
+    }
+
+    /// <returns>Null: the report could not be made, which is logged.</returns>
+    private async ValueTask<ReportMail?> TryReportAsync(ReportedAction action, List<ReportedCopy> copies)
+    {
+        try
+        {
+            return await reports.WriteAsync(action, copies);
+        }
+        catch (Exception failure)
+        {
+            OutboundLog.ReportFailed(log, failure, copies[0].Row.Body.Value);
+            return null;
+        }
     }
 
     private bool IsLate(SpoolRow row, DateTimeOffset now) =>

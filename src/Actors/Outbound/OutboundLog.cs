@@ -25,4 +25,7 @@ internal static partial class OutboundLog
 
     [LoggerMessage(2084, LogLevel.Debug, "A report for {Sender} reaches nobody: {Why}.")]
     public static partial void NoReport(ILogger log, string sender, string why);
+
+    [LoggerMessage(2087, LogLevel.Warning, "The report to the sender of body {Body} could not be made.")]
+    public static partial void ReportFailed(ILogger log, Exception failure, long body);
 }

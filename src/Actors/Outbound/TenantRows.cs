@@ -5,7 +5,7 @@ using MailCluster.Shared;
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>The rows of one queue that are in memory, and what is known of the others. For one actor.</summary>
-internal sealed class TenantRows(QueueKey queue, int most)
+internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset created)
 {
     private readonly Queue<SpoolRow> _waiting = new();
 
@@ -15,6 +15,8 @@ internal sealed class TenantRows(QueueKey queue, int most)
     // Ended while a read was under way, whose answer may still have them.
     private readonly HashSet<SpoolId> _ended = [];
     private bool _isStale;
+    private long _highestRead;
+    private readonly DateTimeOffset _knownSince = created;
 
     public QueueKey Queue => queue;
 
@@ -38,7 +40,7 @@ internal sealed class TenantRows(QueueKey queue, int most)
     /// <param name="rows">Empty: they are to be read.</param>
     public void Arrived(ImmutableArray<SpoolRow> rows)
     {
-        if (IsReading || HasMore || rows.IsEmpty || _waiting.Count + rows.Length > most)
+        if (IsReading || HasMore || rows.IsEmpty || _waiting.Count + rows.Length > most || rows.Any(MayBeOutdated))
         {
             HasMore = true;
             _isStale = IsReading;
@@ -58,6 +60,7 @@ internal sealed class TenantRows(QueueKey queue, int most)
         if (rows is { } found)
         {
             Add(found);
+            _highestRead = found.Aggregate(_highestRead, static (highest, row) => Math.Max(highest, row.Id.Value));
         }
 
         _ended.Clear();
@@ -85,14 +88,23 @@ internal sealed class TenantRows(QueueKey queue, int most)
         foreach (var row in rows)
         {
             _known.Remove(row.Id);
-            if (IsReading && isSettled)
+            if (IsReading)
             {
                 _ended.Add(row.Id);
             }
         }
 
-        HasMore |= !isSettled;
+        if (!isSettled)
+        {
+            // Some of them may be settled all the same: only a read that begins from now on can tell.
+            Arrived([]);
+        }
     }
+
+    /// <summary>
+    /// News of a commit can come after a read has found the row and it was sent. Such a row is taken from the store.
+    /// </summary>
+    private bool MayBeOutdated(SpoolRow row) => row.Id.Value <= _highestRead || row.Queued <= _knownSince;
 
     private void Add(ImmutableArray<SpoolRow> rows)
     {

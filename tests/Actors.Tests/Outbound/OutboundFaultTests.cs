@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -72,6 +73,63 @@ public sealed class OutboundFaultTests : IDisposable
         }
 
         Assert.Equal(1, _run.Hosts.Taken("bob@a.test"));
+    }
+
+    [Theory]
+    [InlineData(2, 1)]
+    [InlineData(1000, 0)]
+    public void A_report_that_fails_after_the_250_does_not_repeat_the_message(int failures, int reports)
+    {
+        (_run.Notify, _run.BodyReadsToFail) = (NotifyOn.Success, failures);
+        Send("bob@a.test");
+
+        Pass(60);
+
+        Assert.Equal((1, reports), (_run.Hosts.Taken("bob@a.test"), _run.Reports().Length));
+        Assert.Empty(_run.Store.Spool.Rows);
+    }
+
+    [Fact]
+    public void Late_news_of_a_row_that_was_read_and_sent_does_not_repeat_it()
+    {
+        Send("bob@a.test");
+        var first = RowOf("bob@a.test");
+        Pass(1);
+        var row = first with { Id = _run.Store.Spool.NextId(), Queued = _run.Scheduler.Time.GetUtcNow() };
+        _run.Store.Spool.Write(new StoreOperation.InsertSpool(row));
+        _run.Queue.Retry(row.Remote!.Queue);
+        Pass(1);
+        Assert.Equal(2, _run.Hosts.Transfers.Count);
+
+        _run.Tells.Committed([row]);
+        Pass(10);
+
+        Assert.Equal(2, _run.Hosts.Transfers.Count);
+    }
+
+    [Theory]
+    [InlineData(10, 0)]
+    [InlineData(120, 1)]
+    public void A_250_that_cannot_be_recorded_in_a_minute_counts_as_perhaps_twice(int failures, int twice)
+    {
+        var counted = 0L;
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, own) =>
+        {
+            if (instrument.Name == "mailcluster.outbound.perhaps_twice" && _run.Meters.Owns(instrument.Meter))
+            {
+                own.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<long>((_, value, _, _) => counted += value);
+        listener.Start();
+        Send("bob@a.test");
+        _run.Store.CommitsToFail = failures;
+
+        Pass(120);
+
+        Assert.Equal(twice, counted);
+        Assert.Equal(1 + twice, _run.Hosts.Taken("bob@a.test"));
     }
 
     private void Use(OutboundOptions options)

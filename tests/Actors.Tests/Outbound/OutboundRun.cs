@@ -71,8 +71,18 @@ internal sealed class OutboundRun : IDisposable
 
     public OutboundMail Queue { get; private set; }
 
+    public OutboundTells Tells { get; private set; }
+
+    public QuietMeters Meters => _meters;
+
+    /// <summary>NOTIFY= of the recipients of the next messages.</summary>
+    public NotifyOn Notify { get; set; }
+
+    /// <summary>So many of the next reads of a body for a report fail.</summary>
+    public int BodyReadsToFail { get; set; }
+
     /// <summary>A new process on the same store; of the one before nothing is written any more.</summary>
-    [MemberNotNull(nameof(Acceptor), nameof(Queue), nameof(Routes))]
+    [MemberNotNull(nameof(Acceptor), nameof(Queue), nameof(Routes), nameof(Tells))]
     public void Start()
     {
         SimulatedActors.Kill(_system);
@@ -91,7 +101,7 @@ internal sealed class OutboundRun : IDisposable
             _directory, new AccountOptions { ForwardsElsewhere = true }, Scheduler.Time, new AccountMetrics(_meters));
         var senders = new ForwardedSenders(new SenderRewriting([new byte[] { 1, 2, 3 }]), directory);
         Routes = new RecipientRoutes(directory, senders, Scheduler.Time);
-        var tells = new OutboundTells(null);
+        var tells = Tells = new OutboundTells(null);
         var spool = new Spool(
             system, region, Store.Spool, QuietSpool, new SpoolMetrics(_meters), NullLoggerFactory.Instance,
             elsewhere: new ElsewhereRows(
@@ -100,7 +110,7 @@ internal sealed class OutboundRun : IDisposable
             region, spool, Store, new DeliveryOptions(), Scheduler.Time, new DeliveryMetrics(_meters),
             NullLoggerFactory.Instance);
         var reports = new SenderReports(
-            Routes, new Bodies(Store), Store.Spool, "mx.example.test", _options, metrics, Scheduler.Time,
+            Routes, new Bodies(Store, this), Store.Spool, "mx.example.test", _options, metrics, Scheduler.Time,
             NullLoggerFactory.Instance);
         Queue = new OutboundMail(
             system, () => Hosts, Store.Spool, committer, reports, senders, spool, LoneHomes.Instance, tells, _options,
@@ -120,7 +130,7 @@ internal sealed class OutboundRun : IDisposable
             var path = new SmtpPath(address[..address.IndexOf('@')], address[(address.IndexOf('@') + 1)..]);
             var verdict = await Routes.ResolveAsync(path, from, new SendingParty(user, false), CancellationToken.None);
             var local = (RecipientVerdict.Local)verdict;
-            recipients.Add(new SmtpRecipient(path, local.Mailboxes) { Elsewhere = local.Elsewhere });
+            recipients.Add(new SmtpRecipient(path, local.Mailboxes) { Elsewhere = local.Elsewhere, Notify = Notify });
         }
 
         var transaction = new SmtpTransaction(
@@ -142,13 +152,19 @@ internal sealed class OutboundRun : IDisposable
     public void Dispose() => _meters.Dispose();
 
     /// <summary>The simulated store keeps no octets.</summary>
-    private sealed class Bodies(IBodyStore store) : IBodyStore
+    private sealed class Bodies(IBodyStore store, OutboundRun run) : IBodyStore
     {
         public BodyId NextId() => store.NextId();
 
         public ValueTask<int> ReadAsync(
             BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
         {
+            if (run.BodyReadsToFail > 0)
+            {
+                run.BodyReadsToFail--;
+                throw new StoreUnavailableException("The body cannot be read.");
+            }
+
             var part = Text.AsMemory((int)offset, Math.Min(destination.Length, Text.Length - (int)offset));
             part.CopyTo(destination);
             return ValueTask.FromResult(part.Length);
