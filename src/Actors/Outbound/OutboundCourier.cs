@@ -292,8 +292,7 @@ internal sealed class OutboundCourier(
             .. deferred.Select(copy => new StoreOperation.DeferSpooled(
                 copy.Row.Id, copy.Row.Attempts + 1, now + options.BackoffAfter(copy.Row.Attempts + 1),
                 $"{copy.Host}: {copy.Reply}")),
-            .. late.Select(static copy => new StoreOperation.MarkSpooled(
-                copy.Row.Id, copy.Row.Remote!.Marks | SpoolMarks.DelayTold)),
+            .. late.Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold)),
         ]);
         if (outcome != CommitOutcome.Committed)
         {
@@ -343,7 +342,7 @@ internal sealed class OutboundCourier(
                     .. report.Operations,
                     .. copies.Select(copy => isOver
                         ? (StoreOperation)new StoreOperation.TakeSpooled(copy.Row.Id)
-                        : new StoreOperation.MarkSpooled(copy.Row.Id, copy.Row.Remote!.Marks | SpoolMarks.DelayTold)),
+                        : new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold)),
                 ]);
                 if (outcome != CommitOutcome.Committed)
                 {

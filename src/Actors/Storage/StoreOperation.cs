@@ -147,8 +147,11 @@ public abstract record StoreOperation
     public sealed record DeferSpooled(SpoolId Id, int Attempts, DateTimeOffset? NextAttempt, string? LastError)
         : StoreOperation;
 
-    /// <summary>Notes what became of a copy for a host elsewhere. Nothing when it is gone.</summary>
-    public sealed record MarkSpooled(SpoolId Id, SpoolMarks Marks) : StoreOperation;
+    /// <summary>
+    /// Removes, then adds marks of a copy for a host elsewhere; its other marks stay. Nothing when it is gone.
+    /// </summary>
+    public sealed record MarkSpooled(SpoolId Id, SpoolMarks Added, SpoolMarks Removed = SpoolMarks.None)
+        : StoreOperation;
 
     /// <summary>
     /// A domain whose hosts cannot be reached: all that waits for it rests until then. Replaces what was noted before.

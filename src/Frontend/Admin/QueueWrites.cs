@@ -25,8 +25,7 @@ internal sealed class QueueWrites(
     public Task HoldAsync(ImmutableArray<SpoolRow> rows) => CommitAsync(
     [
         .. rows.Select(static row => new StoreOperation.DeferSpooled(row.Id, row.Attempts, null, row.LastError)),
-        .. rows.Select(static row => new StoreOperation.MarkSpooled(
-            row.Id, row.Remote!.Marks | SpoolMarks.HeldByOperator)),
+        .. rows.Select(static row => new StoreOperation.MarkSpooled(row.Id, SpoolMarks.HeldByOperator)),
     ]);
 
     /// <inheritdoc cref="MakeDueAsync"/>
@@ -37,7 +36,7 @@ internal sealed class QueueWrites(
         [
             .. rows.Select(row => Due(row, now) with { LastError = null }),
             .. rows.Select(static row => new StoreOperation.MarkSpooled(
-                row.Id, row.Remote!.Marks & ~(SpoolMarks.HeldByLimit | SpoolMarks.HeldByOperator))),
+                row.Id, Added: SpoolMarks.None, Removed: QueueOperations.Held)),
         ]);
         Wake(rows);
     }

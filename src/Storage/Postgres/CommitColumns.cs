@@ -96,7 +96,8 @@ internal sealed class CommitColumns
     public readonly List<int> SpoolMarks = [];
     public readonly List<string?> SpoolForwardedBy = [];
     public readonly List<long> MarkId = [];
-    public readonly List<int> MarkMarks = [];
+    public readonly List<int> MarkAdded = [];
+    public readonly List<int> MarkRemoved = [];
 
     /// <summary>One row for each user who sends: what he may have sent before it in that hour, and that day.</summary>
     public readonly List<long> SentAccount = [];
@@ -152,7 +153,7 @@ internal sealed class CommitColumns
         SpoolUser.Clear, SpoolQueued.Clear, SpoolAttempts.Clear, SpoolNext.Clear, SpoolError.Clear, SpoolTraits.Clear,
         SpoolNotify.Clear, SpoolOriginalRecipient.Clear, SpoolReturn.Clear, SpoolEnvelopeId.Clear,
         SpoolDestination.Clear, SpoolTenant.Clear, SpoolMarks.Clear, SpoolForwardedBy.Clear,
-        MarkId.Clear, MarkMarks.Clear, SentAccount.Clear,
+        MarkId.Clear, MarkAdded.Clear, MarkRemoved.Clear, SentAccount.Clear,
         SentHour.Clear, SentRecipients.Clear, SentHourMost.Clear, SentDayMost.Clear, DeferId.Clear,
         DeferAttempts.Clear, DeferNext.Clear, DeferError.Clear, DeleteMailbox.Clear, DeleteFolder.Clear,
         DeleteNumber.Clear, DeleteModSeq.Clear, RemovalMailbox.Clear, RemovalFolder.Clear, RemovalModSeq.Clear,

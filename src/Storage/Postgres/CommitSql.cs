@@ -133,8 +133,8 @@ internal static class CommitSql
         + "unnest($3::bigint[]) AS next_attempt, unnest($4::text[]) AS last_error) u WHERE s.id = u.id";
 
     public const string MarkSpooled =
-        "UPDATE spool s SET marks = u.marks FROM (SELECT unnest($1::bigint[]) AS id, unnest($2::int[]) AS marks) u "
-        + "WHERE s.id = u.id";
+        "UPDATE spool s SET marks = (s.marks & ~u.removed) | u.added FROM (SELECT unnest($1::bigint[]) AS id, "
+        + "unnest($2::int[]) AS added, unnest($3::int[]) AS removed) u WHERE s.id = u.id";
 
     // Held until the commit, so that what a user sends through several nodes is counted one after the other; in the
     // order of ids, so that nobody waits in a circle. A statement of its own: the next one sees what was committed

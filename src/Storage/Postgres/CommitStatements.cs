@@ -54,7 +54,8 @@ internal sealed class CommitStatements : IDisposable
             (() => c.DeferId.Count > 0, Command(
                 CommitSql.DeferSpooled, List(c.DeferId), List(c.DeferAttempts), List(c.DeferNext),
                 List(c.DeferError))),
-            (() => c.MarkId.Count > 0, Command(CommitSql.MarkSpooled, List(c.MarkId), List(c.MarkMarks))),
+            (() => c.MarkId.Count > 0, Command(
+                CommitSql.MarkSpooled, List(c.MarkId), List(c.MarkAdded), List(c.MarkRemoved))),
             (() => c.RemovalMailbox.Count > 0, Command(
                 isKept ? CommitSql.HideMessages : CommitSql.DeleteMessages, List(c.DeleteMailbox),
                 List(c.DeleteFolder), List(c.DeleteNumber), List(c.DeleteModSeq),

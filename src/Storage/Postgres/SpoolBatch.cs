@@ -3,8 +3,8 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// What a batch writes into the spool and counts of its senders, gathered so that each row is written once: of marks
-/// the last ones count, and what a user sends in several units is added up.
+/// What a batch writes into the spool and counts of its senders, gathered so that each row is written once: changes
+/// of marks are combined in their order, and what a user sends in several units is added up.
 /// </summary>
 internal sealed class SpoolBatch(CommitColumns columns)
 {
@@ -66,13 +66,15 @@ internal sealed class SpoolBatch(CommitColumns columns)
     {
         if (_marked.TryGetValue(marked.Id.Value, out var at))
         {
-            columns.MarkMarks[at] = (int)marked.Marks;
+            columns.MarkAdded[at] = (columns.MarkAdded[at] & ~(int)marked.Removed) | (int)marked.Added;
+            columns.MarkRemoved[at] |= (int)marked.Removed;
             return null;
         }
 
         _marked.Add(marked.Id.Value, columns.MarkId.Count);
         columns.MarkId.Add(marked.Id.Value);
-        columns.MarkMarks.Add((int)marked.Marks);
+        columns.MarkAdded.Add((int)marked.Added);
+        columns.MarkRemoved.Add((int)marked.Removed);
         return null;
     }
 

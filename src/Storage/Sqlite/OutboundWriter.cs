@@ -5,7 +5,7 @@ namespace MailCluster.Storage.Sqlite;
 /// <summary>The writes of what is noted for hosts elsewhere, inside a transaction that the caller holds.</summary>
 internal sealed class OutboundWriter(Database database)
 {
-    private readonly Statement _mark = database.Get("UPDATE spool SET marks = ? WHERE id = ?");
+    private readonly Statement _mark = database.Get("UPDATE spool SET marks = (marks & ~?) | ? WHERE id = ?");
     private readonly Statement _note = database.Get(OutboundSql.NoteTrouble.Replace('$', '?'));
     private readonly Statement _clear = database.Get(OutboundSql.ClearTrouble.Replace('$', '?'));
     private readonly Statement _sent = database.Get(OutboundSql.Sent.Replace('$', '?'));
@@ -15,8 +15,9 @@ internal sealed class OutboundWriter(Database database)
 
     public string? Mark(StoreOperation.MarkSpooled marked)
     {
-        _mark.Bind(1, (int)marked.Marks);
-        _mark.Bind(2, marked.Id.Value);
+        _mark.Bind(1, (int)marked.Removed);
+        _mark.Bind(2, (int)marked.Added);
+        _mark.Bind(3, marked.Id.Value);
         _mark.Run();
         return null;
     }

@@ -132,6 +132,22 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Equal(1 + twice, _run.Hosts.Taken("bob@a.test"));
     }
 
+    [Fact]
+    public void A_hold_during_an_attempt_survives_the_delay_notice()
+    {
+        Use(new() { DelayNotice = TimeSpan.FromSeconds(1) });
+        _run.Hosts.Time = TimeSpan.FromSeconds(2);
+        _run.Hosts.Judge = _ => NotNow;
+        Send("bob@a.test");
+        Pass(1);
+        _run.Store.Spool.Write(new StoreOperation.MarkSpooled(RowOf("bob@a.test").Id, SpoolMarks.HeldByOperator));
+
+        Pass(3600);
+
+        Assert.Single(_run.Hosts.Transfers);
+        Assert.Equal(SpoolMarks.HeldByOperator | SpoolMarks.DelayTold, RowOf("bob@a.test").Remote!.Marks);
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();

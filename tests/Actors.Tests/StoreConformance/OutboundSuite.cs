@@ -277,10 +277,10 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Marks_are_replaced_and_a_row_that_is_gone_needs_none()
+    public async Task Only_the_named_marks_change_and_a_row_that_is_gone_needs_none()
     {
         var body = Store.Body("text");
-        var row = Row(Queue, body, SpoolMarks.HeldByLimit);
+        var row = Row(Queue, body, SpoolMarks.HeldByLimit | SpoolMarks.RequiresTls);
         await Store.CommitAsync(body, Insert(row));
         Assert.Empty(await Store.Outbound.ListQueuesAsync(null, 10, Token));
 
@@ -288,9 +288,10 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
             CommitOutcome.Committed,
             await Store.CommitAsync(
                 Mark(row.Id, SpoolMarks.HeldByOperator), Mark(row.Id, SpoolMarks.DelayTold),
+                Mark(row.Id, SpoolMarks.None) with { Removed = SpoolMarks.HeldByLimit | SpoolMarks.HeldByOperator },
                 Mark(new SpoolId(4711), SpoolMarks.DelayTold)));
 
-        var marked = row with { Remote = new(Queue, SpoolMarks.DelayTold) };
+        var marked = row with { Remote = new(Queue, SpoolMarks.DelayTold | SpoolMarks.RequiresTls) };
         Assert.Equal(marked, await Store.Spool.FindAsync(row.Id, Token));
         Assert.Equal([marked], await Store.Outbound.ListDueAsync(Queue, Start, 10, Token));
     }

@@ -88,7 +88,8 @@ internal sealed class MailRows
                     break;
                 case StoreOperation.MarkSpooled marked
                     when _spool.TryGetValue(marked.Id.Value, out var row) && row.Remote is { } remote:
-                    _spool[row.Id.Value] = row with { Remote = remote with { Marks = marked.Marks } };
+                    var marks = (remote.Marks & ~marked.Removed) | marked.Added;
+                    _spool[row.Id.Value] = row with { Remote = remote with { Marks = marks } };
                     break;
                 default:
                     Outbound.Write(operation);

@@ -53,7 +53,8 @@ public sealed class SimulatedSpool : ISpoolStore, IOutboundStore
                 break;
             case StoreOperation.MarkSpooled marked
                 when Rows.TryGetValue(marked.Id, out var row) && row.Remote is { } remote:
-                Rows[row.Id] = row with { Remote = remote with { Marks = marked.Marks } };
+                var marks = (remote.Marks & ~marked.Removed) | marked.Added;
+                Rows[row.Id] = row with { Remote = remote with { Marks = marks } };
                 break;
             default:
                 Outbound.Write(operation);
