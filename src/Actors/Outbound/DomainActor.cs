@@ -57,6 +57,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             _heard++;
             Rows(retry.Queue)?.Arrived([]);
         });
+        On<OutboundProtocol.Withdrawn>(withdrawn => Rows(withdrawn.Queue)?.Reload(_parts.Time.GetUtcNow()));
         On<OutboundProtocol.Refresh>(_ => Refresh());
         On<OutboundProtocol.RowsRead>(read =>
         {
@@ -114,6 +115,12 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     private void Refresh()
     {
         Timers.StartSingleTimer("refresh", OutboundProtocol.Refresh.Instance, RefreshInterval);
+        foreach (var rows in _tenants.Where(static rows => rows.HasWaiting))
+        {
+            // News of a hold or removal at another node can get lost.
+            rows.Reload(_parts.Time.GetUtcNow());
+        }
+
         if (!_isReadingQueues && !_isResting)
         {
             ReadQueues();

@@ -40,6 +40,13 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
             _planned.Remove(retry.Queue.Domain);
             TellOrStart(retry.Queue.Domain, retry);
         });
+        On<OutboundProtocol.Withdrawn>(withdrawn =>
+        {
+            if (_active.TryGetValue(withdrawn.Queue.Domain, out var active))
+            {
+                active.Actor.Tell(withdrawn);
+            }
+        });
         On<OutboundProtocol.HomesArrived>(_ =>
         {
             _leaving = [];

@@ -59,10 +59,14 @@ public sealed class OutboundMail
         _actor = system.ActorOf(OutboundActor.Props(parts, homes), "outbound");
         tells.Here = (queue, rows) => _actor.Tell(new OutboundProtocol.Arrived(queue, rows));
         tells.RetriedHere = queue => _actor.Tell(new OutboundProtocol.Retry(queue));
+        tells.WithdrawnHere = queue => _actor.Tell(new OutboundProtocol.Withdrawn(queue));
     }
 
     /// <summary>Tries a domain now, whatever its hosts answered before.</summary>
     public void Retry(QueueKey queue) => _tells.Retry(queue);
+
+    /// <summary>Call after rows were held or removed, so that the home does not send them from its memory.</summary>
+    public void Withdrawn(QueueKey queue) => _tells.Withdrawn(queue);
 
     /// <summary>This node has become the home of domains.</summary>
     internal void HomesArrived() => _actor?.Tell(OutboundProtocol.HomesArrived.Instance);

@@ -14,6 +14,9 @@ internal static class OutboundProtocol
     /// <summary>An operator wants the domain tried now, whatever it answered before.</summary>
     public sealed record Retry(QueueKey Queue);
 
+    /// <summary>An operator has held or removed rows of the queue.</summary>
+    public sealed record Withdrawn(QueueKey Queue);
+
     /// <summary>This node has become the home of domains.</summary>
     public sealed record HomesArrived
     {

@@ -39,6 +39,9 @@ public sealed class OutboundTells
     /// <summary>Hears of domains whose home is here and that an operator wants tried now.</summary>
     internal Action<QueueKey>? RetriedHere { get; set; }
 
+    /// <summary>Hears of queues whose home is here and of which an operator has held or removed rows.</summary>
+    internal Action<QueueKey>? WithdrawnHere { get; set; }
+
     /// <summary>These rows are committed; those for mailboxes are passed over.</summary>
     internal void Committed(ImmutableArray<SpoolRow> rows)
     {
@@ -63,6 +66,22 @@ public sealed class OutboundTells
         else
         {
             RetriedHere?.Invoke(queue);
+        }
+    }
+
+    /// <summary>Rows were held or removed. If this tell is lost, the home finds out at its next refresh.</summary>
+    internal void Withdrawn(QueueKey queue)
+    {
+        if (_asks?.Homes.Find(new ShardId(0, queue.Shard)) is { Kind: HomeKind.There } home)
+        {
+            _asks.Tell(home.Peer, new Envelope
+            {
+                OutboundArrived = new() { Domain = queue.Domain, Tenant = queue.Tenant.Value, IsWithdrawn = true },
+            });
+        }
+        else
+        {
+            WithdrawnHere?.Invoke(queue);
         }
     }
 
@@ -99,7 +118,11 @@ public sealed class OutboundTells
         // A home that has just changed is told by itself when it looks.
         if (_asks!.Homes.Find(new ShardId(0, queue.Shard)).Kind == HomeKind.Here)
         {
-            if (arrived.IsRetry)
+            if (arrived.IsWithdrawn)
+            {
+                WithdrawnHere?.Invoke(queue);
+            }
+            else if (arrived.IsRetry)
             {
                 RetriedHere?.Invoke(queue);
             }

@@ -16,7 +16,8 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
     private readonly HashSet<SpoolId> _ended = [];
     private bool _isStale;
     private long _highestRead;
-    private readonly DateTimeOffset _knownSince = created;
+    private DateTimeOffset _knownSince = created;
+    private bool _discardsRead;
 
     public QueueKey Queue => queue;
 
@@ -50,6 +51,18 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
         Add(rows);
     }
 
+    /// <summary>Drops the waiting rows, and the result of a read under way, to read them from the store anew.</summary>
+    public void Reload(DateTimeOffset now)
+    {
+        while (_waiting.TryDequeue(out var row))
+        {
+            _known.Remove(row.Id);
+        }
+
+        (_knownSince, _discardsRead) = (now, IsReading);
+        Arrived([]);
+    }
+
     public void ReadBegins() => (IsReading, _isStale, HasMore) = (true, false, false);
 
     /// <param name="rows">Null: the store could not be read.</param>
@@ -57,12 +70,13 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
     {
         IsReading = false;
         HasMore = rows is null || !isAll || _isStale;
-        if (rows is { } found)
+        if (rows is { } found && !_discardsRead)
         {
             Add(found);
             _highestRead = found.Aggregate(_highestRead, static (highest, row) => Math.Max(highest, row.Id.Value));
         }
 
+        _discardsRead = false;
         _ended.Clear();
     }
 

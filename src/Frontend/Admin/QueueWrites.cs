@@ -22,11 +22,15 @@ internal sealed class QueueWrites(
     }
 
     /// <inheritdoc cref="MakeDueAsync"/>
-    public Task HoldAsync(ImmutableArray<SpoolRow> rows) => CommitAsync(
-    [
-        .. rows.Select(static row => new StoreOperation.DeferSpooled(row.Id, row.Attempts, null, row.LastError)),
-        .. rows.Select(static row => new StoreOperation.MarkSpooled(row.Id, SpoolMarks.HeldByOperator)),
-    ]);
+    public async Task HoldAsync(ImmutableArray<SpoolRow> rows)
+    {
+        await CommitAsync(
+        [
+            .. rows.Select(static row => new StoreOperation.DeferSpooled(row.Id, row.Attempts, null, row.LastError)),
+            .. rows.Select(static row => new StoreOperation.MarkSpooled(row.Id, SpoolMarks.HeldByOperator)),
+        ]);
+        Withdraw(rows);
+    }
 
     /// <inheritdoc cref="MakeDueAsync"/>
     public async Task ReleaseAsync(ImmutableArray<SpoolRow> rows)
@@ -53,12 +57,23 @@ internal sealed class QueueWrites(
                 : ReportMail.None;
             await CommitAsync(
                 [.. report.Operations, .. message.Select(static row => new StoreOperation.TakeSpooled(row.Id))]);
+            Withdraw(message);
             delivery.Committed(report.Rows);
         }
     }
 
     private static StoreOperation.DeferSpooled Due(SpoolRow row, DateTimeOffset now) =>
         new(row.Id, row.Attempts, now, row.LastError);
+
+    /// <summary>The home of a domain may have these rows in memory, unless they were held already.</summary>
+    private void Withdraw(IEnumerable<SpoolRow> rows)
+    {
+        foreach (var queue in rows.Where(static row => row.Remote is { IsHeld: false })
+            .Select(static row => row.Remote!.Queue).Distinct())
+        {
+            outbound.Withdrawn(queue);
+        }
+    }
 
     private void Wake(ImmutableArray<SpoolRow> rows)
     {

@@ -148,6 +148,30 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Equal(SpoolMarks.HeldByOperator | SpoolMarks.DelayTold, RowOf("bob@a.test").Remote!.Marks);
     }
 
+    [Theory]
+    [InlineData(true, 5)]
+    [InlineData(false, 40)]
+    public void Rows_that_are_held_or_removed_while_they_wait_in_memory_do_not_leave(bool isHomeTold, int ahead)
+    {
+        Use(new() { TransfersPerDomain = 1 });
+        _run.Hosts.Time = TimeSpan.FromSeconds(1);
+        SendMany(ahead);
+        Send("held@a.test");
+        Send("removed@a.test");
+        Pass(3.5);
+        _run.Store.Spool.Write(new StoreOperation.MarkSpooled(RowOf("held@a.test").Id, SpoolMarks.HeldByOperator));
+        _run.Store.Spool.Write(new StoreOperation.TakeSpooled(RowOf("removed@a.test").Id));
+        if (isHomeTold)
+        {
+            _run.Queue.Withdrawn(RowOf("held@a.test").Remote!.Queue);
+        }
+
+        Pass(120);
+
+        Assert.Equal(ahead, _run.Hosts.Transfers.Count);
+        Assert.Equal("held@a.test", Assert.Single(_run.Store.Spool.Rows).Value.Envelope.Recipient);
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();
