@@ -164,8 +164,8 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         rows?.Ended(ended.Rows, ended.End is SendEnd.Settled);
         switch (ended.End)
         {
-            case SendEnd.Settled:
-                _pace.Succeeded();
+            case SendEnd.Settled settled:
+                _pace.Answered(settled.IsSlowedDown);
                 rows?.RestsUntil = default;
                 if (_isTroubleNoted)
                 {

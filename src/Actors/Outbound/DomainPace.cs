@@ -2,7 +2,7 @@ namespace MailCluster.Actors.Outbound;
 
 /// <summary>
 /// How many messages go to a domain at once: one more with each success, half as many when its hosts take no further
-/// connection, and none for the time being when nothing gets through.
+/// connection or defer a message, and none for the time being when nothing gets through.
 /// </summary>
 /// <param name="most">At once.</param>
 /// <param name="perMinute">0: no limit.</param>
@@ -49,12 +49,13 @@ internal sealed class DomainPace(int most, int perMinute)
         _begunInMinute = Math.Max(0, _begunInMinute - 1);
     }
 
-    public void Succeeded()
+    /// <param name="isSlowedDown">As in <see cref="SendEnd.Settled"/>.</param>
+    public void Answered(bool isSlowedDown)
     {
         UnderWay--;
         _succeededSince++;
         _isDoubted = false;
-        _allowed = Math.Min(_allowed + 1, most);
+        _allowed = isSlowedDown ? Math.Max(1, _allowed / 2) : Math.Min(_allowed + 1, most);
     }
 
     /// <summary>No host could be spoken to.</summary>

@@ -226,7 +226,8 @@ internal sealed class OutboundCourier(
             isWritten &= await PutOffAsync(refused, deferred, now);
         }
 
-        return isWritten ? SendEnd.Settled.Instance : SendEnd.Untouched.Instance;
+        var isSlowedDown = deferred.Exists(copy => taken.Count == 0 || copy.Reply.Code == 421);
+        return isWritten ? new SendEnd.Settled(isSlowedDown) : SendEnd.Untouched.Instance;
     }
 
     /// <summary>The host has them. Until that is written, a crash has them sent once more.</summary>

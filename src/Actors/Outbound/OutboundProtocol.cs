@@ -94,10 +94,8 @@ internal abstract record SendEnd
     }
 
     /// <summary>What the host said is in the store.</summary>
-    public sealed record Settled : SendEnd
-    {
-        public static readonly Settled Instance = new();
-    }
+    /// <param name="IsSlowedDown">The host said 421, or deferred recipients and took none.</param>
+    public sealed record Settled(bool IsSlowedDown) : SendEnd;
 
     public sealed record Unreachable(string Host, RemoteReply Reply) : SendEnd;
 

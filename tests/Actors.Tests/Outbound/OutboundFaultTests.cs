@@ -172,6 +172,41 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Equal("held@a.test", Assert.Single(_run.Store.Spool.Rows).Value.Envelope.Recipient);
     }
 
+    [Fact]
+    public void A_host_that_defers_gets_fewer_messages_at_once_until_it_takes_them_again()
+    {
+        _run.Hosts.Time = TimeSpan.FromSeconds(1);
+        SendMany(400);
+        Pass(6);
+        Assert.InRange(_run.Hosts.UnderWay, 15, 20);
+
+        _run.Hosts.Judge = _ => NotNow;
+        Pass(3);
+        Assert.Equal(1, _run.Hosts.UnderWay);
+
+        _run.Hosts.Judge = _ => null;
+        Pass(7);
+        Assert.InRange(_run.Hosts.UnderWay, 15, 20);
+    }
+
+    [Fact]
+    public void One_deferral_halves_the_pace()
+    {
+        var pace = new DomainPace(most: 20, perMinute: 0);
+        for (var i = 0; i <= 20; i++)
+        {
+            pace.Begun(default);
+            pace.Answered(isSlowedDown: i == 20);
+        }
+
+        while (pace.Room(default) is null)
+        {
+            pace.Begun(default);
+        }
+
+        Assert.Equal(10, pace.UnderWay);
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();
