@@ -152,7 +152,8 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             }
         }
 
-        if (!isAnyDue && !IsBusy && !_isResting)
+        // The count of the minute lives in this actor, so it stays until the minute is over.
+        if (!isAnyDue && !IsBusy && !_isResting && !_pace.IsCounting(now))
         {
             Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, next, IsResting: false));
         }

@@ -31,6 +31,9 @@ internal sealed class DomainPace(int most, int perMinute)
             : null;
     }
 
+    /// <summary>Messages have been counted against a limit whose minute is not over.</summary>
+    public bool IsCounting(DateTimeOffset now) => perMinute > 0 && _begunInMinute > 0 && now - _minuteBegan < Minute;
+
     public void Begun(DateTimeOffset now)
     {
         UnderWay++;

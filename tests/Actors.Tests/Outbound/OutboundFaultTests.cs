@@ -207,6 +207,22 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Equal(10, pace.UnderWay);
     }
 
+    [Fact]
+    public void The_rate_of_a_domain_holds_over_tenants_and_idle_seconds()
+    {
+        Use(new() { MessagesPerDomainAndMinute = 10 });
+        SendMany(8, tenant: 2);
+        Pass(20);
+        SendMany(20, tenant: 3);
+
+        Pass(30);
+        Assert.Equal(10, _run.Hosts.Transfers.Count);
+        Pass(60);
+        Assert.Equal(20, _run.Hosts.Transfers.Count);
+        Pass(60);
+        Assert.Equal(28, _run.Hosts.Transfers.Count);
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();
