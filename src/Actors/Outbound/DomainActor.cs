@@ -162,7 +162,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     private void OnTransferEnded(OutboundProtocol.TransferEnded ended)
     {
         var rows = Rows(ended.Queue);
-        rows?.Ended(ended.Rows, ended.End is SendEnd.Settled);
+        rows?.Ended(ended.Rows, ended.End is SendEnd.Settled or SendEnd.Deferred);
         switch (ended.End)
         {
             case SendEnd.Settled settled:
@@ -181,6 +181,9 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
                     Rest(unreachable);
                 }
 
+                break;
+            case SendEnd.Deferred:
+                _pace.Ended();
                 break;
             case SendEnd.Untouched:
                 _pace.Ended();
@@ -321,7 +324,11 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         _pace.Begun(_parts.Time.GetUtcNow());
         SendAsync(from.Queue, rows, _leaving.Token).PipeTo(
             Self, useConfigureAwait: true, success: end => new OutboundProtocol.TransferEnded(from.Queue, rows, end),
-            failure: _ => new OutboundProtocol.TransferEnded(from.Queue, rows, SendEnd.Untouched.Instance));
+            failure: failure =>
+            {
+                _parts.Courier.SendFailed(failure, rows);
+                return new OutboundProtocol.TransferEnded(from.Queue, rows, SendEnd.Untouched.Instance);
+            });
     }
 
     private async Task<SendEnd> SendAsync(QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving)

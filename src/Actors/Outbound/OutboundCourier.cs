@@ -44,6 +44,9 @@ internal sealed class OutboundCourier(
     /// <summary>As long as a host may take to answer the end of a message (RFC 5321 §4.5.3.2.6).</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMinutes(10);
 
+    private static readonly RemoteReply LocalFault =
+        new(0, "4.3.0", "This server could not read or send the message; its log says why");
+
     private readonly Lock _gate = new();
     private readonly SortedDictionary<long, SpoolRow> _underWay = [];
 
@@ -118,9 +121,15 @@ internal sealed class OutboundCourier(
 
             end = await transport.SendAsync(TransferOf(queue, rows, sender), leaving);
         }
-        catch (Exception failure) when (failure is StoreUnavailableException or OperationCanceledException)
+        catch (OperationCanceledException) when (leaving.IsCancellationRequested)
         {
             return SendEnd.Untouched.Instance;
+        }
+        catch (Exception failure)
+        {
+            // If the whole store is away this cannot be written either, and the rows stay as they are.
+            SendFailed(failure, rows);
+            return await DeferAsync(rows, "", LocalFault);
         }
 
         switch (end)
@@ -177,6 +186,17 @@ internal sealed class OutboundCourier(
 
         return next;
     }
+
+    /// <summary>Records a failed attempt as after a 4yz reply, with back-off, delay notice and expiry.</summary>
+    public async Task<SendEnd> DeferAsync(ImmutableArray<SpoolRow> rows, string host, RemoteReply why)
+    {
+        var deferred = new RecipientEnd(RecipientFate.Deferred, why);
+        var end = await SettleAsync(rows, new(host, [.. rows.Select(_ => deferred)], PassesReportsOn: false));
+        return end is SendEnd.Settled ? SendEnd.Deferred.Instance : end;
+    }
+
+    public void SendFailed(Exception failure, ImmutableArray<SpoolRow> rows) =>
+        OutboundLog.SendFailed(log, failure, rows[0].Body.Value, rows[0].Remote!.Queue.Domain);
 
     public void ReadFailed(Exception failure) => OutboundLog.NotRead(log, failure);
 
@@ -285,14 +305,28 @@ internal sealed class OutboundCourier(
         }
 
         var late = deferred.Where(copy => IsLate(copy.Row, now)).ToList();
-        var failure = await reports.WriteAsync(ReportedAction.Failed, refused);
-        var delay = await reports.WriteAsync(ReportedAction.Delayed, late);
+        var failure = await TryReportAsync(ReportedAction.Failed, refused);
+        if (failure is null)
+        {
+            // No row is dropped without its report: these get another attempt.
+            deferred = [.. deferred, .. refused];
+            refused = [];
+            failure = ReportMail.None;
+        }
+
+        var delay = await TryReportAsync(ReportedAction.Delayed, late);
+        if (delay is null)
+        {
+            late.Clear();
+            delay = ReportMail.None;
+        }
+
         var outcome = await CommitAsync(guard, [
             .. failure.Operations, .. delay.Operations,
             .. refused.Select(static copy => new StoreOperation.TakeSpooled(copy.Row.Id)),
             .. deferred.Select(copy => new StoreOperation.DeferSpooled(
                 copy.Row.Id, copy.Row.Attempts + 1, now + options.BackoffAfter(copy.Row.Attempts + 1),
-                $"{copy.Host}: {copy.Reply}")),
+                copy.Host.Length > 0 ? $"{copy.Host}: {copy.Reply}" : copy.Reply.ToString())),
             .. late.Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold)),
         ]);
         if (outcome != CommitOutcome.Committed)

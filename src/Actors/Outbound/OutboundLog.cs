@@ -28,4 +28,7 @@ internal static partial class OutboundLog
 
     [LoggerMessage(2087, LogLevel.Warning, "The report to the sender of body {Body} could not be made.")]
     public static partial void ReportFailed(ILogger log, Exception failure, long body);
+
+    [LoggerMessage(2088, LogLevel.Warning, "Sending body {Body} to {Domain} failed on this node; it is tried again.")]
+    public static partial void SendFailed(ILogger log, Exception failure, long body, string domain);
 }

@@ -97,6 +97,12 @@ internal abstract record SendEnd
     /// <param name="IsSlowedDown">The host said 421, or deferred recipients and took none.</param>
     public sealed record Settled(bool IsSlowedDown) : SendEnd;
 
+    /// <summary>A failed attempt is in the store, for a reason that says nothing of the domain's hosts.</summary>
+    public sealed record Deferred : SendEnd
+    {
+        public static readonly Deferred Instance = new();
+    }
+
     public sealed record Unreachable(string Host, RemoteReply Reply) : SendEnd;
 
     /// <summary>The rows are as they were: the store did not answer, or no host was asked.</summary>

@@ -223,6 +223,40 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Equal(28, _run.Hosts.Transfers.Count);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_message_that_fails_on_this_node_backs_off_and_expires_while_others_leave(bool isUnreadable)
+    {
+        Use(new() { Lifetime = TimeSpan.FromHours(1) });
+        Exception failure = isUnreadable ? new StoreUnavailableException("No chunk.") : new FormatException();
+        _run.Hosts.Judge = address => address == "bad@a.test" ? throw failure : null;
+        Send("bad@a.test");
+        Pass(1);
+        Send("bob@a.test");
+        Pass(1);
+        Assert.Equal((1, 1), (RowOf("bad@a.test").Attempts, _run.Hosts.Taken("bob@a.test")));
+
+        Pass(7200);
+
+        Assert.Contains("Action: failed", Assert.Single(_run.Reports()), StringComparison.Ordinal);
+        Assert.Empty(_run.Store.Spool.Rows);
+    }
+
+    [Fact]
+    public void A_refusal_whose_report_cannot_be_made_is_tried_again_after_the_back_off()
+    {
+        _run.Hosts.Judge = _ => new(RecipientFate.Refused, new RemoteReply(550, "5.1.1", "User unknown"));
+        _run.BodyReadsToFail = 1;
+        Send("bob@a.test");
+        Pass(60);
+        Assert.Equal(1, RowOf("bob@a.test").Attempts);
+
+        Pass(300);
+
+        Assert.Single(_run.Reports());
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();
