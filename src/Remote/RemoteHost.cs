@@ -84,4 +84,7 @@ public interface IRouteFinder
 {
     /// <summary>Keeps answers as long as they may be kept.</summary>
     ValueTask<RouteAnswer> FindAsync(QueueKey queue, CancellationToken cancellationToken);
+
+    /// <inheritdoc cref="IRemoteTransport.HasOwnRoute"/>
+    bool HasOwnRoute(QueueKey queue) => false;
 }

@@ -42,11 +42,12 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     private bool _isIdling;
     private bool _isTroubleNoted;
     private DateTimeOffset _goesOn;
+    private DateTimeOffset? _restsUntil;
 
     public DomainActor(string domain, DomainParts parts)
     {
         (_domain, _parts) = (domain, parts);
-        _pace = new DomainPace(parts.Options.TransfersPerDomain, parts.Options.MessagesPerDomainAndMinute);
+        _pace = NewPace();
         On<OutboundProtocol.Arrived>(arrived =>
         {
             _heard++;
@@ -55,6 +56,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         On<OutboundProtocol.Retry>(retry =>
         {
             _heard++;
+            Rows(retry.Queue)?.RouteFailure = null;
             Rows(retry.Queue)?.Arrived([]);
         });
         On<OutboundProtocol.Withdrawn>(withdrawn => Rows(withdrawn.Queue)?.Reload(_parts.Time.GetUtcNow()));
@@ -76,15 +78,14 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
                 ReadQueues();
             }
         });
-        Receive<OutboundProtocol.Rested>(rested =>
-            Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, rested.Until, IsResting: true)));
+        On<OutboundProtocol.Rested>(rested => _restsUntil = rested.Until);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     private bool IsBusy =>
-        _pace.UnderWay > 0 || _isReadingQueues || _isPaused
-        || _tenants.Exists(static rows => rows.HasWaiting || rows.HasMore || rows.IsReading);
+        _isReadingQueues || _isPaused
+        || _tenants.Exists(static rows => !rows.IsIdle || rows.HasMore || rows.IsReading);
 
     public static Props Props(string domain, DomainParts parts) =>
         Akka.Actor.Props.Create(() => new DomainActor(domain, parts));
@@ -111,6 +112,8 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         handle(message);
         Work();
     });
+
+    private DomainPace NewPace() => new(_parts.Options.TransfersPerDomain, _parts.Options.MessagesPerDomainAndMinute);
 
     private void Refresh()
     {
@@ -153,7 +156,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         }
 
         // The count of the minute lives in this actor, so it stays until the minute is over.
-        if (!isAnyDue && !IsBusy && !_isResting && !_pace.IsCounting(now))
+        if (!isAnyDue && !IsBusy && !_isResting && !_tenants.Exists(rows => rows.Pace.IsCounting(now)))
         {
             Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, next, IsResting: false));
         }
@@ -161,14 +164,15 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 
     private void OnTransferEnded(OutboundProtocol.TransferEnded ended)
     {
-        var rows = Rows(ended.Queue);
-        rows?.Ended(ended.Rows, ended.End is SendEnd.Settled or SendEnd.Deferred);
+        // A tenant with rows under way is never dropped from the list.
+        var rows = Rows(ended.Queue)!;
+        rows.Ended(ended.Rows, ended.End is SendEnd.Settled or SendEnd.Deferred);
         switch (ended.End)
         {
             case SendEnd.Settled settled:
-                _pace.Answered(settled.IsSlowedDown);
-                rows?.RestsUntil = default;
-                if (_isTroubleNoted)
+                rows.Pace.Answered(settled.IsSlowedDown);
+                rows.RestsUntil = default;
+                if (_isTroubleNoted && rows.Pace == _pace)
                 {
                     _isTroubleNoted = false;
                     _parts.Courier.ClearTrouble(_domain);
@@ -176,23 +180,35 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 
                 break;
             case SendEnd.Unreachable unreachable:
-                if (_pace.Failed())
+                if (rows.Pace.Failed())
                 {
-                    Rest(unreachable);
+                    OnUnreachable(rows, unreachable);
                 }
 
                 break;
             case SendEnd.Deferred:
-                _pace.Ended();
+                rows.Pace.Ended();
                 break;
             case SendEnd.Untouched:
-                _pace.Ended();
+                rows.Pace.Ended();
                 _isPaused = true;
                 break;
             case SendEnd.TooMany:
-                _pace.Ended();
-                rows?.RestsUntil = _parts.Time.GetUtcNow() + RatePause;
+                rows.Pace.Ended();
+                rows.RestsUntil = _parts.Time.GetUtcNow() + RatePause;
                 break;
+        }
+    }
+
+    private void OnUnreachable(TenantRows rows, SendEnd.Unreachable unreachable)
+    {
+        if (rows.Pace == _pace)
+        {
+            Rest(unreachable);
+        }
+        else
+        {
+            rows.RouteFailure = (unreachable, _parts.Time.GetUtcNow() + _parts.Options.MinBackoff);
         }
     }
 
@@ -228,13 +244,22 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             return null;
         }
 
-        var added = new TenantRows(queue, _parts.Options.RowsMax, _parts.Time.GetUtcNow());
+        var added = new TenantRows(queue, _parts.Options.RowsMax, _parts.Time.GetUtcNow())
+        {
+            Pace = _parts.Courier.HasOwnRoute(queue) ? NewPace() : _pace,
+        };
         _tenants.Add(added);
         return added;
     }
 
     private void Work()
     {
+        // Transfers over tenants' own routes end first: the next actor of the domain would repeat them.
+        if (_restsUntil is { } until && _tenants.TrueForAll(static rows => rows.Pace.UnderWay == 0))
+        {
+            Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, until, IsResting: true));
+        }
+
         if (_isResting || !_parts.IsHome(new ShardId(0, QueueKey.ShardOf(_domain))))
         {
             return;
@@ -257,16 +282,6 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 
         while (NextInTurn(now) is { } rows)
         {
-            if (_pace.Room(now) is { } wait)
-            {
-                if (wait > TimeSpan.Zero)
-                {
-                    GoOnAfter(wait);
-                }
-
-                return;
-            }
-
             if (_parts.Budget.TryTake(rows.Queue.Tenant))
             {
                 Send(rows);
@@ -283,6 +298,10 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             if (rows.RestsUntil > now && (rows.HasWaiting || rows.HasMore))
             {
                 GoOnAfter(rows.RestsUntil - now);
+            }
+            else if (rows.HasWaiting && rows.Pace.Room(now) is { Ticks: > 0 } wait)
+            {
+                GoOnAfter(wait);
             }
         }
 
@@ -307,10 +326,10 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     {
         for (var step = 1; step <= _tenants.Count; step++)
         {
-            var index = (_turn + step) % _tenants.Count;
-            if (_tenants[index].HasWaiting && _tenants[index].RestsUntil <= now)
+            var rows = _tenants[(_turn + step) % _tenants.Count];
+            if (rows.HasWaiting && rows.RestsUntil <= now && rows.Pace.Room(now) is null)
             {
-                return _tenants[index];
+                return rows;
             }
         }
 
@@ -321,8 +340,10 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     {
         _turn = _tenants.IndexOf(from);
         var rows = from.Take(_parts.Options.RecipientsPerTransfer);
-        _pace.Begun(_parts.Time.GetUtcNow());
-        SendAsync(from.Queue, rows, _leaving.Token).PipeTo(
+        var now = _parts.Time.GetUtcNow();
+        from.Pace.Begun(now);
+        var routeFailure = from.RouteFailure is { } last && now < last.Until ? last.Why : null;
+        SendAsync(from.Queue, rows, routeFailure, _leaving.Token).PipeTo(
             Self, useConfigureAwait: true, success: end => new OutboundProtocol.TransferEnded(from.Queue, rows, end),
             failure: failure =>
             {
@@ -331,10 +352,16 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             });
     }
 
-    private async Task<SendEnd> SendAsync(QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving)
+    private async Task<SendEnd> SendAsync(
+        QueueKey queue, ImmutableArray<SpoolRow> rows, SendEnd.Unreachable? routeFailure, CancellationToken leaving)
     {
         try
         {
+            if (routeFailure is not null)
+            {
+                return await _parts.Courier.DeferAsync(rows, routeFailure.Host, routeFailure.Reply);
+            }
+
             return await _parts.Rate.TryTakeAsync(queue.Tenant)
                 ? await _parts.Courier.SendAsync(queue, rows, leaving) : SendEnd.TooMany.Instance;
         }

@@ -150,6 +150,8 @@ internal sealed class OutboundCourier(
         }
     }
 
+    public bool HasOwnRoute(QueueKey queue) => transport.HasOwnRoute(queue);
+
     public async Task<bool> IsTroubledAsync(string domain) =>
         await store.FindTroubleAsync(domain, CancellationToken.None) is not null;
 

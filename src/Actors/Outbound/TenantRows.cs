@@ -21,6 +21,12 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
 
     public QueueKey Queue => queue;
 
+    /// <summary>The domain's, or a separate one when the tenant has a route of its own.</summary>
+    public required DomainPace Pace { get; init; }
+
+    /// <summary>The tenant's own route is down: until then rows are deferred without a connection.</summary>
+    public (SendEnd.Unreachable Why, DateTimeOffset Until)? RouteFailure { get; set; }
+
     public bool HasWaiting => _waiting.Count > 0;
 
     /// <summary>The store may have more that is due.</summary>

@@ -99,4 +99,7 @@ public interface IRemoteTransport
     /// <exception cref="Storage.StoreUnavailableException">The body cannot be read.</exception>
     /// <exception cref="OperationCanceledException">Nothing was taken.</exception>
     Task<TransferEnd> SendAsync(Transfer transfer, CancellationToken cancellationToken);
+
+    /// <summary>The queue goes by a route of its tenant alone, so its failures say nothing of others.</summary>
+    bool HasOwnRoute(QueueKey queue) => false;
 }

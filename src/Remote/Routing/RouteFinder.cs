@@ -25,6 +25,8 @@ public sealed class RouteFinder(
                 ? OfLiteral(queue.Domain)
                 : await FindExchangersAsync(queue.Domain, cancellationToken);
 
+    public bool HasOwnRoute(QueueKey queue) => _routes.Find(queue) is { Tenant: not null };
+
     private async ValueTask<RouteAnswer> FindRelaysAsync(Route route, CancellationToken cancellationToken)
     {
         var found = await Task.WhenAll(route.Hosts.Select(async relay =>

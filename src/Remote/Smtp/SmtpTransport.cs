@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using MailCluster.Actors.Outbound;
+using MailCluster.Shared;
 
 namespace MailCluster.Remote.Smtp;
 
@@ -55,6 +56,8 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
                 ? await TryAsync(unrestricted, transfer, cancellationToken).ConfigureAwait(false)
                 : end;
     }
+
+    public bool HasOwnRoute(QueueKey queue) => _routes.HasOwnRoute(queue);
 
     /// <summary>Takes no more transfers, waits for those on their way, and ends all connections.</summary>
     public ValueTask DisposeAsync() => _places.DisposeAsync();

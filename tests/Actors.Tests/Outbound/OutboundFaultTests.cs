@@ -257,6 +257,29 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Single(_run.Reports());
     }
 
+    [Fact]
+    public void A_tenants_broken_smart_host_defers_only_that_tenants_mail()
+    {
+        Use(new() { Lifetime = TimeSpan.FromHours(1) });
+        _run.Hosts.BrokenRelays.Add(2);
+        _run.Hosts.Timeout = TimeSpan.FromSeconds(30);
+        SendMany(30, tenant: 2);
+        Send("during@a.test");
+        Pass(1);
+        Assert.Equal(1, _run.Hosts.Taken("during@a.test"));
+        Pass(100);
+        Send("after@a.test");
+        Pass(1);
+
+        Assert.Equal(1, _run.Hosts.Taken("after@a.test"));
+        Assert.Empty(_run.Store.Spool.Outbound.Troubles);
+        Assert.InRange(_run.Hosts.Transfers.Count, 3, 5);
+        Assert.All(_run.Store.Spool.Rows.Values, row => Assert.Equal("relay.tenant.test: No answer", row.LastError));
+        Pass(7200);
+        Assert.Equal(30, _run.Reports().Length);
+        Assert.Empty(_run.Store.Spool.Rows);
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Outbound;
+using MailCluster.Shared;
 using MailCluster.Testing;
 
 namespace MailCluster.Actors.Tests.Outbound;
@@ -34,6 +35,14 @@ internal sealed class RemoteHosts(SeededScheduler scheduler) : IRemoteTransport
     /// <summary>Copies beyond the first: of processes that died after a host had the message.</summary>
     public int Repeated => _taken.Values.Sum(static count => count - 1);
 
+    /// <summary>Tenants whose own smart host cannot be reached.</summary>
+    public HashSet<long> BrokenRelays { get; } = [];
+
+    /// <summary>How long it takes to give up on a host; null: <see cref="Time"/>.</summary>
+    public TimeSpan? Timeout { get; set; }
+
+    public bool HasOwnRoute(QueueKey queue) => BrokenRelays.Contains(queue.Tenant.Value);
+
     public void ProcessDied()
     {
         _process++;
@@ -45,7 +54,8 @@ internal sealed class RemoteHosts(SeededScheduler scheduler) : IRemoteTransport
         var process = _process;
         Transfers.Add(transfer);
         MostUnderWay = Math.Max(MostUnderWay, ++UnderWay);
-        await Task.Delay(Time, scheduler.Time, CancellationToken.None);
+        var isDown = HasOwnRoute(transfer.Queue) || Silent.Contains(transfer.Queue.Domain);
+        await Task.Delay(isDown ? Timeout ?? Time : Time, scheduler.Time, CancellationToken.None);
         if (process != _process)
         {
             // Of a process that is dead: nobody hears of it.
@@ -56,6 +66,11 @@ internal sealed class RemoteHosts(SeededScheduler scheduler) : IRemoteTransport
         if (IsFull)
         {
             return new TransferEnd.NotTried(new RemoteReply(0, "4.4.5", "All connections are in use"));
+        }
+
+        if (HasOwnRoute(transfer.Queue))
+        {
+            return new TransferEnd.Unreachable("relay.tenant.test", new RemoteReply(0, "4.4.1", "No answer"));
         }
 
         var domain = transfer.Queue.Domain;
