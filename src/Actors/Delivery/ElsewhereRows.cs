@@ -31,7 +31,8 @@ public sealed class ElsewhereRows(
         foreach (var (to, target) in envelope.Recipients
             .SelectMany(static recipient => recipient.Elsewhere, static (to, target) => (To: to, Target: target))
             .DistinctBy(static copy => copy.Target.Address)
-            .OrderBy(static copy => copy.Target.Queue.Domain, StringComparer.Ordinal))
+            .OrderBy(static copy => copy.Target.Queue.Domain, StringComparer.Ordinal)
+            .ThenBy(static copy => TenantRows.Utf8Level(copy.Target.Address)))
         {
             rows.Add(new SpoolRow(
                 store.NextId(),

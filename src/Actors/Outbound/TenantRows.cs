@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
@@ -137,8 +138,16 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
         }
     }
 
+    /// <summary>
+    /// 0: all ASCII. 1: UTF-8 in the domain only, which has an ASCII form. 2: UTF-8 in the local part. A transaction
+    /// fails as a whole at a host without SMTPUTF8, so its recipients are all of one level.
+    /// </summary>
+    internal static int Utf8Level(string address) =>
+        Ascii.IsValid(address) ? 0 : Ascii.IsValid(address.AsSpan(0, address.LastIndexOf('@') + 1)) ? 1 : 2;
+
     private static bool IsTogether(SpoolRow left, SpoolRow right) =>
         left.Body == right.Body && left.Envelope.Sender == right.Envelope.Sender
+        && Utf8Level(left.Envelope.Recipient) == Utf8Level(right.Envelope.Recipient)
         && left.Envelope.Wishes.Return == right.Envelope.Wishes.Return
         && left.Envelope.Wishes.EnvelopeId == right.Envelope.Wishes.EnvelopeId
         && left.Remote!.ForwardedBy == right.Remote!.ForwardedBy

@@ -280,6 +280,18 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Empty(_run.Store.Spool.Rows);
     }
 
+    [Fact]
+    public void Recipients_that_need_SMTPUTF8_have_a_transaction_of_their_own()
+    {
+        _run.Scheduler.Run(() => _run.SendAsync("bob@a.test", "jörg@a.test", "carol@a.test"));
+
+        Pass(1);
+
+        Assert.Equal(
+            ["bob@a.test carol@a.test", "jörg@a.test"],
+            _run.Hosts.Transfers.Select(transfer => string.Join(' ', transfer.Recipients.Select(to => to.Address))));
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();
