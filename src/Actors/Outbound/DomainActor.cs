@@ -9,7 +9,11 @@ namespace MailCluster.Actors.Outbound;
 /// <summary>What the actors of all domains of a node share.</summary>
 internal sealed record DomainParts(
     OutboundCourier Courier, IOutboundStore Store, OutboundOptions Options, TransferBudget Budget,
-    TenantRate Rate, TimeProvider Time, Func<ShardId, bool> IsHome);
+    TenantRate Rate, TimeProvider Time, Func<ShardId, bool> IsHome)
+{
+    /// <summary>The half of <see cref="Budget"/> that attempts at domains known to be unreachable may use.</summary>
+    public TransferBudget Probes { get; } = new((Options.TransfersMax + 1) / 2, (Options.TransfersPerTenant + 1) / 2);
+}
 
 /// <summary>
 /// Sends what waits for one domain elsewhere: its tenants in turn, as many messages at once as its hosts have shown to
@@ -25,6 +29,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan BudgetPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ProbePause = TimeSpan.FromSeconds(1);
 
     /// <summary>A twelfth of the window in which messages of a tenant count.</summary>
     private static readonly TimeSpan RatePause = TimeSpan.FromSeconds(5);
@@ -40,7 +45,9 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     private bool _isPaused;
     private bool _isResting;
     private bool _isIdling;
-    private bool _isTroubleNoted;
+
+    // Null until the store has said; nothing is sent before.
+    private bool? _isTroubleNoted;
     private DateTimeOffset _goesOn;
     private DateTimeOffset? _restsUntil;
 
@@ -172,7 +179,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             case SendEnd.Settled settled:
                 rows.Pace.Answered(settled.IsSlowedDown);
                 rows.RestsUntil = default;
-                if (_isTroubleNoted && rows.Pace == _pace)
+                if (_isTroubleNoted is true && rows.Pace == _pace)
                 {
                     _isTroubleNoted = false;
                     _parts.Courier.ClearTrouble(_domain);
@@ -260,7 +267,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, until, IsResting: true));
         }
 
-        if (_isResting || !_parts.IsHome(new ShardId(0, QueueKey.ShardOf(_domain))))
+        if (_isResting || _isTroubleNoted is null || !_parts.IsHome(new ShardId(0, QueueKey.ShardOf(_domain))))
         {
             return;
         }
@@ -282,14 +289,15 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 
         while (NextInTurn(now) is { } rows)
         {
-            if (_parts.Budget.TryTake(rows.Queue.Tenant))
+            var isProbe = _isTroubleNoted is true && rows.Pace == _pace;
+            if (TryTakeSlot(rows, isProbe))
             {
-                Send(rows);
+                Send(rows, isProbe);
             }
             else
             {
                 // Others go on.
-                rows.RestsUntil = now + BudgetPause;
+                rows.RestsUntil = now + (isProbe ? ProbePause : BudgetPause);
             }
         }
 
@@ -336,14 +344,38 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         return null;
     }
 
-    private void Send(TenantRows from)
+    /// <summary>A silent host keeps a slot for minutes, so hosts that have not answered yet get few of them.</summary>
+    /// <param name="isProbe">The domain was unreachable at its last attempt.</param>
+    private bool TryTakeSlot(TenantRows rows, bool isProbe)
+    {
+        var tenant = rows.Queue.Tenant;
+        if (rows.Pace is { HasAnswered: false, UnderWay: > 0 } && (isProbe || !_parts.Budget.HasPlenty(tenant)))
+        {
+            return false;
+        }
+
+        if (isProbe && !_parts.Probes.TryTake(tenant))
+        {
+            return false;
+        }
+
+        var isTaken = _parts.Budget.TryTake(tenant);
+        if (isProbe && !isTaken)
+        {
+            _parts.Probes.Return(tenant);
+        }
+
+        return isTaken;
+    }
+
+    private void Send(TenantRows from, bool isProbe)
     {
         _turn = _tenants.IndexOf(from);
         var rows = from.Take(_parts.Options.RecipientsPerTransfer);
         var now = _parts.Time.GetUtcNow();
         from.Pace.Begun(now);
         var routeFailure = from.RouteFailure is { } last && now < last.Until ? last.Why : null;
-        SendAsync(from.Queue, rows, routeFailure, _leaving.Token).PipeTo(
+        SendAsync(from.Queue, rows, routeFailure, isProbe, _leaving.Token).PipeTo(
             Self, useConfigureAwait: true, success: end => new OutboundProtocol.TransferEnded(from.Queue, rows, end),
             failure: failure =>
             {
@@ -353,7 +385,8 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     }
 
     private async Task<SendEnd> SendAsync(
-        QueueKey queue, ImmutableArray<SpoolRow> rows, SendEnd.Unreachable? routeFailure, CancellationToken leaving)
+        QueueKey queue, ImmutableArray<SpoolRow> rows, SendEnd.Unreachable? routeFailure, bool isProbe,
+        CancellationToken leaving)
     {
         try
         {
@@ -369,6 +402,10 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         {
             // Not in a message handler: the actor may have been stopped before the transfer ends.
             _parts.Budget.Return(queue.Tenant);
+            if (isProbe)
+            {
+                _parts.Probes.Return(queue.Tenant);
+            }
         }
     }
 

@@ -18,6 +18,9 @@ internal sealed class DomainPace(int most, int perMinute)
 
     public int UnderWay { get; private set; }
 
+    /// <summary>A host has answered for at least one message.</summary>
+    public bool HasAnswered { get; private set; }
+
     /// <summary>Null: one more may begin. Zero: when one ends. Else: after that time.</summary>
     public TimeSpan? Room(DateTimeOffset now)
     {
@@ -56,6 +59,7 @@ internal sealed class DomainPace(int most, int perMinute)
     public void Answered(bool isSlowedDown)
     {
         UnderWay--;
+        HasAnswered = true;
         _succeededSince++;
         _isDoubted = false;
         _allowed = isSlowedDown ? Math.Max(1, _allowed / 2) : Math.Min(_allowed + 1, most);

@@ -13,6 +13,15 @@ internal sealed class TransferBudget(int most, int mostPerTenant)
 
     public int Count { get; private set; }
 
+    /// <summary>Less than half is in use, of the node's slots and of the tenant's.</summary>
+    public bool HasPlenty(TenantId tenant)
+    {
+        lock (_gate)
+        {
+            return Count < most / 2 && _byTenant.GetValueOrDefault(tenant) < mostPerTenant / 2;
+        }
+    }
+
     /// <summary>True: <see cref="Return"/> is owed.</summary>
     public bool TryTake(TenantId tenant)
     {

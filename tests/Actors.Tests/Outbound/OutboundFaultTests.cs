@@ -292,6 +292,32 @@ public sealed class OutboundFaultTests : IDisposable
             _run.Hosts.Transfers.Select(transfer => string.Join(' ', transfer.Recipients.Select(to => to.Address))));
     }
 
+    [Theory]
+    [InlineData(false, 60)]
+    [InlineData(true, 150)]
+    public void Silent_domains_leave_slots_for_living_ones(bool isKnownDead, int domains)
+    {
+        _run.Hosts.Timeout = isKnownDead ? null : TimeSpan.FromMinutes(2);
+        for (var i = 0; i < domains; i++)
+        {
+            _run.Hosts.Silent.Add($"dead{i}.test");
+            Send($"bob@dead{i}.test");
+            Send($"carol@dead{i}.test");
+        }
+
+        Pass(10);
+        _run.Hosts.Timeout = TimeSpan.FromMinutes(2);
+        Pass(isKnownDead ? 300 : 0);
+        Send("bob@a.test");
+        Pass(1);
+
+        Assert.Equal(1, _run.Hosts.Taken("bob@a.test"));
+        Assert.InRange(_run.Hosts.UnderWay, 50, 90);
+        _run.Hosts.Silent.Clear();
+        Pass(1800);
+        Assert.Empty(_run.Store.Spool.Rows);
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();
