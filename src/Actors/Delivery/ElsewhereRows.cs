@@ -89,7 +89,7 @@ public sealed class ElsewhereRows(
     /// <summary>Who forwards says for whom the message was (RFC 3461 §5.2.1).</summary>
     private static ReportWishes WishesOf(SmtpTransaction envelope, SmtpRecipient to, RemoteTarget target)
     {
-        var wishes = Spool.WishesOf(envelope, to);
+        var wishes = Spool.WishesOfCopy(envelope, to);
         return target.ForwardedBy is null || wishes.OriginalRecipient is not null
             ? wishes : wishes with { OriginalRecipient = $"rfc822;{TraceHeaders.AddressOf(to.Path)}" };
     }

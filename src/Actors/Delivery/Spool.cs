@@ -193,7 +193,7 @@ public sealed class Spool
                     sender, TraceHeaders.AddressOf(recipient.Path), envelope.Body, envelope.SmtpUtf8,
                     envelope.User?.Address)
                 {
-                    Wishes = WishesOf(envelope, recipient),
+                    Wishes = WishesOfCopy(envelope, recipient),
                 },
                 now,
                 0,
@@ -204,6 +204,24 @@ public sealed class Spool
         }
 
         return rows.MoveToImmutable();
+    }
+
+    /// <summary>The recipient is an alias with more than one target.</summary>
+    internal static bool IsExpanded(SmtpRecipient recipient) =>
+        recipient.Mailboxes.Length + recipient.Elsewhere.Length > 1;
+
+    /// <summary>
+    /// The targets of such an alias do not report success: the alias reports "expanded" (RFC 3461 §5.2.7.3 (c)).
+    /// </summary>
+    internal static ReportWishes WishesOfCopy(SmtpTransaction envelope, SmtpRecipient recipient)
+    {
+        var wishes = WishesOf(envelope, recipient);
+        return wishes.WantsSuccess && IsExpanded(recipient)
+            ? wishes with
+            {
+                Notify = wishes.Notify == NotifyOn.Success ? NotifyOn.Never : wishes.Notify & ~NotifyOn.Success,
+            }
+            : wishes;
     }
 
     internal static ReportWishes WishesOf(SmtpTransaction envelope, SmtpRecipient recipient) =>

@@ -318,6 +318,22 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Empty(_run.Store.Spool.Rows);
     }
 
+    [Theory]
+    [InlineData("bob@a.test", NotifyOn.Success, NotifyOn.Success, "relayed")]
+    [InlineData("bob@a.test carol@b.test", NotifyOn.Success, NotifyOn.Never, "expanded")]
+    [InlineData("bob@a.test alice@example.test", NotifyOn.Success | NotifyOn.Failure, NotifyOn.Failure, "expanded")]
+    public void An_alias_reports_success_once(string targets, NotifyOn asked, NotifyOn passedOn, string action)
+    {
+        _run.Directory.Alias("info", "example.test", targets.Split(' '));
+        _run.Notify = asked;
+        Send("info@example.test");
+
+        Pass(5);
+
+        Assert.Equal([passedOn], _run.Hosts.Transfers.Select(transfer => transfer.Recipients[0].Notify).Distinct());
+        Assert.Contains($"Action: {action}", Assert.Single(_run.Reports()), StringComparison.Ordinal);
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();

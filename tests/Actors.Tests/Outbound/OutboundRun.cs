@@ -106,12 +106,12 @@ internal sealed class OutboundRun : IDisposable
             system, region, Store.Spool, QuietSpool, new SpoolMetrics(_meters), NullLoggerFactory.Instance,
             elsewhere: new ElsewhereRows(
                 Store.Spool, tells, _options, metrics, Scheduler.Time, NullLoggerFactory.Instance));
-        Acceptor = new MessageAcceptor(
-            region, spool, Store, new DeliveryOptions(), Scheduler.Time, new DeliveryMetrics(_meters),
-            NullLoggerFactory.Instance);
         var reports = new SenderReports(
             Routes, new Bodies(Store, this), Store.Spool, "mx.example.test", _options, metrics, Scheduler.Time,
             NullLoggerFactory.Instance);
+        Acceptor = new MessageAcceptor(
+            region, spool, Store, new DeliveryOptions(), Scheduler.Time, new DeliveryMetrics(_meters),
+            NullLoggerFactory.Instance, answers: new DeliveryAnswers(reports, null, spool, Scheduler.Time));
         Queue = new OutboundMail(
             system, () => Hosts, Store.Spool, committer, reports, senders, spool, LoneHomes.Instance, tells, _options,
             metrics, NullLoggerFactory.Instance, limits: limits);

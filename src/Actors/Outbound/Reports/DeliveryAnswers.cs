@@ -11,23 +11,31 @@ namespace MailCluster.Actors.Outbound.Reports;
 /// What a sender hears after his message was accepted: that it is in its mailboxes, when he asked for that
 /// (NOTIFY=SUCCESS), whom a filter has refused, and that a user is away.
 /// </summary>
-public sealed class DeliveryAnswers(SenderReports reports, AutoResponder responder, Spool spool, TimeProvider time)
+/// <param name="responder">Null: no automatic replies.</param>
+public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? responder, Spool spool, TimeProvider time)
 {
     private static readonly RemoteReply Delivered = new(0, "2.0.0", "It is in the mailbox");
+    private static readonly RemoteReply Expanded = new(0, "2.0.0", "It was passed on to several addresses");
 
     /// <summary>Before the 250: who gets it gets the report as well.</summary>
     /// <param name="isSpooled">It is on its way still: who brings it into a mailbox reports that.</param>
     internal async ValueTask GiveAsync(
         AcceptedMessage message, bool isSpooled, ImmutableArray<MailboxId> mailboxes)
     {
-        responder.Accepted(message);
+        responder?.Accepted(message);
         try
         {
             if (!isSpooled && WantsSuccess(message.Envelope))
             {
                 await GiveAsync(ReportedAction.Delivered, message.Envelope.Recipients
-                    .Where(recipient => recipient.Mailboxes.Any(mailboxes.Contains))
+                    .Where(recipient => !Spool.IsExpanded(recipient) && recipient.Mailboxes.Any(mailboxes.Contains))
                     .Select(recipient => CopyOf(message, recipient, Delivered)));
+            }
+
+            if (WantsSuccess(message.Envelope))
+            {
+                await GiveAsync(ReportedAction.Expanded, message.Envelope.Recipients.Where(Spool.IsExpanded)
+                    .Select(recipient => CopyOf(message, recipient, Expanded)));
             }
 
             // Who seems to have sent junk mostly has not.
