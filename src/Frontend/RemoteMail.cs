@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Net;
+using System.Net.NetworkInformation;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -40,6 +42,8 @@ internal static class RemoteMail
     {
         var mail = options.Outbound;
         var hostName = DomainName.ToAscii(mail.HostName ?? options.Node.Name);
+        ImmutableArray<string> ownNames =
+            [hostName, DomainName.ToAscii(options.Node.Name), .. mail.Exchangers.Select(DomainName.ToAscii)];
         var authorities = Authorities(mail.AuthorityFile);
         services.AddSingleton(mail.Queue).AddSingleton<OutboundMetrics>();
         services.AddSingleton(provider => new OutboundTells(provider.GetService<ShardAsks>()));
@@ -56,7 +60,8 @@ internal static class RemoteMail
         services.AddSingleton(new RouteOptions
         {
             Routes = [.. mail.Routes.Select(route => RouteOf(route, tenants))],
-            OwnNames = [hostName, DomainName.ToAscii(options.Node.Name)],
+            OwnNames = ownNames,
+            OwnAddresses = [.. OwnAddresses(options)],
             AllowedNetworks = mail.AllowedNetworks,
             ExchangerPort = mail.Port,
             UsesDane = mail.UsesDane,
@@ -73,7 +78,7 @@ internal static class RemoteMail
         services.AddSingleton(new SmtpClientOptions
         {
             HostName = hostName,
-            OwnNames = [DomainName.ToAscii(options.Node.Name)],
+            OwnNames = ownNames,
             Roots = authorities.Count > 0 ? authorities : null,
             ConnectionsPerHostMax = mail.Queue.TransfersPerDomain,
         });
@@ -94,6 +99,38 @@ internal static class RemoteMail
         {
             Services = [.. ServicesOf(options)],
         });
+    }
+
+    /// <summary>
+    /// Where this node listens on the port that it sends to. At its other addresses that port may be another server's.
+    /// </summary>
+    private static IEnumerable<IPAddress> OwnAddresses(MailClusterOptions options) => options.Smtp.Bindings
+        .SelectMany(static binding => binding.Endpoints)
+        .Where(endpoint => endpoint.Port == options.Outbound.Port)
+        .SelectMany(static endpoint => AddressesBehind(endpoint.Address));
+
+    /// <summary>A wildcard stands for all addresses of its family that the machine has at the start.</summary>
+    private static IPAddress[] AddressesBehind(IPAddress bound)
+    {
+        if (!bound.Equals(IPAddress.Any) && !bound.Equals(IPAddress.IPv6Any))
+        {
+            return [bound];
+        }
+
+        try
+        {
+            return
+            [
+                .. IPGlobalProperties.GetIPGlobalProperties().GetUnicastAddresses()
+                    .Select(static unicast => unicast.Address)
+                    .Where(address => address.AddressFamily == bound.AddressFamily),
+            ];
+        }
+        catch (NetworkInformationException)
+        {
+            // A sandbox may forbid the question. A loop is still found by our name in the answer to EHLO.
+            return [];
+        }
     }
 
     /// <summary>For mail programs, over TLS from the first octet on, as RFC 8314 wants them to connect.</summary>
