@@ -134,7 +134,8 @@ public sealed class DmarcCheck(IDnsLookup dns)
     private static string LastLabels(string domain) =>
         domain[(domain.LastIndexOf('.', Math.Max(0, domain.LastIndexOf('.') - 1)) + 1)..];
 
-    private static IEnumerable<string> Steps(string domain)
+    /// <summary>Where a policy is looked for (§4.10): the domain first, its top-level domain last.</summary>
+    internal static IEnumerable<string> Steps(string domain)
     {
         yield return domain;
         var labels = domain.Split('.');

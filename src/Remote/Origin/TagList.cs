@@ -35,6 +35,15 @@ internal static class TagList
         return tags;
     }
 
+    /// <summary>
+    /// The first value of a tag, or null. Unlike <see cref="Parse"/> it skips malformed parts of the list.
+    /// </summary>
+    public static string? Find(string text, string name) =>
+        text.Split(';').Select(part => Parse(part)?.GetValueOrDefault(name)).OfType<string>().FirstOrDefault();
+
+    /// <summary>The text begins with "v=" and this version, which tells it from other records at its name.</summary>
+    public static bool IsOf(string text, string version) => WithoutWhite(text.Split(';')[0]) == "v=" + version;
+
     /// <summary>Values such as signatures may be folded anywhere.</summary>
     public static string WithoutWhite(string value) =>
         value.AsSpan().ContainsAny(White) ? string.Concat(value.Split(White)) : value;

@@ -15,9 +15,6 @@ namespace MailCluster.Remote.Signing;
 /// </summary>
 public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
 {
-    /// <summary>RFC 9989 §4.10: how far up a policy is looked for.</summary>
-    private const int ParentsMax = 7;
-
     /// <param name="keys">Of the domain, active or not: a record comes before its key is used.</param>
     public async ValueTask<ImmutableArray<PublishedRecord>> CheckAsync(
         string domain, MailHosts hosts, ImmutableArray<SigningKey> keys, CancellationToken cancellationToken)
@@ -168,17 +165,17 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
             };
         }
 
-        var tags = TagList.Read(found[0]);
-        var published = string.Concat((tags["p"] ?? "").Where(static c => !char.IsWhiteSpace(c)));
+        string? Tag(string tag) => TagList.Find(found[0], tag);
+        var published = TagList.WithoutWhite(Tag("p") ?? "");
         var kind = key.Algorithm == SigningKeys.Ed25519 ? "ed25519" : "rsa";
         var why =
             found.Length > 1 ? "There are several records at this name: receivers may take any of them."
-            : (tags["v"] ?? "DKIM1") != "DKIM1" ? "It is no record of a key: it must begin with v=DKIM1."
+            : (Tag("v") ?? "DKIM1") != "DKIM1" ? "It is no record of a key: it must begin with v=DKIM1."
             : published.Length == 0 ? "It says that the key is not valid any more."
-            : published != SigningKeys.PublicKey(key) || (tags["k"] ?? "rsa") != kind ? "It has another key."
-            : !Allows(tags["h"], "sha256") ? "It does not allow the hash of our signatures (h=)."
-            : !Allows(tags["s"], "email") ? "It does not allow the key for mail (s=)."
-            : Allows(tags["t"] ?? "", "y") ? "It says that the domain only tests (t=y): signatures may not count."
+            : published != SigningKeys.PublicKey(key) || (Tag("k") ?? "rsa") != kind ? "It has another key."
+            : !Allows(Tag("h"), "sha256") ? "It does not allow the hash of our signatures (h=)."
+            : !Allows(Tag("s"), "email") ? "It does not allow the key for mail (s=)."
+            : Allows(Tag("t") ?? "", "y") ? "It says that the domain only tests (t=y): signatures may not count."
             : null;
         return why is null
             ? record with { Why = "Receivers can check signatures of this key." }
@@ -194,11 +191,15 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
     {
         var wanted = $"v=DMARC1; p=none; rua=mailto:postmaster@{domain}";
         var (record, found) = await PolicyOfAsync(domain, wanted, cancellationToken).ConfigureAwait(false);
-        var labels = domain.Split('.');
-        for (var i = 1; found.Length == 0 && record.State == RecordState.Missing && i <= ParentsMax
-            && labels.Length - i >= 2; i++)
+
+        // The policy of a top-level domain is no substitute for one that the owner publishes.
+        foreach (var parent in DmarcCheck.Steps(domain).Skip(1).SkipLast(1))
         {
-            var parent = string.Join('.', labels[i..]);
+            if (record.State != RecordState.Missing)
+            {
+                break;
+            }
+
             var (above, texts) = await PolicyOfAsync(parent, wanted, cancellationToken).ConfigureAwait(false);
             if (above.State == RecordState.Unknown)
             {
@@ -219,7 +220,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
             };
         }
 
-        var policy = TagList.Read(found[0])["p"]?.ToLowerInvariant();
+        var policy = TagList.Find(found[0], "p")?.ToLowerInvariant();
         return found.Length > 1 ? Several(record)
             : policy is not (null or "none" or "quarantine" or "reject")
                 ? record with { State = RecordState.Different, Why = "Its policy is none, quarantine or reject." }
@@ -242,7 +243,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         {
             RecordState.Unknown => record,
             RecordState.Missing => record with { Why = $"Not necessary. With it the domain {use}." },
-            _ when found.Length > 1 || string.IsNullOrEmpty(TagList.Read(found[0])[tag]) => record with
+            _ when found.Length > 1 || string.IsNullOrEmpty(TagList.Find(found[0], tag)) => record with
             {
                 State = RecordState.Different, Why = $"There must be one record, with {tag}=.",
             },
