@@ -1,0 +1,196 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using MailCluster.Integration.Support;
+using Xunit;
+
+namespace MailCluster.Integration;
+
+/// <summary>A node with routes and relay bindings, and a second node as its peer for logins and REQUIRETLS.</summary>
+public sealed class OutboundSettingsHosts : IDisposable
+{
+    private const string Password = "the friend's";
+
+    private readonly Workplace _workplace = new();
+    private readonly Workplace _peerPlace = new();
+    private readonly Node _peer;
+
+    public OutboundSettingsHosts()
+    {
+        // The preferred host of secure.test has no TLS, so only mail with REQUIRETLS gets to the peer by DNS.
+        Hosts.Add("secure.test");
+        Hosts.Dns.SetAuthentic("secure.test");
+        NodeSettings peer = new(_peerPlace) { SeedUsers = 0 };
+        peer.Root["Node"]!["Name"] = "mx20.secure.test";
+        peer.Gateway["Endpoint"] = Hosts.AddHost("secure.test", 20).ToString();
+        Hosts.Connect(peer);
+        _peer = Node.Start(peer);
+        _peer.Admin("domain", "add", "secure.test");
+        _peer.Admin("domain", "add", "routed.test", "--tenant", "secure.test");
+        _peer.Admin("user", "add", "friend@secure.test", "--password", Password);
+        _peer.Admin("alias", "add", "friend@routed.test", "friend@secure.test");
+
+        NodeSettings settings = new(_workplace);
+        settings.Gateway["Endpoint"] = Hosts.AddHost("by-address.test").ToString();
+        AddRelay(settings, "printers", "127.0.0.0/8");
+        AddRelay(settings, "others", "::1");
+        Hosts.Connect(settings);
+
+        // A route can name only a tenant that exists: a first start makes it, with the seeded users.
+        Node.Start(settings).Dispose();
+        settings.SeedUsers = 0;
+        JsonNode outbound = settings.Root["Outbound"]!;
+        outbound["Exchangers"] = new JsonArray("mx10.by-name.test");
+        outbound["AuthorityFile"] = Path.Combine(_peerPlace.DataDirectory, "tls", "cert.pem");
+        Hosts.Dns.Add("localhost", "127.0.0.1");
+        outbound["Routes"] = new JsonArray(new JsonObject
+        {
+            ["Domain"] = "routed.test",
+            ["Tenant"] = "demo",
+            [nameof(Hosts)] = new JsonArray($"localhost:{_peer.Endpoint("submission").Port}"),
+            ["User"] = "friend@secure.test",
+            ["PasswordFile"] = _workplace.Write("relay-password", Password + "\n"),
+        });
+        Running = Node.Start(settings);
+    }
+
+    internal OtherHosts Hosts { get; } = new();
+
+    internal Node Running { get; }
+
+    /// <summary>Waits for the message with this subject, or a report about it, in the mailbox at the peer.</summary>
+    internal string AtPeer(string subject)
+    {
+        string? found = null;
+        Until.True(
+            () => (found = Maildrop.Read(_peer.Pop3, "friend@secure.test", Password).Select(message => message.Text)
+                .SingleOrDefault(text => text.Contains($"Subject: {subject}", StringComparison.Ordinal))) is not null,
+            $"the peer has \"{subject}\"");
+        return found!;
+    }
+
+    public void Dispose()
+    {
+        Running.Dispose();
+        _peer.Dispose();
+        Hosts.Dispose();
+        _workplace.Dispose();
+        _peerPlace.Dispose();
+    }
+
+    private static void AddRelay(NodeSettings settings, string name, string from) =>
+        settings.Root["Smtp"]!["Bindings"]!.AsArray().Add(new JsonObject
+        {
+            ["Name"] = name,
+            ["Role"] = "Relay",
+            ["Endpoint"] = "127.0.0.1:0",
+            ["Tls"] = "Implicit",
+            ["TarpitInterval"] = "00:00:00",
+            ["MaxRecipientsPerMessage"] = 10_000,
+            ["RelayFrom"] = new JsonArray(from),
+        });
+}
+
+/// <summary>Routes, relaying, limits and REQUIRETLS, from the configuration file to the other host.</summary>
+public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClassFixture<OutboundSettingsHosts>
+{
+    private OtherHosts Hosts => fixture.Hosts;
+
+    private Node Node => fixture.Running;
+
+    [Fact]
+    public void The_route_of_a_tenant_logs_in_at_its_host_and_other_mail_follows_DNS()
+    {
+        Receiver byDns = Hosts.Add("routed.test");
+        Submission.Send(Node, 1, "Subject: routed\r\n\r\nbody\r\n", "friend@routed.test");
+        Relay("printer@example.test", "", "friend@routed.test", "not routed");
+
+        Assert.Matches(@"by mx20\.secure\.test\s+\(MailCluster\)\s+with ESMTPSA", fixture.AtPeer("routed"));
+        Assert.Equal("printer@example.test", byDns.Single().Sender);
+    }
+
+    [Fact]
+    public void Only_hosts_in_RelayFrom_relay_without_a_login()
+    {
+        Receiver receiver = Hosts.Add("far.test");
+        Relay("anybody@anywhere.test", "", "bob@far.test", "scan");
+        Assert.Equal("anybody@anywhere.test", receiver.Single().Sender);
+
+        using Dialogue dialogue = Dialogue.Smtp(Node.Endpoint("others"), tls: true);
+        dialogue.Ask("MAIL FROM:<anybody@anywhere.test>", "250");
+        dialogue.Ask("RCPT TO:<bob@far.test>", "550 5.7.1");
+    }
+
+    [Fact]
+    public void Of_10000_recipients_a_submission_takes_200_and_puts_off_the_rest()
+    {
+        Receiver receiver = Hosts.Add("many.test");
+        using Dialogue dialogue = Submission.LogIn(Node, 2);
+        SendTo10000(dialogue, 2, "many.test", accepted: 200);
+
+        Until.True(() => receiver.Taken.Sum(mail => mail.Recipients.Length) == 200, "the accepted ones have it");
+    }
+
+    [Fact]
+    public void Where_a_binding_takes_10000_recipients_the_message_is_held()
+    {
+        Receiver receiver = Hosts.Add("flood.test");
+        using Dialogue dialogue = Dialogue.Smtp(Node.Endpoint("others"), tls: true);
+        dialogue.Ask($"AUTH PLAIN {Submission.Words(3)}", "235");
+        SendTo10000(dialogue, 3, "flood.test", accepted: 10_000);
+
+        Assert.Contains("@flood.test", Node.Admin("queue", "list", "--held"), StringComparison.Ordinal);
+        Assert.Equal(0, receiver.Connections);
+    }
+
+    [Fact]
+    public void A_message_with_REQUIRETLS_passes_over_a_host_without_TLS()
+    {
+        Relay(Node.User(1), " REQUIRETLS", "friend@secure.test", "protected");
+
+        Assert.Matches(@"by mx20\.secure\.test\s+\(MailCluster\)\s+with ESMTPS\s", fixture.AtPeer("protected"));
+    }
+
+    [Fact]
+    public void The_report_of_a_REQUIRETLS_message_prefers_a_host_that_offers_it_and_is_not_lost_without_one()
+    {
+        Receiver plain = Hosts.Add("plain.test");
+        Relay("friend@secure.test", " REQUIRETLS", "bob@plain.test", "returned");
+        Relay("ann@plain.test", " REQUIRETLS", "bob@plain.test", "returned");
+
+        Assert.Contains("Status: 5.7.10", fixture.AtPeer("returned"), StringComparison.Ordinal);
+        Assert.Equal([new ReportedFate("bob@plain.test", "failed", "5.7.10")], Reports.Read(plain.Single().Octets));
+        Assert.DoesNotContain("secret", plain.Single().Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("by-name.test", 4)]
+    [InlineData("by-address.test", 5)]
+    public void Mail_for_a_foreign_domain_that_leads_to_this_node_comes_back_untried(string domain, int user)
+    {
+        Hosts.Dns.AddExchanger(domain, 10, $"mx10.{domain}");
+        Submission.Send(Node, user, "Subject: round\r\n\r\nbody\r\n", $"bob@{domain}");
+
+        Assert.Equal([new ReportedFate($"bob@{domain}", "failed", "5.4.6")], Reports.Await(Node, user));
+        Assert.Matches(@"leads\s+back", Assert.Single(Node.Mailbox(user)).Text);
+    }
+
+    private static void SendTo10000(Dialogue dialogue, int user, string domain, int accepted)
+    {
+        dialogue.Ask($"MAIL FROM:<{Node.User(user)}>", "250");
+        foreach (int[] numbers in Enumerable.Range(0, 10_000).Chunk(100))
+        {
+            dialogue.Send(string.Concat(numbers.Select(number => $"RCPT TO:<r{number}@{domain}>\r\n")));
+            Array.ForEach(numbers, number => dialogue.Expect(number < accepted ? "250" : "452 4.5.3"));
+        }
+
+        Sending.ByDots(dialogue, "Subject: to all\r\n\r\nbody\r\n"u8);
+    }
+
+    private void Relay(string sender, string parameters, string recipient, string subject)
+    {
+        using Dialogue dialogue = Dialogue.Smtp(Node.Endpoint("printers"), tls: true);
+        dialogue.Ask($"MAIL FROM:<{sender}>{parameters}", "250");
+        dialogue.Ask($"RCPT TO:<{recipient}>", "250");
+        Sending.ByDots(dialogue, Encoding.ASCII.GetBytes($"Subject: {subject}\r\n\r\nsecret\r\n"));
+    }
+}
