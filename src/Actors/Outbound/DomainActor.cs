@@ -17,7 +17,7 @@ internal sealed record DomainParts(
 
 /// <summary>
 /// Sends what waits for one domain elsewhere: its tenants in turn, as many messages at once as its hosts have shown to
-/// take. When they cannot be reached, all of it rests.
+/// take. When they cannot be reached, all of it rests, except mail that goes by a tenant's own route.
 /// </summary>
 internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 {
@@ -43,17 +43,18 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     private int _heard;
     private bool _isReadingQueues;
     private bool _isPaused;
-    private bool _isResting;
+    private bool _isNotingRest;
     private bool _isIdling;
 
     // Null until the store has said; nothing is sent before.
     private bool? _isTroubleNoted;
     private DateTimeOffset _goesOn;
-    private DateTimeOffset? _restsUntil;
+    private DateTimeOffset _restsUntil;
+    private bool _skipsRest;
 
-    public DomainActor(string domain, DomainParts parts)
+    public DomainActor(string domain, DomainParts parts, DateTimeOffset restsUntil)
     {
-        (_domain, _parts) = (domain, parts);
+        (_domain, _parts, _restsUntil) = (domain, parts, restsUntil);
         _pace = NewPace();
         On<OutboundProtocol.Arrived>(arrived =>
         {
@@ -63,6 +64,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         On<OutboundProtocol.Retry>(retry =>
         {
             _heard++;
+            (_restsUntil, _skipsRest) = (default, _isNotingRest);
             Rows(retry.Queue)?.RouteFailure = null;
             Rows(retry.Queue)?.Arrived([]);
         });
@@ -85,17 +87,17 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
                 ReadQueues();
             }
         });
-        On<OutboundProtocol.Rested>(rested => _restsUntil = rested.Until);
+        On<OutboundProtocol.Rested>(OnRested);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     private bool IsBusy =>
-        _isReadingQueues || _isPaused
-        || _tenants.Exists(static rows => !rows.IsIdle || rows.HasMore || rows.IsReading);
+        _isReadingQueues || _isPaused || _isNotingRest
+        || _tenants.Exists(rows => !IsResting(rows) && (!rows.IsIdle || rows.HasMore || rows.IsReading));
 
-    public static Props Props(string domain, DomainParts parts) =>
-        Akka.Actor.Props.Create(() => new DomainActor(domain, parts));
+    public static Props Props(string domain, DomainParts parts, DateTimeOffset restsUntil) =>
+        Akka.Actor.Props.Create(() => new DomainActor(domain, parts, restsUntil));
 
     protected override void PreStart()
     {
@@ -131,7 +133,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             rows.Reload(_parts.Time.GetUtcNow());
         }
 
-        if (!_isReadingQueues && !_isResting)
+        if (!_isReadingQueues)
         {
             ReadQueues();
         }
@@ -147,10 +149,11 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         }
 
         var now = _parts.Time.GetUtcNow();
-        DateTimeOffset? next = null;
+        DateTimeOffset? next = now < _restsUntil ? _restsUntil : null;
         var isAnyDue = false;
-        foreach (var (queue, due) in queues)
+        foreach (var (queue, first) in queues)
         {
+            var due = first < _restsUntil && !_parts.Courier.HasOwnRoute(queue) ? _restsUntil : first;
             if (due <= now)
             {
                 isAnyDue = true;
@@ -163,9 +166,9 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         }
 
         // The count of the minute lives in this actor, so it stays until the minute is over.
-        if (!isAnyDue && !IsBusy && !_isResting && !_tenants.Exists(rows => rows.Pace.IsCounting(now)))
+        if (!isAnyDue && !IsBusy && !_tenants.Exists(rows => !IsResting(rows) && rows.Pace.IsCounting(now)))
         {
-            Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, next, IsResting: false));
+            Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, next, _restsUntil));
         }
     }
 
@@ -221,7 +224,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 
     private void Rest(SendEnd.Unreachable unreachable)
     {
-        _isResting = true;
+        _isNotingRest = true;
         _parts.Courier.RestAsync(_domain, unreachable).PipeTo(
             Self, useConfigureAwait: true, success: static until => new OutboundProtocol.Rested(until),
             failure: failure =>
@@ -230,6 +233,22 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
                 return new OutboundProtocol.Rested(_parts.Time.GetUtcNow() + _parts.Options.MinBackoff);
             });
     }
+
+    private void OnRested(OutboundProtocol.Rested rested)
+    {
+        _restsUntil = _skipsRest ? default : rested.Until;
+        (_isNotingRest, _skipsRest, _isTroubleNoted) = (false, false, true);
+        foreach (var rows in _tenants)
+        {
+            // Rows may have expired or been marked as late.
+            rows.Reload(_parts.Time.GetUtcNow());
+        }
+
+        Refresh();
+    }
+
+    private bool IsResting(TenantRows rows) =>
+        rows.Pace == _pace && (_isNotingRest || _parts.Time.GetUtcNow() < _restsUntil);
 
     /// <summary>
     /// Null: too many tenants write to the domain at once; what is due is found when there are fewer.
@@ -261,13 +280,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 
     private void Work()
     {
-        // Transfers over tenants' own routes end first: the next actor of the domain would repeat them.
-        if (_restsUntil is { } until && _tenants.TrueForAll(static rows => rows.Pace.UnderWay == 0))
-        {
-            Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, until, IsResting: true));
-        }
-
-        if (_isResting || _isTroubleNoted is null || !_parts.IsHome(new ShardId(0, QueueKey.ShardOf(_domain))))
+        if (_isTroubleNoted is null || !_parts.IsHome(new ShardId(0, QueueKey.ShardOf(_domain))))
         {
             return;
         }
@@ -281,7 +294,8 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         var now = _parts.Time.GetUtcNow();
         foreach (var rows in _tenants)
         {
-            if (rows is { HasWaiting: false, HasMore: true, IsReading: false } && rows.RestsUntil <= now)
+            if (rows is { HasWaiting: false, HasMore: true, IsReading: false } && rows.RestsUntil <= now
+                && !IsResting(rows))
             {
                 Read(rows);
             }
@@ -313,6 +327,11 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
             }
         }
 
+        if (now < _restsUntil)
+        {
+            GoOnAfter(_restsUntil - now);
+        }
+
         if (!IsBusy && !_isIdling)
         {
             _isIdling = true;
@@ -335,7 +354,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         for (var step = 1; step <= _tenants.Count; step++)
         {
             var rows = _tenants[(_turn + step) % _tenants.Count];
-            if (rows.HasWaiting && rows.RestsUntil <= now && rows.Pace.Room(now) is null)
+            if (rows.HasWaiting && rows.RestsUntil <= now && !IsResting(rows) && rows.Pace.Room(now) is null)
             {
                 return rows;
             }

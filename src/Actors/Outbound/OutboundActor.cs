@@ -34,11 +34,11 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
     public OutboundActor(DomainParts parts, IShardHomes homes)
     {
         (_parts, _homes) = (parts, homes);
-        On<OutboundProtocol.Arrived>(arrived => TellOrStart(arrived.Queue.Domain, arrived));
+        On<OutboundProtocol.Arrived>(arrived => TellOrStart(arrived.Queue, arrived));
         On<OutboundProtocol.Retry>(retry =>
         {
             _planned.Remove(retry.Queue.Domain);
-            TellOrStart(retry.Queue.Domain, retry);
+            TellOrStart(retry.Queue, retry);
         });
         On<OutboundProtocol.Withdrawn>(withdrawn =>
         {
@@ -78,7 +78,7 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
             {
                 // It failed: what it was told of is in the store.
                 _active.Remove(domain);
-                Plan(domain, _parts.Time.GetUtcNow() + RestartPause, isResting: false);
+                Plan(domain, _parts.Time.GetUtcNow() + RestartPause, restsUntil: default);
             }
         });
     }
@@ -106,8 +106,9 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
         WakeInTime();
     });
 
-    private void TellOrStart(string domain, object message)
+    private void TellOrStart(QueueKey queue, object message)
     {
+        var domain = queue.Domain;
         if (!IsHome(domain))
         {
             return;
@@ -120,14 +121,14 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
         }
         else
         {
-            Plan(domain, _parts.Time.GetUtcNow(), isResting: false);
+            PlanQueue(queue, _parts.Time.GetUtcNow());
         }
     }
 
     private void OnFinished(OutboundProtocol.Finished finished)
     {
         if (!_active.TryGetValue(finished.Domain, out var active) || !active.Actor.Equals(Sender)
-            || (!finished.IsResting && active.Told != finished.Heard))
+            || active.Told != finished.Heard)
         {
             return;
         }
@@ -135,7 +136,7 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
         Stop(finished.Domain);
         if (finished.Next is { } next)
         {
-            Plan(finished.Domain, next, finished.IsResting);
+            Plan(finished.Domain, next, finished.RestsUntil);
         }
     }
 
@@ -150,12 +151,15 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
 
         foreach (var trouble in page.Troubles)
         {
-            Plan(trouble.Domain, trouble.NextAttempt, isResting: true);
+            if (_planned.GetValueOrDefault(trouble.Domain).RestsUntil == default)
+            {
+                Plan(trouble.Domain, trouble.NextAttempt, restsUntil: trouble.NextAttempt);
+            }
         }
 
         foreach (var (queue, next) in page.Queues)
         {
-            Plan(queue.Domain, next, isResting: false);
+            PlanQueue(queue, next);
         }
 
         if (_looksAgain || page.Next is not null)
@@ -204,27 +208,27 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
         return new([.. troubles], queues, queues.Length < LookPageMax ? null : queues[^1].Queue);
     }
 
-    private void Plan(string domain, DateTimeOffset at, bool isResting)
+    private void PlanQueue(QueueKey queue, DateTimeOffset due)
     {
-        if (_active.ContainsKey(domain) || !IsHome(domain))
+        var isPlanned = _planned.TryGetValue(queue.Domain, out var planned);
+
+        // Mail that arrives does not wake hosts that cannot be reached.
+        var at = due < planned.RestsUntil && !_parts.Courier.HasOwnRoute(queue) ? planned.RestsUntil : due;
+        if (!isPlanned || at < planned.At)
+        {
+            Plan(queue.Domain, at, planned.RestsUntil);
+        }
+    }
+
+    private void Plan(string domain, DateTimeOffset at, DateTimeOffset restsUntil)
+    {
+        if (_active.ContainsKey(domain) || !IsHome(domain)
+            || (_planned.Count >= _parts.Options.DomainsKnownMax && !_planned.ContainsKey(domain)))
         {
             return;
         }
 
-        if (_planned.TryGetValue(domain, out var planned))
-        {
-            // Mail that arrives does not wake hosts that cannot be reached.
-            if (planned.IsResting || (planned.At <= at && !isResting))
-            {
-                return;
-            }
-        }
-        else if (_planned.Count >= _parts.Options.DomainsKnownMax)
-        {
-            return;
-        }
-
-        _planned[domain] = new Planned(at, isResting);
+        _planned[domain] = new Planned(at, restsUntil);
         _due.Enqueue(domain, at.UtcTicks);
     }
 
@@ -239,7 +243,7 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
                 _planned.Remove(domain);
                 if (IsHome(domain))
                 {
-                    Start(domain);
+                    Start(domain, planned.RestsUntil);
                 }
             }
         }
@@ -263,9 +267,9 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void Start(string domain)
+    private void Start(string domain, DateTimeOffset restsUntil)
     {
-        var actor = Context.ActorOf(DomainActor.Props(domain, _parts));
+        var actor = Context.ActorOf(DomainActor.Props(domain, _parts, restsUntil));
         Context.Watch(actor);
         _active.Add(domain, new Active(actor, 0));
         _domains.Add(actor, domain);
@@ -301,5 +305,5 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
     /// <param name="Told">Arrivals that it was told of.</param>
     private readonly record struct Active(IActorRef Actor, int Told);
 
-    private readonly record struct Planned(DateTimeOffset At, bool IsResting);
+    private readonly record struct Planned(DateTimeOffset At, DateTimeOffset RestsUntil);
 }

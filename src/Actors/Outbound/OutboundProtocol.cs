@@ -44,8 +44,8 @@ internal static class OutboundProtocol
     /// <summary>From a domain's actor that has nothing to do.</summary>
     /// <param name="Heard">How many times it was told of arrivals: when it was told once more, it goes on.</param>
     /// <param name="Next">When something is due again; null: nothing waits.</param>
-    /// <param name="IsResting">Its hosts cannot be reached: new mail does not wake it before that.</param>
-    public sealed record Finished(string Domain, int Heard, DateTimeOffset? Next, bool IsResting);
+    /// <param name="RestsUntil">Its hosts are not tried before that; tenants' own routes are.</param>
+    public sealed record Finished(string Domain, int Heard, DateTimeOffset? Next, DateTimeOffset RestsUntil);
 
     /// <summary>Rows of a queue were read; null: they could not be.</summary>
     /// <param name="IsAll">Nothing else is due.</param>

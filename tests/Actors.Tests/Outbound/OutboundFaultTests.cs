@@ -334,6 +334,24 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Contains($"Action: {action}", Assert.Single(_run.Reports()), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_tenants_working_smart_host_gets_mail_while_the_domain_rests()
+    {
+        _run.Hosts.Silent.Add("a.test");
+        _run.Hosts.WorkingRelays.Add(2);
+        Send("bob@a.test");
+        SendMany(50, tenant: 2);
+        Pass(60);
+        Send("carol@a.test", tenant: 2);
+        Pass(60);
+
+        Assert.Equal("bob@a.test", Assert.Single(_run.Store.Spool.Rows).Value.Envelope.Recipient);
+        Assert.Equal(1, Assert.Single(_run.Store.Spool.Outbound.Troubles).Value.Failures);
+        _run.Hosts.Silent.Clear();
+        Pass(200);
+        Assert.Empty(_run.Store.Spool.Rows);
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();

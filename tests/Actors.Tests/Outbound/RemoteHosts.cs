@@ -41,7 +41,11 @@ internal sealed class RemoteHosts(SeededScheduler scheduler) : IRemoteTransport
     /// <summary>How long it takes to give up on a host; null: <see cref="Time"/>.</summary>
     public TimeSpan? Timeout { get; set; }
 
-    public bool HasOwnRoute(QueueKey queue) => BrokenRelays.Contains(queue.Tenant.Value);
+    /// <summary>Tenants whose own smart host takes mail, also for silent domains.</summary>
+    public HashSet<long> WorkingRelays { get; } = [];
+
+    public bool HasOwnRoute(QueueKey queue) =>
+        BrokenRelays.Contains(queue.Tenant.Value) || WorkingRelays.Contains(queue.Tenant.Value);
 
     public void ProcessDied()
     {
@@ -54,7 +58,8 @@ internal sealed class RemoteHosts(SeededScheduler scheduler) : IRemoteTransport
         var process = _process;
         Transfers.Add(transfer);
         MostUnderWay = Math.Max(MostUnderWay, ++UnderWay);
-        var isDown = HasOwnRoute(transfer.Queue) || Silent.Contains(transfer.Queue.Domain);
+        var isDown = HasOwnRoute(transfer.Queue)
+            ? BrokenRelays.Contains(transfer.Queue.Tenant.Value) : Silent.Contains(transfer.Queue.Domain);
         await Task.Delay(isDown ? Timeout ?? Time : Time, scheduler.Time, CancellationToken.None);
         if (process != _process)
         {
@@ -68,13 +73,13 @@ internal sealed class RemoteHosts(SeededScheduler scheduler) : IRemoteTransport
             return new TransferEnd.NotTried(new RemoteReply(0, "4.4.5", "All connections are in use"));
         }
 
-        if (HasOwnRoute(transfer.Queue))
+        if (BrokenRelays.Contains(transfer.Queue.Tenant.Value))
         {
             return new TransferEnd.Unreachable("relay.tenant.test", new RemoteReply(0, "4.4.1", "No answer"));
         }
 
         var domain = transfer.Queue.Domain;
-        if (Silent.Contains(domain))
+        if (Silent.Contains(domain) && !HasOwnRoute(transfer.Queue))
         {
             return new TransferEnd.Unreachable($"mx.{domain}", new RemoteReply(0, "4.4.1", "No answer"));
         }
