@@ -215,7 +215,7 @@ internal sealed class OutboundCourier(
                 row.Envelope.Recipient, row.Envelope.Wishes.Notify, row.Envelope.Wishes.OriginalRecipient))],
             first.Body, first.Octets, envelope.Body, envelope.SmtpUtf8,
             (first.Remote!.Marks & SpoolMarks.RequiresTls) != 0, envelope.Wishes.Return, envelope.Wishes.EnvelopeId,
-            first.Traits, first.Remote!.ForwardedBy);
+            first.Traits, first.Remote!.ForwardedBy, envelope.AuthenticatedUser);
     }
 
     private async Task<SendEnd> SettleAsync(ImmutableArray<SpoolRow> rows, TransferEnd.Answered answered)

@@ -14,6 +14,7 @@ namespace MailCluster.Actors.Outbound;
 /// <param name="IsSmtpUtf8">The client declared SMTPUTF8.</param>
 /// <param name="RequiresTls">Only over verified TLS, to hosts that offer REQUIRETLS (RFC 8689).</param>
 /// <param name="ForwardedBy">As in <see cref="Storage.RemoteCopy"/>.</param>
+/// <param name="SubmittedBy">Address of the user who had logged in to send it; null: nobody had.</param>
 public sealed record Transfer(
     QueueKey Queue,
     string Sender,
@@ -26,7 +27,8 @@ public sealed record Transfer(
     ReturnedPart Return,
     string? EnvelopeId,
     MessageTraits Traits,
-    string? ForwardedBy = null);
+    string? ForwardedBy = null,
+    string? SubmittedBy = null);
 
 /// <param name="Address">As the wire has it.</param>
 /// <param name="OriginalRecipient">As in <see cref="ReportWishes"/>.</param>

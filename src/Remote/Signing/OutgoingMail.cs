@@ -53,7 +53,8 @@ public sealed class OutgoingMail : IOutgoingMail
         }
 
         var isBinary = transfer.Kind == SmtpBodyKind.BinaryMime || (transfer.Traits & MessageTraits.Binary) != 0;
-        var source = new MessageSource(transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null);
+        var source = new MessageSource(
+            transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null, transfer.SubmittedBy);
         var form = new Form(transfer.Body, transfer.Octets, source, ReadsBody: !abilities.TakesEightBit);
         var signed = await _signed.GetAsync(form, SignAsync, cancellationToken).ConfigureAwait(false);
         if (transfer.ForwardedBy is { } alias && signed.DeliveredTo.Contains(DomainName.FoldAddress(alias)))

@@ -12,8 +12,8 @@ namespace MailCluster.Remote.Signing;
 /// <summary>Finds the domain whose keys sign a message.</summary>
 /// <remarks>
 /// Receivers compare that domain with the one of From:. So From: decides when the domain is the sender's tenant's, else
-/// the reverse-path. Mail that is forwarded may claim to be from one of the tenant's users: it is never
-/// signed as from the domain that it claims.
+/// the reverse-path. Mail that is forwarded may claim to be from one of the tenant's users: it is signed as from
+/// the domain that it claims only when one of them has submitted it.
 /// </remarks>
 internal sealed class SigningDomains(
     ISigningKeyStore keys, IDirectoryStore directory, TimeProvider time, ILogger log)
@@ -30,19 +30,18 @@ internal sealed class SigningDomains(
     public async ValueTask<SigningDomain?> FindAsync(
         MessageHeader header, MessageSource source, CancellationToken cancellationToken)
     {
-        var (tenant, sender, isForwarded) = source;
+        var (tenant, sender, isForwarded, submittedBy) = source;
         if (isForwarded && tenant.Value == 0)
         {
             // Mail to an SRS address: no tenant has asked for it to be forwarded, so none signs it.
             return null;
         }
 
-        // A login proves nothing about forwarded mail: any user may write to an alias under any reverse-path.
+        // The reverse-path proves nothing about forwarded mail: any user may write to an alias under any.
+        var user = isForwarded ? submittedBy : !WroteItself(header) && HasLoggedIn(header) ? header.ReturnPath : null;
         var from = DomainOfFrom(header);
-        var isOwn = !isForwarded && (tenant.Value == 0 || WroteItself(header)
-            || (HasLoggedIn(header)
-                && await LookUpAsync(DomainOf(header.ReturnPath), tenant, cancellationToken).ConfigureAwait(false)
-                    is not null));
+        var isOwn = (!isForwarded && (tenant.Value == 0 || WroteItself(header)))
+            || await LookUpAsync(DomainOf(user ?? ""), tenant, cancellationToken).ConfigureAwait(false) is not null;
         if (isOwn && await LookUpAsync(from, tenant, cancellationToken).ConfigureAwait(false)
             is { Keys.IsEmpty: false } author)
         {

@@ -120,7 +120,7 @@ public sealed class SignatureTests
     [InlineData("alice@example.test\r\nFrom: eve@elsewhere.test", 1, false)]
     [InlineData("\"Alice <alice@example.test>", 1, false)]
     [InlineData("eve@elsewhere.test", 1, true)]
-    public async Task Forwarded_mail_is_never_signed_for_a_domain_in_its_From(string from, long tenant, bool isSigned)
+    public async Task Forwarded_mail_of_strangers_is_not_signed_for_its_From(string from, long tenant, bool isSigned)
     {
         var run = new SigningRun();
         var direct = run.Store($"From: {from}\r\n\r\nx\r\n", tenant: tenant);
@@ -128,6 +128,18 @@ public sealed class SignatureTests
         // The cached signature of a direct copy must not be reused for the forwarded one.
         await run.SendAsync(direct, SigningRun.All);
         var sent = await run.SendAsync(direct with { ForwardedBy = "away@example.test" }, SigningRun.All);
+        Assert.Equal(isSigned, Encoding.Latin1.GetString(sent).Contains("DKIM-Signature", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("alice@example.test", true)]
+    [InlineData("bob@other.test", false)]
+    public async Task Mail_through_an_alias_is_signed_when_a_user_of_its_tenant_sent_it(string user, bool isSigned)
+    {
+        var run = new SigningRun();
+        var mail = run.Store("From: alice@example.test\r\n\r\nx\r\n", tenant: 1);
+
+        var sent = await run.SendAsync(mail with { ForwardedBy = "a@example.test", SubmittedBy = user }, SigningRun.All);
         Assert.Equal(isSigned, Encoding.Latin1.GetString(sent).Contains("DKIM-Signature", StringComparison.Ordinal));
     }
 
