@@ -258,6 +258,20 @@ public sealed class OutboundFaultTests : IDisposable
     }
 
     [Fact]
+    public void A_message_whose_body_is_lost_is_reported_without_it()
+    {
+        Use(new() { Lifetime = TimeSpan.FromHours(1) });
+        _run.Hosts.Judge = _ => throw new StoreUnavailableException("No body.");
+        (_run.BodyReadsToFail, _run.AreBodiesLost) = (int.MaxValue, true);
+        Send("bob@a.test");
+
+        Pass(7200);
+
+        Assert.Contains("Action: failed", Assert.Single(_run.Reports()), StringComparison.Ordinal);
+        Assert.Empty(_run.Store.Spool.Rows);
+    }
+
+    [Fact]
     public void A_tenants_broken_smart_host_defers_only_that_tenants_mail()
     {
         Use(new() { Lifetime = TimeSpan.FromHours(1) });

@@ -81,6 +81,9 @@ internal sealed class OutboundRun : IDisposable
     /// <summary>So many of the next reads of a body for a report fail.</summary>
     public int BodyReadsToFail { get; set; }
 
+    /// <summary>The store says that the bodies of those reads do not exist.</summary>
+    public bool AreBodiesLost { get; set; }
+
     /// <summary>A new process on the same store; of the one before nothing is written any more.</summary>
     [MemberNotNull(nameof(Acceptor), nameof(Queue), nameof(Routes), nameof(Tells))]
     public void Start()
@@ -175,7 +178,7 @@ internal sealed class OutboundRun : IDisposable
             throw new NotSupportedException();
 
         public ValueTask<bool> ExistsAsync(BodyId body, CancellationToken cancellationToken) =>
-            store.ExistsAsync(body, cancellationToken);
+            new(!run.AreBodiesLost);
 
         public ValueTask<int> ReadMessageAsync(
             MailboxId mailbox, MessageNumber number, BodyId body, Memory<byte> destination,

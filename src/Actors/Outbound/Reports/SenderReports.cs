@@ -100,7 +100,7 @@ public sealed class SenderReports(
     private async ValueTask<ReportedMessage> MessageAsync(SpoolRow row, int octetsMax)
     {
         var octets = new byte[Math.Min(row.Octets, octetsMax)];
-        var length = await bodies.ReadAsync(row.Body, 0, octets, CancellationToken.None);
+        var length = await ReadOrNothingAsync(row.Body, octets);
         var envelope = row.Envelope;
         return new(
             hostName, row.Body.Value.ToString("X", CultureInfo.InvariantCulture), envelope.Sender, row.Queued,
@@ -111,6 +111,24 @@ public sealed class SenderReports(
             IsSmtpUtf8 = envelope.SmtpUtf8,
             RequiresTls = row.Remote is { } remote && (remote.Marks & SpoolMarks.RequiresTls) != 0,
         };
+    }
+
+    /// <summary>A body that the store has lost is reported without its text, or its row would never expire.</summary>
+    private async ValueTask<int> ReadOrNothingAsync(BodyId body, byte[] octets)
+    {
+        try
+        {
+            return await bodies.ReadAsync(body, 0, octets, CancellationToken.None);
+        }
+        catch (StoreUnavailableException)
+        {
+            if (await bodies.ExistsAsync(body, CancellationToken.None))
+            {
+                throw;
+            }
+
+            return 0;
+        }
     }
 
     /// <summary>From the null sender, so that nobody answers it.</summary>
