@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Imap;
@@ -18,6 +19,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
     private static readonly TimeSpan LongestAppend = TimeSpan.FromMinutes(30);
 
     private ImapCommandText? _text;
+    private FaultyLine? _faultyLine;
     private bool _isRefused;
     private DateTimeOffset _firstMessage;
 
@@ -76,12 +78,42 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         }
     }
 
+    /// <inheritdoc cref="ImapSession.Skipped"/>
+    public void Skip(in ReadOnlySequence<byte> octets)
+    {
+        foreach (var segment in octets)
+        {
+            (_faultyLine ??= new()).Add(segment.Span);
+        }
+    }
+
+    /// <summary>A faulty line ends the command that it belongs to, which may be AUTHENTICATE or IDLE.</summary>
+    public void TakeFault(ImapSession session, string text)
+    {
+        if (session.State == ImapStates.Sasl)
+        {
+            session.Login.Cancel(session);
+            session.Bad(text);
+        }
+        else if (session.State == ImapStates.Idle)
+        {
+            Commands.Idle.End(session, []);
+        }
+        else
+        {
+            Refuse(session, _faultyLine ?? new(), text);
+        }
+
+        _faultyLine = null;
+    }
+
     /// <summary>The command ends in BAD; a literal that is under way is not taken for commands (RFC 7888 §3).</summary>
-    public void Take(ImapSession session, FaultyLine line, string text)
+    private void Refuse(ImapSession session, FaultyLine line, string text)
     {
         if (!_isRefused)
         {
-            session.Bad(_text is null ? line.Start : _text.Octets, text);
+            session.UseTagOf(_text is null ? line.Start : _text.Octets);
+            session.Bad(text);
         }
 
         Forget();
@@ -143,7 +175,8 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
     {
         if (isWaiting)
         {
-            session.Refuse(_text!.Octets, text);
+            session.UseTagOf(_text!.Octets);
+            session.No(null, text);
             Forget();
         }
         else if (IsBeyondSkipping(octets))
@@ -154,7 +187,8 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         {
             session.Ask(new ImapEffect.SkipLiteral(octets), _ =>
             {
-                session.Refuse(_text!.Octets, text);
+                session.UseTagOf(_text!.Octets);
+                session.No(null, text);
                 Forget();
                 // What follows the literal on its last line is no command.
                 (_text, _isRefused) = (new(), true);

@@ -19,7 +19,6 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     private Action<object>? _then;
     private Action? _otherwise;
     private ImapCommandSpec? _row;
-    private FaultyLine? _faultyLine;
     private string _tag = "";
     private string? _verdict;
     private int _errorsInARow;
@@ -127,13 +126,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     }
 
     /// <summary>Octets of a line that will end in <see cref="LineFault"/>, in their order.</summary>
-    public void Skipped(in ReadOnlySequence<byte> octets)
-    {
-        foreach (var segment in octets)
-        {
-            (_faultyLine ??= new()).Add(segment.Span);
-        }
-    }
+    public void Skipped(in ReadOnlySequence<byte> octets) => _input.Skip(octets);
 
     /// <summary>The line was skipped to its end, so the session is in sync.</summary>
     public void LineFault(Wire.LineFault fault, List<ImapEffect> effects)
@@ -141,22 +134,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Demand(ImapExpects.Line);
         Begin(effects);
         CommandName = ImapCommandTable.UnknownName;
-        var text = fault == Wire.LineFault.TooLong ? "Line too long" : "Lines end in CRLF";
-        if (State == ImapStates.Sasl)
-        {
-            Login.Cancel(this);
-            Bad(text);
-        }
-        else if (State == ImapStates.Idle)
-        {
-            Commands.Idle.End(this, []);
-        }
-        else
-        {
-            _input.Take(this, _faultyLine ?? new(), text);
-        }
-
-        _faultyLine = null;
+        _input.TakeFault(this, fault == Wire.LineFault.TooLong ? "Line too long" : "Lines end in CRLF");
         Flush();
     }
 
@@ -269,19 +247,8 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// <summary>OK without looking at the folder again.</summary>
     internal void OkAtOnce(string text, string? code = null) => Tell("OK", code, text);
 
-    /// <summary>NO to a command that has not come to its end.</summary>
-    internal void Refuse(ReadOnlySpan<byte> command, string text)
-    {
-        _ = ImapCommandText.TryReadTag(command, out _tag, out _);
-        No(null, text);
-    }
-
-    /// <summary>BAD to a command that cannot be read to its end.</summary>
-    internal void Bad(ReadOnlySpan<byte> command, string text)
-    {
-        _ = ImapCommandText.TryReadTag(command, out _tag, out _);
-        Bad(text);
-    }
+    /// <summary>The next NO or BAD is for this command, which has not come to its end.</summary>
+    internal void UseTagOf(ReadOnlySpan<byte> command) => _ = ImapCommandText.TryReadTag(command, out _tag, out _);
 
     internal void No(string? code, string text) => Tell("NO", code, text);
 
@@ -334,9 +301,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     internal void End(ConnectionEndReason why, string text)
     {
-        Output.Say("* BYE ");
-        Output.Say(text);
-        Output.Say("\r\n");
+        Output.Say($"* BYE {text}\r\n");
         Close(why);
     }
 
