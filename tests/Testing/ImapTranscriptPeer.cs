@@ -279,7 +279,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
                 break;
             case ImapEffect.Thread thread:
                 Answer(new Threads(
-                    [new(0, [new(1, []), new(2, [])]), new(null, [new(3, [])])]));
+                    thread.View.Count == 0 ? [] : [new(0, [new(1, []), new(2, [])]), new(null, [new(3, [])])]));
                 _output.Add($"E: Thread {thread.ByReferences}");
                 break;
             case ImapEffect.FindRemoved:

@@ -37,7 +37,8 @@ internal static class Select
                     return;
                 }
 
-                session.Open(new ImapSelection(view, isReadOnly, folder.RecentFrom));
+                // IMAP4rev2 has no \Recent (RFC 9051 §2.3.2).
+                session.Open(new(view, isReadOnly, session.IsRevision2 ? new Uid(uint.MaxValue) : folder.RecentFrom));
                 Describe(session);
                 if (session.IsRevision2)
                 {

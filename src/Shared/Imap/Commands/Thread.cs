@@ -32,7 +32,7 @@ internal static class Thread
         var view = session.Selection!.View;
         session.Ask(new ImapEffect.Thread(keys, view, byReferences), threads =>
         {
-            session.Output.Say("* THREAD ");
+            session.Output.Say(threads.Roots.IsEmpty ? "* THREAD" : "* THREAD ");
             foreach (var root in threads.Roots)
             {
                 session.Output.Say("(");
