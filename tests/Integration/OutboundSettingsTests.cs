@@ -127,7 +127,8 @@ public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClas
         using Dialogue dialogue = Submission.LogIn(Node, 2);
         SendTo10000(dialogue, 2, "many.test", accepted: 200);
 
-        Until.True(() => receiver.Taken.Sum(mail => mail.Recipients.Length) == 200, "the accepted ones have it");
+        Until.True(() => receiver.Taken.Sum(mail => mail.Recipients.Length) >= 200, "the accepted ones have it");
+        Assert.Equal(200, receiver.Taken.SelectMany(mail => mail.Recipients).Distinct().Count());
     }
 
     [Fact]

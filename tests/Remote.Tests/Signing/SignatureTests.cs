@@ -139,7 +139,8 @@ public sealed class SignatureTests
         var run = new SigningRun();
         var mail = run.Store("From: alice@example.test\r\n\r\nx\r\n", tenant: 1);
 
-        var sent = await run.SendAsync(mail with { ForwardedBy = "a@example.test", SubmittedBy = user }, SigningRun.All);
+        var sent = await run.SendAsync(
+            mail with { ForwardedBy = "a@example.test", SubmittedBy = user }, SigningRun.All);
         Assert.Equal(isSigned, Encoding.Latin1.GetString(sent).Contains("DKIM-Signature", StringComparison.Ordinal));
     }
 

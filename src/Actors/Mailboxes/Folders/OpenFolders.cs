@@ -170,7 +170,7 @@ public sealed class OpenFolders : IDisposable
     /// <summary>The home forgets who watches: views are checked against the store until it answers again.</summary>
     private void OnLinkDown(NodePeer peer)
     {
-        foreach (var mailbox in _heard.Keys)
+        foreach (var mailbox in _heard.Keys.OrderBy(static mailbox => mailbox.Value))
         {
             if (_asks!.Homes.Find(ShardId.Of(mailbox)) is not { Kind: HomeKind.There } home || home.Peer == peer)
             {
