@@ -78,7 +78,9 @@ internal static class RemoteMail
         services.AddSingleton(new SmtpClientOptions
         {
             HostName = hostName,
-            OwnNames = ownNames,
+
+            // Not the exchangers: a gateway that is our MX may also be the smart host of a route.
+            OwnNames = [DomainName.ToAscii(options.Node.Name)],
             Roots = authorities.Count > 0 ? authorities : null,
             ConnectionsPerHostMax = mail.Queue.TransfersPerDomain,
         });
