@@ -3,13 +3,31 @@ using MailCluster.Shared;
 
 namespace MailCluster.Remote.Signing;
 
+/// <summary>A body in the store, for one transfer. A small one that was read whole is not read again.</summary>
 internal sealed class StoredOctets(IBodyStore bodies, BodyId body, long octets) : IOctets
 {
+    private const int HeldOctetsMax = 16 * 1024;
+
+    private HeldOctets? _held;
+
     public long Length => octets;
 
     public ValueTask<int> ReadAsync(long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
-        offset >= octets || destination.IsEmpty
-            ? ValueTask.FromResult(0) : bodies.ReadAsync(body, offset, destination, cancellationToken);
+        offset >= octets || destination.IsEmpty ? ValueTask.FromResult(0)
+        : _held?.ReadAsync(offset, destination, cancellationToken)
+            ?? ReadStoreAsync(offset, destination, cancellationToken);
+
+    private async ValueTask<int> ReadStoreAsync(
+        long offset, Memory<byte> destination, CancellationToken cancellationToken)
+    {
+        var count = await bodies.ReadAsync(body, offset, destination, cancellationToken).ConfigureAwait(false);
+        if (offset == 0 && count == octets && count <= HeldOctetsMax)
+        {
+            _held = new(destination[..count].ToArray());
+        }
+
+        return count;
+    }
 }
 
 internal sealed class HeldOctets(ReadOnlyMemory<byte> octets) : IOctets

@@ -56,13 +56,15 @@ public sealed class OutgoingMail : IOutgoingMail
         var source = new MessageSource(
             transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null, transfer.SubmittedBy);
         var form = new Form(transfer.Body, transfer.Octets, source, ReadsBody: !abilities.TakesEightBit);
-        var signed = await _signed.GetAsync(form, SignAsync, cancellationToken).ConfigureAwait(false);
+        var stored = new StoredOctets(_bodies, transfer.Body, transfer.Octets);
+        var signed = await _signed.GetAsync(
+            form, _ => _signer.SignAsync(stored, source, form.ReadsBody, CancellationToken.None), cancellationToken)
+            .ConfigureAwait(false);
         if (transfer.ForwardedBy is { } alias && signed.DeliveredTo.Contains(DomainName.FoldAddress(alias)))
         {
             return ForwardLoop.Found;
         }
 
-        var stored = new StoredOctets(_bodies, transfer.Body, transfer.Octets);
         var isUtf8 = transfer.IsSmtpUtf8 || (transfer.Traits & MessageTraits.Utf8Header) != 0;
         var lacks = new Lacks(
             Binary: isBinary && !abilities.TakesBinary,
@@ -126,9 +128,6 @@ public sealed class OutgoingMail : IOutgoingMail
         static bool HasUtf8Name(string address) =>
             !System.Text.Ascii.IsValid(address.AsSpan(0, Math.Max(address.LastIndexOf('@'), 0)));
     }
-
-    private Task<SignedMessage> SignAsync(Form form) => _signer.SignAsync(
-        new StoredOctets(_bodies, form.Body, form.Octets), form.Source, form.ReadsBody, CancellationToken.None);
 
     /// <summary>Messages of one form leave with the same octets.</summary>
     private readonly record struct Form(BodyId Body, long Octets, MessageSource Source, bool ReadsBody);

@@ -174,6 +174,7 @@ public sealed class SignatureTests
         var first = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => run.PrepareAsync(transfer, SigningRun.All)));
         Assert.Equal((1, 1), (run.BodyReads, run.KeyReads));
         var sent = await SigningRun.WireAsync((OutgoingText.Ready)first[0]);
+        Assert.Equal(1, run.BodyReads);
         run.Clock.Advance(TimeSpan.FromSeconds(30));
         Assert.Equal(sent, await run.SendAsync(transfer, SigningRun.All));
         run.Clock.Advance(TimeSpan.FromMinutes(2));
