@@ -132,6 +132,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
         home = HomeOf(cluster, user);
         cluster.Kill(home);
         int left = others.Single(node => node != home);
+        cluster.WaitUntilBalanced(left);
         cluster[left].Deliver(user, "Subject: after a failover\r\n\r\nhello\r\n");
         Assert.Equal("2 EXISTS", (left == others[0] ? first : second).Next());
     }
