@@ -26,7 +26,8 @@ public sealed class BackPressureTests(ITestOutputHelper output)
         using Dialogue inTransaction = Dialogue.Smtp(node.Smtp);
         inTransaction.Ask("MAIL FROM:<sender@elsewhere.test>", "250");
 
-        disk.FillUp();
+        // Not to the last block: the trace is written meanwhile, and a store that fails is not ready.
+        disk.FillUpTo(freeOctets: 8 * Mebibyte);
         AwaitHealth(node, "degraded");
 
         open.Ask("MAIL FROM:<sender@elsewhere.test>", Refusal);

@@ -34,6 +34,10 @@ internal sealed class SmallDisk : IDisposable
         }
     }
 
+    /// <summary>Takes all but so many octets.</summary>
+    public void FillUpTo(long freeOctets) =>
+        File.WriteAllBytes(Ballast, new byte[new DriveInfo(Folder).AvailableFreeSpace - freeOctets]);
+
     public void Free() => File.Delete(Ballast);
 
     public void Dispose() => Tool.Try("umount", null, "-l", Folder);
