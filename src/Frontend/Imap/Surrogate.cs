@@ -29,8 +29,10 @@ internal static class Surrogate
             text = text.With(await EncodeBinaryPartsAsync(structure.Root, text, message.Octets).ConfigureAwait(false));
         }
 
+        // APPEND marks every 8-bit header. One in another charset is from an older client, which reads it as it is.
         return (reasons & MessageTraits.Utf8Header) != 0
             && await text.ReadHeaderAsync().ConfigureAwait(false) is { } header
+            && System.Text.Unicode.Utf8.IsValid(header.Span)
             ? text.With([new(0, header.Length, AsciiHeader.Of(header.Span))]) : text;
     }
 

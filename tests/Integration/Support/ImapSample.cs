@@ -99,12 +99,14 @@ internal sealed record ImapSample(
     {
         const string Fields = Head + "Content-Type: application/octet-stream\r\nContent-Transfer-Encoding: ";
         byte[] content = [.. "one\0two\nthree\rfour"u8];
-        string encoded = Convert.ToBase64String(content) + "\r\n";
+
+        // The stored message has no last line end and gets one, as for POP3.
+        string encoded = Convert.ToBase64String(content) + "\r\n\r\n";
         return new(
             "NUL", [.. Encoding.Latin1.GetBytes(Fields + "binary\r\n\r\n"), .. content], "application/octet-stream",
             new Dictionary<string, string> { ["1"] = encoded }, IsBinary: true)
         {
-            Fetched = $"{Fields}base64\r\n\r\n{encoded}\r\n",
+            Fetched = $"{Fields}base64\r\n\r\n{encoded}",
         };
     }
 
