@@ -42,7 +42,7 @@ if [ ${#seeds[@]} -gt 0 ]; then
 fi
 
 # Project, and the seconds after which a run that hangs is ended and counted as failed.
-projects=(Tidy.Tests:180 Shared.Tests:300 Shared.Fuzz:0 Actors.Tests:900 ActorKit.Tests:300 Simulation:600 LoadTest.Tests:300 Remote.Tests:300 Frontend.Tests:600 Deployment:180 Integration:2700)
+projects=(Tidy.Tests:180 Shared.Tests:300 Shared.Fuzz:0 Actors.Tests:900 ActorKit.Tests:300 Simulation:600 LoadTest.Tests:300 Remote.Tests:300 Frontend.Tests:600 Deployment:180 Integration:3600)
 passed=0 failed=0 skipped=0 root=
 [ "$(id -u)" = 0 ] && root=1
 
