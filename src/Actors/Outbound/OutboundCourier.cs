@@ -32,7 +32,10 @@ internal sealed class OutboundCourier(
     /// <summary>Commits of a fact, half a second apart, before it is given up: the store is away for good.</summary>
     private const int FactAttemptsMax = 120;
 
-    /// <summary>Of those, how many wait for a report of success. Losing it is better than sending twice.</summary>
+    /// <summary>
+    /// Attempts to write a report of success before the host's 250 is recorded without it. Losing the report is better
+    /// than sending the message twice.
+    /// </summary>
     private const int ReportAttemptsMax = 10;
 
     private const int LatePage = 100;

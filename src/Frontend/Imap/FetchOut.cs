@@ -240,8 +240,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         await AddSectionsAsync(output).ConfigureAwait(false);
     }
 
-    /// <summary>Up to the first section that has a response: many copies of a long header are not held at once.
-    /// </summary>
+    /// <summary>Adds the next section that has a response, so that only one is in memory at a time.</summary>
     private async ValueTask AddSectionsAsync(ArrayBufferWriter<byte> output)
     {
         while (_sectionsLeft > 0)
