@@ -15,7 +15,7 @@ COPY src/Actors/MailCluster.Actors.csproj src/Actors/
 COPY src/Remote/MailCluster.Remote.csproj src/Remote/
 COPY src/Storage/MailCluster.Storage.csproj src/Storage/
 COPY src/LoadTest/MailCluster.LoadTest.csproj src/LoadTest/
-COPY src/Frontend/MailCluster.Frontend.csproj src/Frontend/
+COPY src/Frontend/MailCluster.Frontend.csproj src/Frontend/ReadyToRun.targets src/Frontend/
 RUN dotnet restore src/Frontend/MailCluster.Frontend.csproj --use-current-runtime
 COPY src/ src/
 RUN dotnet publish src/Frontend/MailCluster.Frontend.csproj --configuration Release --no-restore \

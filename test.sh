@@ -117,7 +117,8 @@ if [ -n "$build" ]; then
   if wanted Integration; then
     # The counter-check of the power-loss test: the same program with durability switched off.
     dotnet build src/Frontend/MailCluster.Frontend.csproj -c Release -v q -nodereuse:false \
-      -p:StoreSynchronous=OFF --artifacts-path "$PWD/artifacts/sync-off" || { echo "The build failed."; failed=1; finish; }
+      -p:StoreSynchronous=OFF -p:PublishReadyToRun=false -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false \
+      --artifacts-path "$PWD/artifacts/sync-off" || { echo "The build failed."; failed=1; finish; }
     ./package.sh || { echo "The packages were not made."; failed=1; finish; }
   fi
 fi
