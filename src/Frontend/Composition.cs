@@ -45,6 +45,10 @@ internal static class Composition
     {
         NativeHeap.Limit();
         var foundation = Foundation.Make(options.Log, logOutput, time);
+
+        // Needs nothing of the store, so another core makes it meanwhile.
+        var actors = Task.Run(() => NodeActors.Create(
+            "mailcluster", new NodeSetup(time, foundation.Loggers, new ActorsMetrics(foundation.Meters))));
         try
         {
             foundation.Export(options.Telemetry, options.Node.Name);
@@ -63,8 +67,9 @@ internal static class Composition
             {
                 var http = new List<(string Binding, ListenOptions Options)>();
                 var tenants = await RemoteMail.TenantsAsync(options.Outbound.Routes, store.Tenants);
-                var app = Build(options, foundation, store, cluster, tenants, http, time);
-                return new Node(options, foundation, store, cluster, app, http);
+                var builder = Describe(options, foundation, store, cluster, tenants, http, time);
+                builder.Services.AddSingleton(await actors);
+                return new Node(options, foundation, store, cluster, Build(builder), http);
             }
             catch
             {
@@ -74,12 +79,13 @@ internal static class Composition
         }
         catch
         {
+            await (await actors).Terminate();
             foundation.Dispose();
             throw;
         }
     }
 
-    private static WebApplication Build(
+    private static WebApplicationBuilder Describe(
         MailClusterOptions options, Foundation foundation, IMailStore store, ClusterNode? cluster,
         IReadOnlyDictionary<string, TenantId> tenants, List<(string Binding, ListenOptions Options)> http,
         TimeProvider time)
@@ -118,6 +124,11 @@ internal static class Composition
         EdgeEndpoints.PreferInlineCompletions();
         builder.WebHost.UseKestrelCore().UseSockets(EdgeEndpoints.ConfigureTransport)
             .ConfigureKestrel(kestrel => Listen(kestrel, options, cluster, http));
+        return builder;
+    }
+
+    private static WebApplication Build(WebApplicationBuilder builder)
+    {
         var app = builder.Build();
         app.UseExceptionHandler();
         app.UseStatusCodePages();
@@ -145,11 +156,6 @@ internal static class Composition
 
     private static void AddActors(IServiceCollection services, MailClusterOptions options, ClusterNode? cluster)
     {
-        services.AddSingleton(provider => new ActorsMetrics(
-            provider.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>()));
-        services.AddSingleton(provider => NodeActors.Create("mailcluster", new NodeSetup(
-            provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILoggerFactory>(),
-            provider.GetRequiredService<ActorsMetrics>())));
         services.AddSingleton(provider =>
         {
             var shards = new ShardActors(provider.GetRequiredService<ActorSystem>());

@@ -12,10 +12,12 @@ using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
+using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using ActorSystem = Akka.Actor.ActorSystem;
 
@@ -76,8 +78,12 @@ internal sealed class Node(
     /// <summary>Opens the ports; when it returns, clients are served.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        await app.Services.GetRequiredService<ShortestRetention>().LookAsync();
-        await app.Services.GetRequiredService<UsersWithoutKeys>().LoadAsync(cancellationToken);
+        // The slow parts that do not need each other, side by side.
+        await Task.WhenAll(
+            Task.Run(app.Services.GetRequiredService<CertificateShelf>, cancellationToken),
+            Task.Run(app.Services.GetRequiredService<MessageAcceptor>, cancellationToken),
+            Task.Run(app.Services.GetRequiredService<IServer>, cancellationToken),
+            ReadDirectoryAsync(cancellationToken));
         _edges = app.Services.GetRequiredService<MailEdges>();
         await app.StartAsync(cancellationToken);
         if (cluster is not null)
@@ -94,6 +100,12 @@ internal sealed class Node(
         app.Services.GetRequiredService<RetentionSweep>().Start();
         app.Services.GetRequiredService<MailTrace>().Start();
         app.Services.GetRequiredService<NodeStatus>().Serve();
+    }
+
+    private async Task ReadDirectoryAsync(CancellationToken cancellationToken)
+    {
+        await app.Services.GetRequiredService<ShortestRetention>().LookAsync();
+        await app.Services.GetRequiredService<UsersWithoutKeys>().LoadAsync(cancellationToken);
     }
 
     /// <summary>Until SIGTERM or SIGINT, and then until every session has ended or DrainTimeout is over.</summary>
