@@ -9,6 +9,14 @@ namespace MailCluster.Storage.Sqlite;
 /// </summary>
 internal sealed class Checkpointer : IDisposable
 {
+    /// <summary>
+    /// When writing pauses, a log of this size is copied too: every read searches the log first, and that takes longer
+    /// the more it holds (https://sqlite.org/wal.html, "Performance Considerations").
+    /// </summary>
+    private const long PauseFromOctets = 1024 * 1024;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
     private readonly Database _database;
     private readonly Writer _writer;
     private readonly WriteAheadLog _wal;
@@ -44,13 +52,15 @@ internal sealed class Checkpointer : IDisposable
     {
         while (true)
         {
-            _wal.WaitUntilDue();
+            var before = _wal.UncopiedOctets;
+            _wal.WaitUntilDue(Pause);
             if (Volatile.Read(ref _stopped))
             {
                 return;
             }
 
-            if (_wal.UncopiedOctets < _options.CheckpointFromOctets)
+            var uncopied = _wal.UncopiedOctets;
+            if (uncopied < _options.CheckpointFromOctets && (uncopied != before || uncopied < PauseFromOctets))
             {
                 continue;
             }

@@ -33,8 +33,8 @@ internal sealed class WriteAheadLog(string path, long checkpointFromOctets) : ID
         }
     }
 
-    /// <summary>Waits until there is enough to copy, or <see cref="StopWaiting"/>.</summary>
-    public void WaitUntilDue() => _ = _due.WaitOne();
+    /// <summary>Waits until there is enough to copy, or <see cref="StopWaiting"/>, or that long.</summary>
+    public void WaitUntilDue(TimeSpan longest) => _ = _due.WaitOne(longest);
 
     public void StopWaiting() => _ = _due.Set();
 
