@@ -54,7 +54,7 @@ public abstract record StoreOperation
         MessageTraits Traits = MessageTraits.None,
         MessageAttributes Flags = MessageAttributes.None,
         string? ForeignUniqueId = null,
-        long Keywords = 0) : StoreOperation;
+        long Keywords = 0) : StoreOperation, IFolderWrite;
 
     /// <summary>
     /// Remembers that the source's message <paramref name="Key"/> is in the mailbox, in the commit that puts it there.
@@ -69,7 +69,7 @@ public abstract record StoreOperation
     /// <param name="IsMove">They are in another folder by the same unit: not to be brought back.</param>
     public sealed record DeleteMessages(
         MailboxId Mailbox, FolderId Folder, ImmutableArray<MessageNumber> Numbers, ModSeq ModSeq, bool IsMove = false)
-        : StoreOperation
+        : StoreOperation, IFolderWrite
     {
         public override long Weight => 256 + (16L * Numbers.Length);
     }
@@ -87,30 +87,31 @@ public abstract record StoreOperation
         long KeywordsRemoved,
         long KeywordsAdded,
         ModSeq ModSeq,
-        ModSeq? UnchangedSince) : StoreOperation
+        ModSeq? UnchangedSince) : StoreOperation, IFolderWrite
     {
         public override long Weight => 256 + (16L * Numbers.Length);
     }
 
     public sealed record InsertFolder(
-        MailboxId Mailbox, FolderId Folder, string Name, UidValidity UidValidity, string? SpecialUse) : StoreOperation;
+        MailboxId Mailbox, FolderId Folder, string Name, UidValidity UidValidity, string? SpecialUse)
+        : StoreOperation, IFolderWrite;
 
-    public sealed record RenameFolder(MailboxId Mailbox, FolderId Folder, string Name) : StoreOperation;
+    public sealed record RenameFolder(MailboxId Mailbox, FolderId Folder, string Name) : StoreOperation, IFolderWrite;
 
     /// <summary>With its messages.</summary>
-    public sealed record DeleteFolder(MailboxId Mailbox, FolderId Folder) : StoreOperation;
+    public sealed record DeleteFolder(MailboxId Mailbox, FolderId Folder) : StoreOperation, IFolderWrite;
 
-    public sealed record Subscribe(MailboxId Mailbox, string Name, bool IsSubscribed) : StoreOperation;
+    public sealed record Subscribe(MailboxId Mailbox, string Name, bool IsSubscribed) : StoreOperation, IFolderWrite;
 
     /// <summary>The name of a keyword that the mailbox had not yet.</summary>
-    public sealed record InsertKeyword(MailboxId Mailbox, int Bit, string Name) : StoreOperation;
+    public sealed record InsertKeyword(MailboxId Mailbox, int Bit, string Name) : StoreOperation, IFolderWrite;
 
     /// <summary>Messages below this UID are not \Recent any more.</summary>
-    public sealed record RaiseRecent(MailboxId Mailbox, FolderId Folder, Uid UidNext) : StoreOperation;
+    public sealed record RaiseRecent(MailboxId Mailbox, FolderId Folder, Uid UidNext) : StoreOperation, IFolderWrite;
 
     /// <summary>The folder's UIDVALIDITY from now on, and what its UIDNEXT is at least.</summary>
     public sealed record SetUids(MailboxId Mailbox, FolderId Folder, UidValidity UidValidity, Uid UidNext)
-        : StoreOperation;
+        : StoreOperation, IFolderWrite;
 
     /// <summary>The mailbox has had the notice that it is nearly full.</summary>
     public sealed record MarkWarned(MailboxId Mailbox) : StoreOperation;

@@ -43,11 +43,12 @@ public sealed class SqliteMailStore : IMailStore
         var usage = new UsageBook();
         _freeList = new FreeList();
         _freeList.Read(database);
-        var context = new WriterContext(options, _lane, _wal, time, log, _metrics, removals, usage, _freeList);
-        _writer = new Writer(database, context);
         _readers = new Readers(
             () => StoreFile.Open(directory.DatabasePath, options, options.ReaderCacheKibibytes), options, log,
             _metrics);
+        var folders = new RememberedFolders(new FolderStore(new SqliteSqlEngine(_readers, _lane, static () => { })));
+        var context = new WriterContext(options, _lane, _wal, time, log, _metrics, removals, folders, usage, _freeList);
+        _writer = new Writer(database, context);
         _writer.Start();
         _checkpointer = new Checkpointer(StoreFile.Open(directory.DatabasePath, options, 64), _writer, context);
         _sweeper = new Sweeper(context);
@@ -70,7 +71,7 @@ public sealed class SqliteMailStore : IMailStore
             users.Tell("");
             quotas.Raise();
         });
-        Folders = new FolderStore(engine);
+        Folders = folders;
         Tenants = new TenantStore(engine);
         MessageCache = new MessageCacheStore(engine);
         Outbound = new OutboundStore(engine);

@@ -12,6 +12,7 @@ internal sealed record WriterContext(
     ILogger Log,
     StorageMetrics Metrics,
     RemovalStamps Removals,
+    RememberedFolders Folders,
     UsageBook Usage,
     FreeList FreeList);
 
@@ -189,6 +190,12 @@ internal sealed class Writer
         _context.Metrics.Commits.Add(1);
         _context.Metrics.CommitUnits.Record(_batch.Count);
         _context.Metrics.CommitSeconds.Record(_context.Time.GetElapsedTime(started).TotalSeconds);
+        EndBatch();
+    }
+
+    /// <summary>The batch is committed, but for the units that were refused.</summary>
+    private void EndBatch()
+    {
         foreach (var (unit, reason) in _refused)
         {
             // A user at his limit is nobody's fault.
@@ -198,14 +205,24 @@ internal sealed class Writer
                 _context.Metrics.UnitsRefused.Add(1);
             }
 
-            End(unit, CommitOutcome.Refused);
+            _batch.Remove(unit);
         }
 
-        // Ended before: ending a unit twice has no effect.
-        _refused.Clear();
+        // Before any unit ends: who is refused looks again, and has to find what the others have written.
         foreach (var unit in _batch)
         {
             _context.Removals.Committed(unit);
+            _context.Folders.Committed(unit);
+        }
+
+        foreach (var (unit, _) in _refused)
+        {
+            End(unit, CommitOutcome.Refused);
+        }
+
+        _refused.Clear();
+        foreach (var unit in _batch)
+        {
             End(unit, CommitOutcome.Committed);
         }
     }
@@ -304,6 +321,7 @@ internal sealed class Writer
         {
             _counters.Forget();
             _context.Usage.Clear();
+            _context.Folders.Forget();
         }
 
         _context.Wal.Written(_database.TakePagesWritten());
@@ -383,6 +401,8 @@ internal sealed class Writer
 
     private void Failing(SqliteFault fault)
     {
+        _context.Folders.Forget();
+
         // On a disk that is nearly full small mail goes through and large mail does not: that must not
         // fill the log as well.
         if (_fault is null && (_faultLogged == 0 || _context.Time.GetElapsedTime(_faultLogged) > FaultLogInterval))

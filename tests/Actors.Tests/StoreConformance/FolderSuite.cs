@@ -133,6 +133,64 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.NotEqual(before, (await Store.Folders.ListAsync(again, false, Token))!.Folders[0].UidValidity);
     }
 
+    /// <summary>A store may answer lists and changes from memory; counts and whole views are always read.</summary>
+    [Fact]
+    public async Task Lists_and_changes_agree_with_the_rows_after_any_writes()
+    {
+        var (alice, random) = (await Store.AddUserAsync(), new Random(5));
+        await Store.CommitAsync(new StoreOperation.InsertFolder(alice, Second, "a", new UidValidity(9), null));
+        var views = new[] { await Store.Folders.LoadAsync(alice, FolderId.Inbox, Token) }.ToList();
+        for (var step = 1; step <= 300; step++)
+        {
+            // A read beside the commit must not leave an old answer behind.
+            await Task.WhenAll(
+                Store.CommitAsync(AnyWrite(alice, step, random)),
+                Store.Folders.ListAsync(alice, withCounts: false, Token).AsTask());
+
+            var rows = (await Store.Folders.ListAsync(alice, withCounts: true, Token))!;
+            var listed = (await Store.Folders.ListAsync(alice, withCounts: false, Token))!;
+            Assert.Equal(rows.Folders.Select(row => row with { Counts = null }), listed.Folders);
+            Assert.Equal<string>(rows.Subscribed, listed.Subscribed);
+
+            var read = (await Store.Folders.LoadAsync(alice, FolderId.Inbox, Token))!;
+            var old = views[Math.Max(0, views.Count - random.Next(1, 30))]!;
+            var followed = old.With((await Store.Folders.ReadChangesAsync(alice, old, Token))!);
+            Assert.Equal(read.Messages(), followed.Messages());
+            Assert.Equal<string>(read.Keywords, followed.Keywords);
+            Assert.Equal((read.HighestModSeq, read.UidNext), (followed.HighestModSeq, followed.UidNext));
+            Assert.Equal(rows.Folders[0].Counts, followed.CountAll(rows.Folders[0].RecentFrom));
+            views.Add(followed);
+        }
+
+        Assert.InRange(views[^1]!.Count, 30, 150);
+    }
+
+    /// <summary>Some name messages that are not there, and are refused.</summary>
+    private StoreOperation[] AnyWrite(MailboxId mailbox, int step, Random random)
+    {
+        var (body, modSeq, earlier) = (Store.Body("text"), step + 1, step - random.Next(1, 8));
+        var added = StoreSteps.Message(mailbox, step, body, (uint)step, modSeq);
+        return (step % 100, random.Next(10)) switch
+        {
+            (1, _) => [new StoreOperation.InsertKeyword(mailbox, step / 100, $"word{step}")],
+            (10, _) => [new StoreOperation.Subscribe(mailbox, $"name{step}", IsSubscribed: true)],
+            (20, _) => [new StoreOperation.RenameFolder(mailbox, Second, $"name{step}")],
+            (_, < 3) => [body, added with { Flags = (MessageAttributes)random.Next(16) }],
+            (_, 3) => [body, added with { Folder = Second }],
+            (_, 4) => [new StoreOperation.RaiseRecent(mailbox, FolderId.Inbox, new Uid((uint)step / 2))],
+            (_, < 7) => [StoreSteps.Removal(mailbox, modSeq, earlier)],
+            _ =>
+            [
+                Flags(mailbox, modSeq, (MessageAttributes)random.Next(4), random.Next(2), earlier - 1, earlier) with
+                {
+                    Removed = (MessageAttributes)random.Next(16),
+                    KeywordsRemoved = random.Next(2),
+                    UnchangedSince = random.Next(2) == 0 ? null : new ModSeq(step - 3),
+                },
+            ],
+        };
+    }
+
     private static StoreOperation.SetFlags Flags(
         MailboxId mailbox, long modSeq, MessageAttributes added, long keywords, params long[] numbers) => new(
         mailbox, FolderId.Inbox, [.. numbers.Select(number => new MessageNumber(number))], MessageAttributes.None,

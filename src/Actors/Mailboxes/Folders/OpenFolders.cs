@@ -65,9 +65,21 @@ public sealed class OpenFolders : IDisposable
         _store.ListAsync(mailbox, withCounts, cancellationToken);
 
     /// <inheritdoc cref="IFolderStore.CountAsync"/>
-    public ValueTask<FolderCounts> CountAsync(
-        MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
-        _store.CountAsync(mailbox, folder, cancellationToken);
+    public async ValueTask<FolderCounts> CountAsync(
+        MailboxId mailbox, FolderId folder, CancellationToken cancellationToken)
+    {
+        OpenFolder? open;
+        lock (_gate)
+        {
+            open = _open.GetValueOrDefault(mailbox)?.Find(other => other.Folder == folder);
+        }
+
+        // A folder that is open is counted in memory, once its view has all that the store's row tells of.
+        return open is not null && await _store.ListAsync(mailbox, withCounts: false, cancellationToken) is { } all
+            && all.Folders.FirstOrDefault(other => other.Id == folder) is { } row
+            && await open.RefreshAsync(row.HighestModSeq) is { } view
+                ? view.CountAll(row.RecentFrom) : await _store.CountAsync(mailbox, folder, cancellationToken);
+    }
 
     /// <inheritdoc cref="IFolderStore.FindRemovedAsync"/>
     public ValueTask<ImmutableArray<Uid>?> FindRemovedAsync(

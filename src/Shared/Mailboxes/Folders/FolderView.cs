@@ -104,6 +104,37 @@ public sealed class FolderView
         return index < Count && this[index].Uid == uid ? index : -1;
     }
 
+    /// <summary>Null: no message has it. Within a folder, numbers rise as UIDs do.</summary>
+    public FolderMessage? Find(MessageNumber number)
+    {
+        var (low, high) = (0, Count);
+        while (low < high)
+        {
+            var middle = (low + high) / 2;
+            (low, high) = this[middle].Number.Value < number.Value ? (middle + 1, high) : (low, middle);
+        }
+
+        return low < Count && this[low].Number == number ? this[low] : null;
+    }
+
+    /// <summary>What STATUS tells.</summary>
+    /// <param name="recentFrom">As <see cref="FolderRow.RecentFrom"/>.</param>
+    public FolderCounts CountAll(Uid recentFrom)
+    {
+        var (unseen, deleted, octets) = (0, 0, 0L);
+        foreach (var block in _blocks)
+        {
+            foreach (ref readonly var message in block.AsSpan())
+            {
+                unseen += (message.Flags & MessageAttributes.Seen) == 0 ? 1 : 0;
+                deleted += message.IsDeleted ? 1 : 0;
+                octets += message.WireOctets;
+            }
+        }
+
+        return new(Count, unseen, deleted, Count - FirstFrom(recentFrom), octets);
+    }
+
     /// <summary>In the order of UIDs.</summary>
     public IEnumerable<FolderMessage> Messages() => _blocks.SelectMany(static block => block);
 

@@ -1,0 +1,176 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Storage.Sqlite;
+
+/// <summary>
+/// The folders of one mailbox and the last writes to their messages. A read may see a commit before the writer tells of
+/// it, so following a write that is already in <see cref="Folders"/> changes nothing.
+/// </summary>
+internal sealed class MailboxJournal
+{
+    /// <summary>Folders and subscriptions; a mailbox with more is read each time.</summary>
+    private const int NamesMost = 128;
+
+    /// <summary>A view that is further behind is brought up to date by a read.</summary>
+    private const int WritesMost = 16;
+
+    /// <summary>Messages that one write may name.</summary>
+    private const int NumbersMost = 64;
+
+    private readonly Queue<(FolderId Folder, ModSeq ModSeq, IFolderWrite Write)> _writes = new();
+
+    /// <summary>For each folder the MODSEQ after which the journal has all writes.</summary>
+    private readonly Dictionary<FolderId, long> _completeAfter = [];
+
+    /// <summary>Null: not read yet.</summary>
+    public MailboxFolders? Folders { get; private set; }
+
+    /// <summary>Null: not read yet.</summary>
+    public ImmutableArray<string>? Keywords { get; set; }
+
+    public void Begin(MailboxFolders? read)
+    {
+        if (Folders is null && read is not null && read.Folders.Length + read.Subscribed.Length <= NamesMost)
+        {
+            Folders = read;
+            foreach (var folder in read.Folders)
+            {
+                _completeAfter[folder.Id] = folder.HighestModSeq.Value;
+            }
+        }
+    }
+
+    /// <summary>False: the journal is out of date from here on.</summary>
+    public bool TryFollow(IFolderWrite write) => write switch
+    {
+        StoreOperation.InsertMessage added => TryAdd(added, added.Folder, added.ModSeq, added.Uid.Value + 1),
+        StoreOperation.DeleteMessages { Numbers.Length: <= NumbersMost } gone => TryAdd(gone, gone.Folder, gone.ModSeq),
+        StoreOperation.SetFlags { Numbers.Length: <= NumbersMost } set => TryAdd(set, set.Folder, set.ModSeq),
+        StoreOperation.RaiseRecent seen => TryRaise(seen.Folder, default, 0, seen.UidNext.Value),
+        _ => false,
+    };
+
+    /// <summary>Null: only the database knows.</summary>
+    public FolderDelta? ChangesSince(FolderView view)
+    {
+        var since = view.HighestModSeq.Value;
+        if (Keywords is not { } keywords || PlaceOf(view.Folder) is not (>= 0 and var place))
+        {
+            return null;
+        }
+
+        var folder = Folders!.Folders[place];
+        if (folder.UidValidity != view.UidValidity || since < _completeAfter[folder.Id]
+            || since > folder.HighestModSeq.Value)
+        {
+            return null;
+        }
+
+        var changed = new Dictionary<MessageNumber, FolderMessage>();
+        var removed = new List<Uid>();
+        foreach (var (id, modSeq, write) in _writes)
+        {
+            if (id == folder.Id && modSeq.Value > since)
+            {
+                Replay(write, view, changed, removed);
+            }
+        }
+
+        return new(folder.HighestModSeq, folder.UidNext, keywords, [.. changed.Values], [.. removed]);
+    }
+
+    /// <summary>Does to messages in memory what the writer has done to their rows.</summary>
+    private static void Replay(
+        IFolderWrite write, FolderView view, Dictionary<MessageNumber, FolderMessage> changed, List<Uid> removed)
+    {
+        switch (write)
+        {
+            case StoreOperation.InsertMessage added:
+                changed[added.Number] = new(
+                    added.Number, added.Uid, added.ModSeq, added.Body, added.Octets, added.WireOctets,
+                    added.InternalDate.ToUnixTimeMilliseconds(), added.Traits, added.Flags, added.Keywords);
+                break;
+            case StoreOperation.DeleteMessages gone:
+                foreach (var number in gone.Numbers)
+                {
+                    if (Find(number) is { } message)
+                    {
+                        removed.Add(message.Uid);
+                    }
+                }
+
+                break;
+            case StoreOperation.SetFlags set:
+                foreach (var number in set.Numbers)
+                {
+                    if (Find(number) is { } message)
+                    {
+                        changed[number] = WithFlags(message, set);
+                    }
+                }
+
+                break;
+        }
+
+        FolderMessage? Find(MessageNumber number) => changed.TryGetValue(number, out var now) ? now : view.Find(number);
+    }
+
+    private static FolderMessage WithFlags(FolderMessage message, StoreOperation.SetFlags set)
+    {
+        var after = message with
+        {
+            Flags = (message.Flags & ~set.Removed) | set.Added,
+            Keywords = (message.Keywords & ~set.KeywordsRemoved) | set.KeywordsAdded,
+        };
+        return after == message || message.ModSeq.Value > set.UnchangedSince?.Value
+            ? message : after with { ModSeq = set.ModSeq };
+    }
+
+    private bool TryAdd(IFolderWrite write, FolderId folder, ModSeq modSeq, uint uidNext = 0)
+    {
+        if (_writes.Count == WritesMost && _writes.Dequeue() is var oldest)
+        {
+            _completeAfter[oldest.Folder] = Math.Max(_completeAfter[oldest.Folder], oldest.ModSeq.Value);
+        }
+
+        _writes.Enqueue((folder, modSeq, write));
+        return TryRaise(folder, modSeq, uidNext, 0);
+    }
+
+    private bool TryRaise(FolderId id, ModSeq modSeq, uint uidNext, uint recentFrom)
+    {
+        if (PlaceOf(id) is not (>= 0 and var place))
+        {
+            return false;
+        }
+
+        var folder = Folders!.Folders[place];
+        Folders = Folders with
+        {
+            Folders = Folders.Folders.SetItem(place, folder with
+            {
+                HighestModSeq = new(Math.Max(folder.HighestModSeq.Value, modSeq.Value)),
+                UidNext = new(Math.Max(folder.UidNext.Value, uidNext)),
+                RecentFrom = new(Math.Max(folder.RecentFrom.Value, recentFrom)),
+            }),
+        };
+        return true;
+    }
+
+    /// <summary>-1: there is no such folder, or they are not read yet.</summary>
+    private int PlaceOf(FolderId id)
+    {
+        for (var place = 0; place < Folders?.Folders.Length; place++)
+        {
+            if (Folders.Folders[place].Id == id)
+            {
+                return place;
+            }
+        }
+
+        return -1;
+    }
+}
