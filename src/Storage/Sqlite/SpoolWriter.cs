@@ -13,7 +13,9 @@ internal sealed class SpoolWriter(Database database)
         + "VALUES (?1, coalesce(?17, (SELECT tenant FROM mailbox WHERE id = ?2)), ?3, ?18 IS NULL, ?4, ?5, ?6, ?7, ?8, "
         + "?2, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?18, ?19, ?20, ?21, ?22, ?23, ?24)");
 
-    private readonly Statement _take = database.Get("DELETE FROM spool WHERE id = ? RETURNING body");
+    // Two statements cost less than one with RETURNING, for which SQLite makes a temporary table each time.
+    private readonly Statement _findBody = database.Get("SELECT body FROM spool WHERE id = ?");
+    private readonly Statement _take = database.Get("DELETE FROM spool WHERE id = ?");
 
     private readonly Statement _defer = database.Get(
         "UPDATE spool SET attempts = ?, next_attempt = ?, last_error = ? WHERE id = ?");
@@ -51,9 +53,11 @@ internal sealed class SpoolWriter(Database database)
     /// <summary>The body of the row that went; null: there was none.</summary>
     public long? Take(SpoolId id)
     {
+        _findBody.Bind(1, id.Value);
+        long? body = _findBody.Step() ? _findBody.Long(0) : null;
+        _findBody.Reset();
         _take.Bind(1, id.Value);
-        long? body = _take.Step() ? _take.Long(0) : null;
-        _take.Reset();
+        _take.Run();
         return body;
     }
 

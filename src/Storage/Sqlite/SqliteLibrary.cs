@@ -42,6 +42,8 @@ internal static class SqliteLibrary
                         + "put the one back that comes with the program.");
             }
 
+            // Nobody reads its memory statistics, which take a lock for each allocation (SQLITE_CONFIG_MEMSTATUS).
+            _ = raw.sqlite3_config(raw.SQLITE_CONFIG_MEMSTATUS, 0);
             _loaded = true;
         }
     }

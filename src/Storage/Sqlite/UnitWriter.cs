@@ -37,12 +37,15 @@ internal sealed class UnitWriter(
     private readonly Statement _recordImport = database.Get(
         "INSERT OR IGNORE INTO import_mark (mailbox, source, since) VALUES (?, ?, ?)");
 
+    // Cheaper than RETURNING in the two below, for which SQLite makes a temporary table each time.
+    private readonly Statement _findMessage = database.Get(
+        "SELECT uid, body, octets FROM message WHERE mailbox = ? AND number = ? AND folder = ?");
+
     private readonly Statement _deleteMessage = database.Get(
-        "DELETE FROM message WHERE mailbox = ? AND number = ? AND folder = ? RETURNING uid, body, octets");
+        "DELETE FROM message WHERE mailbox = ? AND number = ? AND folder = ?");
 
     private readonly Statement _hideMessage = database.Get(
-        "UPDATE message SET mailbox = -mailbox, removed = ?4 WHERE mailbox = ?1 AND number = ?2 AND folder = ?3 "
-        + "RETURNING uid, body, octets");
+        "UPDATE message SET mailbox = -mailbox, removed = ?4 WHERE mailbox = ?1 AND number = ?2 AND folder = ?3");
 
     private readonly Statement _insertTombstone = database.Get(
         "INSERT INTO tombstone (mailbox, modseq, folder, uid) VALUES (?, ?, ?, ?)");
@@ -352,6 +355,17 @@ internal sealed class UnitWriter(
     /// <summary>Null: it is not there.</summary>
     private (long Uid, long Body)? TakeOut(long mailbox, FolderCounters folder, MessageNumber number, bool isKept)
     {
+        _findMessage.Bind(1, mailbox);
+        _findMessage.Bind(2, number.Value);
+        _findMessage.Bind(3, folder.Folder);
+        (long, long)? found = null;
+        if (_findMessage.Step())
+        {
+            found = (_findMessage.Long(0), _findMessage.Long(1));
+            folder.Octets -= _findMessage.Long(2);
+        }
+
+        _findMessage.Reset();
         var take = isKept ? _hideMessage : _deleteMessage;
         take.Bind(1, mailbox);
         take.Bind(2, number.Value);
@@ -361,14 +375,7 @@ internal sealed class UnitWriter(
             take.Bind(4, time.GetUtcNow().ToUnixTimeMilliseconds());
         }
 
-        (long, long)? found = null;
-        if (take.Step())
-        {
-            found = (take.Long(0), take.Long(1));
-            folder.Octets -= take.Long(2);
-        }
-
-        take.Reset();
+        take.Run();
         return found;
     }
 
