@@ -4,7 +4,8 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Sqlite;
 
-internal sealed class SqliteBodyStore(Readers readers, LeasedIds ids, RemovalStamps removals) : IBodyStore
+internal sealed class SqliteBodyStore(Readers readers, LeasedIds ids, RemovalStamps removals, RecentBodies recent)
+    : IBodyStore
 {
     private readonly BodyReadPool _pool = new();
 
@@ -12,7 +13,8 @@ internal sealed class SqliteBodyStore(Readers readers, LeasedIds ids, RemovalSta
 
     public ValueTask<int> ReadAsync(
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
-        ReadAsync(0, 0, body.Value, offset, destination, cancellationToken);
+        recent.TryRead(body, offset, destination.Span, out var count)
+            ? new(count) : ReadAsync(0, 0, body.Value, offset, destination, cancellationToken);
 
     public ValueTask ReadStagedAsync(
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
@@ -52,10 +54,24 @@ internal sealed class SqliteBodyStore(Readers readers, LeasedIds ids, RemovalSta
 
     public ValueTask<int> ReadBeginningsAsync(
         ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>
-        new(readers.Ask(
-            database => BodyReader.ReadBeginnings(database, beginnings.Span, destination.Span), cancellationToken));
+        beginnings.Span is [var one] && recent.TryRead(one.Body, 0, destination.Span[..one.Octets], out _)
+            ? new(1)
+            : new(readers.Ask(
+                database => ReadBeginnings(database, beginnings.Span, destination.Span), cancellationToken));
 
     public long RemovalStamp(MailboxId mailbox) => removals.Of(mailbox.Value);
+
+    private int ReadBeginnings(Database database, ReadOnlySpan<BodyBeginning> beginnings, Span<byte> destination)
+    {
+        var count = BodyReader.ReadBeginnings(database, beginnings, destination);
+        if (count == 1 && beginnings is [var one])
+        {
+            // A client that opens one message asks for its header and its parts one after the other.
+            recent.Keep(one.Body, destination[..one.Octets], isWhole: false);
+        }
+
+        return count;
+    }
 
     private ValueTask<int> ReadAsync(
         long mailbox, long number, long body, long offset, Memory<byte> destination,

@@ -47,7 +47,8 @@ public sealed class SqliteMailStore : IMailStore
             () => StoreFile.Open(directory.DatabasePath, options, options.ReaderCacheKibibytes), options, log,
             _metrics);
         var folders = new RememberedFolders(new FolderStore(new SqliteSqlEngine(_readers, _lane, static () => { })));
-        var context = new WriterContext(options, _lane, _wal, time, log, _metrics, removals, folders, usage, _freeList);
+        var context = new WriterContext(
+            options, _lane, _wal, time, log, _metrics, removals, folders, new RecentBodies(), usage, _freeList);
         _writer = new Writer(database, context);
         _writer.Start();
         _checkpointer = new Checkpointer(StoreFile.Open(directory.DatabasePath, options, 64), _writer, context);
@@ -57,7 +58,7 @@ public sealed class SqliteMailStore : IMailStore
             time);
         Mailboxes = new SqliteMailboxStore(_readers);
         Bodies = new SqliteBodyStore(
-            _readers, new LeasedIds(LeasedIds.Bodies, first.Body, _lane.TryEnqueue), removals);
+            _readers, new LeasedIds(LeasedIds.Bodies, first.Body, _lane.TryEnqueue), removals, context.Bodies);
         var spool = new SqliteSpoolStore(
             _readers, new LeasedIds(LeasedIds.Spool, first.Spool, _lane.TryEnqueue), _writer);
         Spool = spool;

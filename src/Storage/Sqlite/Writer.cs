@@ -13,6 +13,7 @@ internal sealed record WriterContext(
     StorageMetrics Metrics,
     RemovalStamps Removals,
     RememberedFolders Folders,
+    RecentBodies Bodies,
     UsageBook Usage,
     FreeList FreeList);
 
@@ -213,6 +214,7 @@ internal sealed class Writer
         {
             _context.Removals.Committed(unit);
             _context.Folders.Committed(unit);
+            _context.Bodies.Committed(unit);
         }
 
         foreach (var (unit, _) in _refused)

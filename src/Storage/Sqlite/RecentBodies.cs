@@ -1,0 +1,82 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Sqlite;
+
+/// <summary>
+/// Small bodies that are likely to be read again soon: handing a read to a reader thread costs more than the read. They
+/// lie in a ring, where the newest overwrites the oldest. Bodies never change, so none is ever out of date.
+/// </summary>
+internal sealed class RecentBodies
+{
+    private const int RingOctets = 8 * 1024 * 1024;
+    private const int BodyOctetsMost = 32 * 1024;
+
+    /// <summary>Room that even the shortest takes, which bounds the number of entries.</summary>
+    private const int BodyOctetsLeast = 512;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<BodyId, Entry> _entries = [];
+    private readonly Queue<(BodyId Body, long Position)> _oldestFirst = new();
+    private byte[]? _ring;
+
+    /// <summary>Octets of the ring that were used so far, over all rounds.</summary>
+    private long _position;
+
+    /// <summary>Keeps mail for other hosts, which is read twice right away: to sign it and to send it.</summary>
+    public void Committed(CommitUnit unit)
+    {
+        if (unit.Operations is [StoreOperation.InsertBody body, ..]
+            && unit.Operations[^1] is StoreOperation.InsertSpool { Row.Remote: not null })
+        {
+            Keep(body.Body, body.Head.Span, isWhole: body.Chunks == 0);
+        }
+    }
+
+    /// <param name="beginning">From the body's first octet on.</param>
+    /// <param name="isWhole">It is known that the body ends there.</param>
+    public void Keep(BodyId body, ReadOnlySpan<byte> beginning, bool isWhole)
+    {
+        if (beginning.Length > BodyOctetsMost)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            // With a margin, so that no body wraps around.
+            _ring ??= GC.AllocateUninitializedArray<byte>(RingOctets + BodyOctetsMost);
+            var end = _position + Math.Max(beginning.Length, BodyOctetsLeast);
+            while (_oldestFirst.TryPeek(out var oldest) && oldest.Position < end - RingOctets)
+            {
+                _entries.Remove(_oldestFirst.Dequeue().Body);
+            }
+
+            var start = (int)(_position % RingOctets);
+            beginning.CopyTo(_ring.AsSpan(start));
+            _entries[body] = new(start, beginning.Length, isWhole);
+            _oldestFirst.Enqueue((body, _position));
+            _position = end;
+        }
+    }
+
+    /// <summary>As <see cref="IBodyStore.ReadAsync"/>. False: the database has to be asked.</summary>
+    public bool TryRead(BodyId body, long offset, Span<byte> destination, out int count)
+    {
+        lock (_gate)
+        {
+            count = 0;
+            if (!_entries.TryGetValue(body, out var entry) || offset < 0 || offset > entry.Octets
+                || (!entry.IsWhole && offset + destination.Length > entry.Octets))
+            {
+                return false;
+            }
+
+            count = Math.Min(entry.Octets - (int)offset, destination.Length);
+            _ring.AsSpan(entry.Start + (int)offset, count).CopyTo(destination);
+            return true;
+        }
+    }
+
+    private readonly record struct Entry(int Start, int Octets, bool IsWhole);
+}
