@@ -36,7 +36,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book)
     public static FolderChanges Of(MailboxState state, MailboxImage image) => new(state, new FolderBook(
         [.. image.Folders.Select(static folder => new FolderPlace(
             folder.Folder, folder.UidValidity, folder.UidNext, folder.Octets, folder.SpecialUse))],
-        image.Keywords, image.NextFolder, image.NextUidValidity));
+        image.Keywords, image.NextFolder, image.NextUidValidity, image.UnusedKeywords));
 
     /// <summary>As <see cref="FolderBook.Junk"/>.</summary>
     public FolderPlace? Junk => book.Junk;
@@ -68,10 +68,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book)
         MailboxChange.CreateFolders create => Create(create, now),
         MailboxChange.RenameFolders rename => Of(
             [.. rename.Folders.Select(each => new StoreOperation.RenameFolder(state.Mailbox, each.Folder, each.Name))]),
-        MailboxChange.DeleteFolder delete => Of([new StoreOperation.DeleteFolder(state.Mailbox, delete.Folder)]) with
-        {
-            Then = () => book.Remove(delete.Folder),
-        },
+        MailboxChange.DeleteFolder delete => Delete(delete.Folder),
         MailboxChange.Subscribe subscribe => Of(
             [.. subscribe.Names.Select(name => new StoreOperation.Subscribe(
                 state.Mailbox, name, subscribe.IsSubscribed))]),
@@ -102,6 +99,18 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book)
             new MailboxChanged(ChangeOutcome.Done, modSeq), operations.ToImmutable(),
             new MailboxEvent.Elsewhere(state.LastNumber, modSeq), IsCertain: isCertain);
     }
+
+    /// <summary>
+    /// Takes a MODSEQ, so that sessions in the folder hear of it (RFC 2180 §3.3). A change of no flags stores that
+    /// MODSEQ: it must not be given again after a restart.
+    /// </summary>
+    private FolderDecision Delete(FolderId folder) => new(
+        new MailboxChanged(ChangeOutcome.Done, NextModSeq),
+        [
+            new StoreOperation.SetFlags(state.Mailbox, folder, [], default, default, 0, 0, NextModSeq, null),
+            new StoreOperation.DeleteFolder(state.Mailbox, folder),
+        ],
+        new MailboxEvent.Elsewhere(state.LastNumber, NextModSeq), () => book.Remove(folder));
 
     private FolderDecision Remove(MailboxChange.Remove remove)
     {
@@ -312,14 +321,16 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book)
     {
         string[] missing =
             [.. keywords.Where(keyword => book.Bit(keyword) == 0).Distinct(StringComparer.OrdinalIgnoreCase)];
-        if (book.Keywords.Length + missing.Length > FolderBook.KeywordsMost)
+        if (!book.TryUse(Bits(keywords), missing.Length))
         {
             return false;
         }
 
         foreach (var keyword in missing)
         {
-            operations.Add(new StoreOperation.InsertKeyword(state.Mailbox, book.Name(keyword), keyword));
+            var (before, bit) = (book.Keywords, book.Name(keyword));
+            operations.Add(
+                new StoreOperation.InsertKeyword(state.Mailbox, bit, keyword, before.ElementAtOrDefault(bit)));
         }
 
         return true;

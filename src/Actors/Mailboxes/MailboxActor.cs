@@ -27,6 +27,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     private long _since;
     private long _epoch = NoEpoch;
     private bool _isAfterFailure;
+    private bool _waitsForQuiet;
 
     public MailboxActor(MailboxParts parts)
     {
@@ -99,7 +100,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
             case MailboxProtocol.IRequest request:
                 if (IsLoadedHere(request))
                 {
-                    PutAside(request);
+                    Stash.PutAside(request, Context);
                 }
 
                 break;
@@ -167,7 +168,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         }
         else
         {
-            PutAside(request);
+            Stash.PutAside(request, Context);
             Load();
         }
     }
@@ -221,7 +222,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
 
         // Others may have written meanwhile.
         _ledger?.GiveUp(AskFailure.Interrupted);
-        PutAside(request);
+        Stash.PutAside(request, Context);
         Load();
         return false;
     }
@@ -232,7 +233,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         {
             case Deliver or MailboxProtocol.Remove or MailboxProtocol.Change when ledger.IsHeld:
             case MailboxProtocol.TakeSnapshot when ledger.IsOutOfOrder:
-                StashOrRefuse(request);
+                Stash.StashOrRefuse(request, Context);
                 break;
             case Deliver deliver:
                 ledger.Deliver(deliver, Now);
@@ -247,11 +248,26 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
                 ledger.Remove(remove.Command, Sender, Now);
                 break;
             case MailboxProtocol.Change change:
-                ledger.Change(change, Sender, Now);
+                if (!ledger.TryChange(change, Sender, Now))
+                {
+                    RetryAfterLoad(change, ledger);
+                }
+
                 break;
             case MailboxProtocol.Show:
                 Sender.Tell(new MailboxProtocol.Totals(ledger.Totals()));
                 break;
+        }
+    }
+
+    /// <summary>Writes that are under way end first: a load would leave their askers without an answer.</summary>
+    private void RetryAfterLoad(MailboxProtocol.Change change, MailboxLedger ledger)
+    {
+        Stash.StashOrRefuse(change, Context);
+        _waitsForQuiet = !ledger.IsQuiet;
+        if (ledger.IsQuiet)
+        {
+            Load();
         }
     }
 
@@ -270,8 +286,9 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         }
 
         ledger.WarnIfDue(Now);
-        if (isReleased || (wasOutOfOrder && !ledger.IsOutOfOrder))
+        if (isReleased || (wasOutOfOrder && !ledger.IsOutOfOrder) || (_waitsForQuiet && ledger.IsQuiet))
         {
+            _waitsForQuiet = false;
             Stash.UnstashAll();
         }
     }
@@ -368,32 +385,5 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         _since = _parts.Time.GetTimestamp();
         Become(Unavailable);
         Stash.UnstashAll();
-    }
-
-    /// <summary>
-    /// The mailbox is not loaded yet. A delivery that others hold cannot wait for it: they would wait too.
-    /// </summary>
-    private void PutAside(MailboxProtocol.IRequest request)
-    {
-        if (request is Deliver { IsShared: true } deliver)
-        {
-            deliver.TryGiveUp();
-        }
-        else
-        {
-            StashOrRefuse(request);
-        }
-    }
-
-    private void StashOrRefuse(MailboxProtocol.IRequest request)
-    {
-        if (Stash.IsFull)
-        {
-            Refusal.Lost(NodeSetup.Of(Context.System).Metrics, request, AskFailure.MailboxFull, Sender);
-        }
-        else
-        {
-            Stash.Stash();
-        }
     }
 }

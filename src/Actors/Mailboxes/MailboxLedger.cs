@@ -5,6 +5,7 @@ using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Mailboxes;
 
@@ -19,6 +20,9 @@ internal sealed class MailboxLedger(
 {
     private readonly PendingWrites _pending = new();
     private Deliver? _held;
+
+    /// <summary>Since the load, a keyword may have lost its last message.</summary>
+    private bool _mayHaveFreedKeywords;
 
     public bool IsQuiet => _pending.IsEmpty;
 
@@ -113,6 +117,8 @@ internal sealed class MailboxLedger(
             return;
         }
 
+        _mayHaveFreedKeywords = true;
+
         // With nothing left to remove, the removal may still be on its way: an empty unit ends after it.
         var rearmBelow = removed is null ? null : watch.RearmBelow;
         var write = new PendingWrite(new CommitUnit(1), removed, asker) { RearmBelow = rearmBelow };
@@ -138,17 +144,26 @@ internal sealed class MailboxLedger(
     }
 
     /// <param name="asker">Is told <see cref="MailboxProtocol.Changed"/> after the commit.</param>
-    public void Change(MailboxProtocol.Change change, IActorRef asker, DateTimeOffset now)
+    /// <returns>False: not answered. There is no room for its keywords, and a new load may find some.</returns>
+    public bool TryChange(MailboxProtocol.Change change, IActorRef asker, DateTimeOffset now)
     {
         var keywords = folders.Keywords;
         var decision = folders.Decide(change.Value, change.Bodies, now);
         if (decision.Operations.IsDefault)
         {
             folders.Undo(keywords);
+            if (decision.Reply.Outcome == ChangeOutcome.LimitReached && _mayHaveFreedKeywords
+                && keywords.Length >= FolderBook.KeywordsCheckedFrom)
+            {
+                return false;
+            }
+
             asker.Answer(new MailboxProtocol.Changed(decision.Reply));
-            return;
+            return true;
         }
 
+        _mayHaveFreedKeywords |= change.Value is MailboxChange.Remove or MailboxChange.DeleteFolder
+            or MailboxChange.SetFlags { Flags: { RemovesKeywords: true } or { KeywordsRemoved.IsEmpty: false } };
         var write = new PendingWrite(new CommitUnit(1), decision.Event, asker)
         {
             Reply = new MailboxProtocol.Changed(decision.Reply),
@@ -162,7 +177,7 @@ internal sealed class MailboxLedger(
                 state.Apply(decision.Event);
             }
 
-            return;
+            return true;
         }
 
         folders.Undo(keywords);
@@ -175,6 +190,8 @@ internal sealed class MailboxLedger(
         {
             asker.Refuse(AskFailure.NotHere);
         }
+
+        return true;
     }
 
     /// <summary>

@@ -30,6 +30,9 @@ public sealed record MailboxImage(
     /// <summary>Names of the mailbox's keywords; their places are their bits.</summary>
     public ImmutableArray<string> Keywords { get; init; } = [];
 
+    /// <summary>Keyword bits that no message has; 0 while there are so few keywords that it does not matter.</summary>
+    public long UnusedKeywords { get; init; }
+
     public FolderId NextFolder { get; init; } = new(FolderId.Inbox.Value + 1);
 
     public UidValidity NextUidValidity { get; init; } = new(2);

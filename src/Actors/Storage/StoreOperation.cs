@@ -104,7 +104,9 @@ public abstract record StoreOperation
     public sealed record Subscribe(MailboxId Mailbox, string Name, bool IsSubscribed) : StoreOperation, IFolderWrite;
 
     /// <summary>The name of a keyword that the mailbox had not yet.</summary>
-    public sealed record InsertKeyword(MailboxId Mailbox, int Bit, string Name) : StoreOperation, IFolderWrite;
+    /// <param name="Replaced">The keyword that has this bit so far, and is on no message; null: the bit is new.</param>
+    public sealed record InsertKeyword(MailboxId Mailbox, int Bit, string Name, string? Replaced = null)
+        : StoreOperation, IFolderWrite;
 
     /// <summary>Messages below this UID are not \Recent any more.</summary>
     public sealed record RaiseRecent(MailboxId Mailbox, FolderId Folder, Uid UidNext) : StoreOperation, IFolderWrite;

@@ -36,7 +36,6 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
     public const string Keywords = "Keywords";
 
     private const int KeyLengthMax = 64;
-    private const int KeywordLengthMax = 100;
 
     /// <summary>"flag-keyword" of RFC 9051 §9.</summary>
     private static readonly SearchValues<char> KeywordText = SearchValues.Create(
@@ -77,7 +76,7 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
     }
 
     public static bool IsKeyword(string text) =>
-        text.Length is > 0 and <= KeywordLengthMax && !text.AsSpan().ContainsAnyExcept(KeywordText);
+        text.Length is > 0 and <= FolderBook.KeywordLengthMax && !text.AsSpan().ContainsAnyExcept(KeywordText);
 
     public static string Write(MessageAttributes flags) =>
         flags.ToString().Replace(",", "", StringComparison.Ordinal).ToLowerInvariant();

@@ -50,7 +50,8 @@ internal static class FolderSql
     private const string Unsubscribe = "DELETE FROM subscription WHERE mailbox = $1 AND name = $2";
 
     private const string InsertKeyword =
-        "WITH k AS (INSERT INTO keyword (mailbox, id, name) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING RETURNING 1) "
+        "WITH k AS (INSERT INTO keyword (mailbox, id, name) VALUES ($1, $2, $3) "
+        + "ON CONFLICT (mailbox, id) DO UPDATE SET name = $3 WHERE keyword.name = $4 RETURNING 1) "
         + "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'a keyword whose place is taken') END FROM k";
 
     private const string RaiseRecent =
@@ -95,7 +96,8 @@ internal static class FolderSql
                 yield return (change.IsSubscribed ? Subscribe : Unsubscribe, [change.Mailbox.Value, change.Name]);
                 break;
             case StoreOperation.InsertKeyword keyword:
-                yield return (InsertKeyword, [keyword.Mailbox.Value, keyword.Bit, keyword.Name]);
+                yield return (InsertKeyword,
+                    [keyword.Mailbox.Value, keyword.Bit, keyword.Name, keyword.Replaced ?? ""]);
                 break;
             case StoreOperation.RaiseRecent raise:
                 yield return (RaiseRecent, [raise.Mailbox.Value, raise.Folder.Value, (long)raise.UidNext.Value]);

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
@@ -53,7 +54,9 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
                     + "FROM mailbox WHERE id = $1"),
                 Of(mailbox, "SELECT id, name, uidvalidity, uid_next, highest_modseq, last_number, octets, special_use "
                     + "FROM folder WHERE mailbox = $1 ORDER BY id"),
-                Of(mailbox, "SELECT name FROM keyword WHERE mailbox = $1 ORDER BY id"),
+                Of(mailbox, $"SELECT name, CASE WHEN id + 1 = {FolderBook.KeywordsCheckedFrom} THEN "
+                    + "(SELECT ~coalesce(bit_or(keywords), 0) FROM message WHERE mailbox = $1) ELSE 0 END "
+                    + "FROM keyword WHERE mailbox = $1 ORDER BY id"),
                 Of(mailbox, "SELECT number FROM foreign_unique_id WHERE mailbox = $1 AND number IS NOT NULL"),
                 Of(mailbox, "SELECT count(*) FROM message WHERE mailbox = $1 AND folder = 1"),
                 Of(mailbox, "SELECT number, body, octets, wire_octets, traits, foreign_unique_id FROM message "
@@ -88,10 +91,10 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
         }
 
         await NextAsync(rows, cancellationToken).ConfigureAwait(false);
-        var keywords = ImmutableArray<string>.Empty;
+        var (keywords, unused) = (ImmutableArray<string>.Empty, 0L);
         while (await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
         {
-            keywords = keywords.Add(rows.GetString(0));
+            (keywords, unused) = (keywords.Add(rows.GetString(0)), unused | rows.GetInt64(1));
         }
 
         await NextAsync(rows, cancellationToken).ConfigureAwait(false);
@@ -106,7 +109,7 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
             mailbox, tenant, new MessageNumber(lastNumber), new ModSeq(modSeq), folders.DrainToImmutable(), inbox,
             foreign, taken.ToImmutable(), isWarned)
         {
-            Keywords = keywords, NextFolder = nextFolder, NextUidValidity = nextValidity,
+            Keywords = keywords, UnusedKeywords = unused, NextFolder = nextFolder, NextUidValidity = nextValidity,
         };
     }
 

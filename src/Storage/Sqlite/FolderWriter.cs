@@ -119,8 +119,9 @@ internal sealed class FolderWriter(Database database, CounterBook counters, Remo
     public string? Insert(StoreOperation.InsertKeyword keyword)
     {
         Run(
-            "INSERT OR IGNORE INTO keyword (mailbox, id, name) VALUES (?1, ?2, ?3)", keyword.Mailbox.Value,
-            (long)keyword.Bit, keyword.Name);
+            "INSERT INTO keyword (mailbox, id, name) VALUES (?1, ?2, ?3) "
+            + "ON CONFLICT (mailbox, id) DO UPDATE SET name = ?3 WHERE name = ?4",
+            keyword.Mailbox.Value, (long)keyword.Bit, keyword.Name, keyword.Replaced ?? "");
         return database.Changes == 1 ? null : "a keyword whose place is taken";
     }
 

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Storage.Sqlite;
 
@@ -57,11 +58,14 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
             head.Reset();
             var folders = Folders(database, mailbox, ref lastNumber, ref modSeq);
             var inbox = Inbox(database, mailbox, out var foreign);
+            var keywords = Keywords(database, mailbox);
             return new MailboxImage(
                 mailbox, tenant, new MessageNumber(lastNumber), new ModSeq(modSeq), folders, inbox, foreign,
                 TakenNumbers(database, mailbox), isWarned)
             {
-                Keywords = Keywords(database, mailbox), NextFolder = nextFolder, NextUidValidity = nextValidity,
+                Keywords = keywords, NextFolder = nextFolder, NextUidValidity = nextValidity,
+                UnusedKeywords =
+                    keywords.Length < FolderBook.KeywordsCheckedFrom ? 0 : ~UsedKeywords(database, mailbox),
             };
         }
         finally
@@ -108,6 +112,20 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
 
         rows.Reset();
         return names;
+    }
+
+    private static long UsedKeywords(Database database, MailboxId mailbox)
+    {
+        var rows = database.Get("SELECT DISTINCT keywords FROM message WHERE mailbox = ?");
+        rows.Bind(1, mailbox.Value);
+        var bits = 0L;
+        while (rows.Step())
+        {
+            bits |= rows.Long(0);
+        }
+
+        rows.Reset();
+        return bits;
     }
 
     private static ImmutableArray<MessageNumber> TakenNumbers(Database database, MailboxId mailbox)

@@ -42,6 +42,34 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    public async Task A_load_finds_unused_keywords_and_their_bits_can_get_new_names()
+    {
+        var alice = await Store.AddUserAsync();
+        await Store.DeliverAsync(alice, 1, "first");
+        await Store.DeliverAsync(alice, 2, "second");
+        await Store.CommitAsync(
+            [.. Enumerable.Range(0, 63).Select(bit => new StoreOperation.InsertKeyword(alice, bit, $"k{bit}"))]);
+        await Store.CommitAsync(Flags(alice, 5, default, 1, 1), Flags(alice, 6, default, 4, 2));
+
+        var keyword = new StoreOperation.InsertKeyword(alice, 1, "new");
+        Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(keyword));
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(keyword with { Replaced = "k1" }));
+        var image = (await Store.Mailboxes.LoadAsync(alice, Token))!;
+        Assert.Equal((~5L, "new"), (image.UnusedKeywords, image.Keywords[1]));
+    }
+
+    [Fact]
+    public async Task The_MODSEQ_with_which_a_folder_is_deleted_outlives_it()
+    {
+        var alice = await Store.AddUserAsync();
+        await Store.CommitAsync(new StoreOperation.InsertFolder(alice, Second, "old", new UidValidity(9), null));
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(
+            Flags(alice, 7, default, 0) with { Folder = Second }, new StoreOperation.DeleteFolder(alice, Second)));
+        await CrashAsync();
+        Assert.Equal(7, (await Store.Mailboxes.LoadAsync(alice, Token))!.ModSeq.Value);
+    }
+
+    [Fact]
     public async Task Flags_change_only_where_nobody_was_faster_and_only_what_is_another()
     {
         var alice = await Store.AddUserAsync();

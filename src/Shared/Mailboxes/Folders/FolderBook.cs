@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Numerics;
 
 namespace MailCluster.Shared.Mailboxes.Folders;
 
@@ -7,16 +8,24 @@ namespace MailCluster.Shared.Mailboxes.Folders;
 /// failed stay a gap (I4).
 /// </summary>
 /// <param name="nextUidValidity">Above all that were given; the time in seconds where that is higher.</param>
+/// <param name="unusedKeywords">Bits that no message has: they can be given to new keywords.</param>
 public sealed class FolderBook(
     ImmutableArray<FolderPlace> folders, ImmutableArray<string> keywords, FolderId nextFolder,
-    UidValidity nextUidValidity)
+    UidValidity nextUidValidity, long unusedKeywords = 0)
 {
     /// <summary>Bits of a positive number.</summary>
     public const int KeywordsMost = 63;
 
+    /// <summary>From this many keywords on, loading a mailbox finds out which of them no message has.</summary>
+    public const int KeywordsCheckedFrom = 32;
+
+    /// <summary>Characters of a keyword.</summary>
+    public const int KeywordLengthMax = 100;
+
     public const int FoldersMost = 10_000;
 
     private readonly Dictionary<FolderId, FolderPlace> _folders = folders.ToDictionary(static folder => folder.Id);
+    private long _unusedKeywords = unusedKeywords & ~(-1L << keywords.Length);
     private int _nextFolder = nextFolder.Value;
     private uint _nextUidValidity = nextUidValidity.Value;
 
@@ -74,9 +83,26 @@ public sealed class FolderBook(
     public long Bit(string keyword) =>
         Keywords.IndexOf(keyword, StringComparer.OrdinalIgnoreCase) is >= 0 and var at ? 1L << at : 0;
 
-    /// <summary>Its place.</summary>
+    /// <summary>Messages are to get these bits and so many new keywords. False: there is no room for those.</summary>
+    public bool TryUse(long bits, int newKeywords)
+    {
+        var unused = _unusedKeywords & ~bits;
+        var hasRoom = newKeywords <= KeywordsMost - Keywords.Length + BitOperations.PopCount((ulong)unused);
+        _unusedKeywords = hasRoom ? unused : _unusedKeywords;
+        return hasRoom;
+    }
+
+    /// <summary>Its place: a new one or, when there is none, that of a keyword that no message has.</summary>
     public int Name(string keyword)
     {
+        if (Keywords.Length == KeywordsMost)
+        {
+            var place = BitOperations.TrailingZeroCount(_unusedKeywords);
+            _unusedKeywords &= ~(1L << place);
+            Keywords = Keywords.SetItem(place, keyword);
+            return place;
+        }
+
         Keywords = Keywords.Add(keyword);
         return Keywords.Length - 1;
     }
