@@ -13,7 +13,7 @@ namespace MailCluster.Testing;
 /// <summary>
 /// An IMAP session with a framer before it, as the edge has it, and with answers that follow from the question: the
 /// password is "secret", "away" finds no store, "silent" gets no answer. Options: messages=n login select
-/// tls=offer|active type=… auth=mechanism,… enable=extension subscribed=n exact gone, and limits by name.
+/// tls=offer|active type=… auth=mechanism,… enable=extension subscribed=n exact hears gone, and limits by name.
 /// </summary>
 public sealed class ImapTranscriptPeer : ITranscriptPeer
 {
@@ -135,6 +135,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
 
     public void Happen(string what)
     {
+        Session.HasNews = _settings.ContainsKey("hears");
         if (what == "drain")
         {
             Session.Drain();
@@ -252,16 +253,17 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
                 Answer(_mailbox.List());
                 break;
             case ImapEffect.CountFolder count:
-                Answer(_mailbox.List().Folders.Single(folder => folder.Id == count.Folder).Counts!);
+                Answer(_mailbox.List().Folders.Single(folder => folder.Id == count.Folder.Id).Counts!);
                 break;
             case ImapEffect.OpenFolder open:
-                Answer(new OpenedFolder(_mailbox.View(open.Folder)));
+                Answer(new OpenedFolder(_mailbox.View(open.Folder), RecentFrom: new Uid(1)));
                 break;
             case ImapEffect.ReadFolder read:
                 Answer(new OpenedFolder(_mailbox.View(read.Folder)));
                 break;
             case ImapEffect.Refresh:
-                Answer(new OpenedFolder(_mailbox.View(FolderId.Inbox), _settings.ContainsKey("exact")));
+                Session.HasNews = false;
+                Answer(new OpenedFolder(_mailbox.View(FolderId.Inbox), _settings.ContainsKey("exact"), new Uid(1)));
                 break;
             case ImapEffect.Change change:
                 Change(change);

@@ -5,18 +5,18 @@ namespace MailCluster.Actors.Storage;
 
 /// <summary>
 /// What is kept of a message's text. The numbers are stored: what is worked out in another way gets a new one, which
-/// none had before (1 to 3 were).
+/// none had before (1 to 6 were).
 /// </summary>
 public enum CachedText
 {
     /// <summary>What lists of messages show.</summary>
-    Head = 4,
+    Head = 7,
 
     /// <summary>MIME structure.</summary>
-    Structure = 5,
+    Structure = 8,
 
     /// <summary>Which words cannot be in it: <see cref="Shared.Text.TextSignature"/>.</summary>
-    Words = 6,
+    Words = 9,
 }
 
 public readonly record struct CachedOctets(BodyId Body, CachedText Kind, byte[] Octets);

@@ -73,6 +73,9 @@ internal sealed class EdgeServices(
     /// <inheritdoc cref="Folders"/>
     public MessageCache Messages => messages;
 
+    /// <inheritdoc cref="Folders"/>
+    public RecentMarks Recent { get; } = new(time);
+
     public ITenantStore Tenants => store.Tenants;
 
     /// <inheritdoc cref="Folders"/>

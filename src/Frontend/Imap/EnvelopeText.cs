@@ -45,7 +45,7 @@ internal static class EnvelopeText
         output.SayNullable(FieldText(message.Headers, HeaderId.Subject));
         var from = message.From;
         foreach (var list in (InternetAddressList[])
-            [from, message.Sender is { } sender ? [sender] : from, message.ReplyTo.Count > 0 ? message.ReplyTo : from,
+            [from, Senders(message.Headers) ?? from, message.ReplyTo.Count > 0 ? message.ReplyTo : from,
                 message.To, message.Cc, message.Bcc])
         {
             output.Say(" ");
@@ -62,6 +62,11 @@ internal static class EnvelopeText
     /// <summary>In US-ASCII. Null stays null.</summary>
     public static string? Encode(string? text) => text is null || Ascii.IsValid(text)
         ? text : Encoding.ASCII.GetString(Rfc2047.EncodePhrase(Encoding.UTF8, text));
+
+    /// <summary>MimeKit takes one address, but the field may be a group (RFC 6854 §2.1). Null: none.</summary>
+    private static InternetAddressList? Senders(HeaderList headers) =>
+        headers.IndexOf(HeaderId.Sender) is >= 0 and var at
+            && InternetAddressList.TryParse(headers[at].RawValue, out var list) && list.Count > 0 ? list : null;
 
     private static string? FieldText(HeaderList headers, HeaderId id)
     {
@@ -104,7 +109,7 @@ internal static class EnvelopeText
                 output.Say(" ");
                 output.SayNullable(mailbox.Route.Count == 0 ? null : Encode("@" + string.Join(",@", mailbox.Route)));
                 output.Say(" ");
-                output.SayString(at < 0 ? mailbox.Address : mailbox.Address[..at]);
+                output.SayString(MimeUtils.Unquote(at < 0 ? mailbox.Address : mailbox.Address[..at]));
                 output.Say(" ");
                 output.SayString(at < 0 ? "" : mailbox.Address[(at + 1)..]);
                 output.Say(")");

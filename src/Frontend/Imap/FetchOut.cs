@@ -56,6 +56,9 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     /// <summary>A part was to be decoded whose transfer encoding nobody knows.</summary>
     public bool IsAnyUnknown { get; private set; }
 
+    /// <summary>UIDs of the messages whose header was turned into US-ASCII; null: none.</summary>
+    public List<uint>? Downgraded { get; private set; }
+
     public bool Write(PipeWriter output)
     {
         while (output.UnflushedBytes < IOutgoing.UnflushedMax)
@@ -150,8 +153,11 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         head = _needsHead ? cache.FindHead(message.Body) : null;
         structure = AsksForStructure ? cache.FindStructure(message.Body) : null;
         return _isAllOfHead && SurrogateReasons(message) == MessageTraits.None && (!_needsHead || head is not null)
-            && (!AsksForStructure || structure is not null);
+            && (!AsksForStructure || (structure is not null && !LacksEnvelopes(structure)));
     }
+
+    /// <summary>What is kept is the form of IMAP4rev1, in which a message/global is like any attached file.</summary>
+    private bool LacksEnvelopes(MessageStructure structure) => fetch.IsRevision2 && structure.HasGlobalMessage;
 
     private MessageTraits SurrogateReasons(in FolderMessage message) =>
         _showsText ? Surrogate.Reasons(message, fetch.IsUtf8) : MessageTraits.None;
@@ -220,10 +226,20 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         }
 
         var (stored, reasons) = (_text, SurrogateReasons(message));
-        _text = await Surrogate.OpenAsync(message, stored, reasons, cache).ConfigureAwait(false);
+        (_text, var isDowngraded) = await Surrogate.OpenAsync(message, stored, reasons, cache).ConfigureAwait(false);
+        if (isDowngraded)
+        {
+            (Downgraded ??= []).Add(message.Uid.Value);
+        }
+
         _structure = !NeedsStructure ? null
             : _text == stored ? await cache.ReadStructureAsync(message, _text).ConfigureAwait(false)
             : await cache.ReadStructureAsync(message.Body, reasons, _text).ConfigureAwait(false);
+        if (AsksForStructure && LacksEnvelopes(_structure!))
+        {
+            _structure = await MessageStructure.ReadAsync(_text, isRevision2: true).ConfigureAwait(false);
+        }
+
         var head = !_needsHead ? null
             : _text == stored ? await cache.ReadHeadAsync(message, _text).ConfigureAwait(false)
             : await _text.ReadHeaderAsync().ConfigureAwait(false) is { } header ? MessageHead.Of(header) : null;
@@ -407,7 +423,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             SayItem(output, "FLAGS "u8);
             ImapFlags.Write(
                 output, message.Flags, message.Keywords, fetch.View.Keywords,
-                message.Uid.Value >= fetch.RecentFrom.Value);
+                fetch.Recent.Contains(message.Uid));
         }
 
         if ((items & FetchItems.InternalDate) != 0)

@@ -1,15 +1,17 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailKit;
 using MimeKit;
 using MimeKit.Utils;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>SORT, and THREAD by MailKit (RFC 5256), over the headers of the messages that were found.</summary>
+/// <summary>SORT, and what THREAD needs (RFC 5256), from the headers of the messages that were found.</summary>
 internal static class MessageOrder
 {
+    /// <summary>A longer list is shortened to its first and last ones, as RFC 5537 §3.4.4 does it.</summary>
+    private const int ReferencesMost = 20;
+
     public static SearchDepth DepthOf(ImmutableArray<SortKey> order) =>
         order.All(static key => key.Field is SortField.Arrival or SortField.Size)
             ? SearchDepth.View : SearchDepth.Header;
@@ -41,33 +43,22 @@ internal static class MessageOrder
         return [.. sorted.Select(static message => message.Place)];
     }
 
-    public static ImmutableArray<ThreadNode> Thread(List<MessageSummary> messages, bool byReferences)
-    {
-        ReplyChains.Bound(messages);
-        return [.. MessageThreader.Thread(
-            messages, byReferences ? ThreadingAlgorithm.References : ThreadingAlgorithm.OrderedSubject).Select(Node)];
-    }
-
     /// <summary>What threading looks at.</summary>
     /// <param name="place">In the view.</param>
-    public static MessageSummary Summary(FolderMessage message, int place, SearchedMessage text)
+    public static ThreadedMessage Summary(FolderMessage message, int place, SearchedMessage text)
     {
-        var answered = MessageIds(text.First("In-Reply-To"));
-        var references = MessageIds(text.First("References"));
-        return new MessageSummary(place)
-        {
-            UniqueId = new UniqueId(message.Uid.Value),
-            InternalDate = DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate),
-            Envelope = new Envelope
+        ImmutableArray<string> references = [.. MessageIds(text.First("References"))];
+        return new(
+            place, Key(message, text, SortField.Date).Number,
+            SortText.Of(BaseSubject.Of(text.First("Subject") ?? "", out var isReply)), isReply,
+            MessageIds(text.First("Message-ID")).FirstOrDefault(),
+            references.Length switch
             {
-                Date = text.SentAt,
-                Subject = text.First("Subject"),
-                InReplyTo = answered.FirstOrDefault(),
-                MessageId = MessageIds(text.First("Message-ID")).FirstOrDefault(),
-            },
-            // RFC 5256 §3: In-Reply-To counts where there are no References.
-            References = references.Count > 0 ? references : [.. answered.Take(1)],
-        };
+                // RFC 5256 §3: In-Reply-To counts where there are no References.
+                0 => [.. MessageIds(text.First("In-Reply-To")).Take(1)],
+                > ReferencesMost => references.RemoveRange(1, references.Length - ReferencesMost),
+                _ => references,
+            });
     }
 
     private static int Compare((long Number, string Text) left, (long Number, string Text) right)
@@ -82,24 +73,18 @@ internal static class MessageOrder
             SortField.Arrival => (message.InternalDate, ""),
             SortField.Date => (text!.SentAt?.ToUnixTimeMilliseconds() ?? message.InternalDate, ""),
             SortField.Size => (message.WireOctets, ""),
-            SortField.Subject => (0, BaseSubject.Of(text!.First("Subject") ?? "").ToUpperInvariant()),
-            _ => (0, FirstName(text!.FirstRaw(field.ToString())).ToUpperInvariant()),
+            SortField.Subject => (0, SortText.Of(BaseSubject.Of(text!.First("Subject") ?? ""))),
+            _ => (0, SortText.Of(FirstName(text!.FirstRaw(field.ToString())))),
         };
 
-    /// <summary>What stands before the @ of the first address.</summary>
+    /// <summary>The first addr-mailbox of the envelope: what stands before the @, or the name of a group.</summary>
     private static string FirstName(ReadOnlyMemory<byte> addresses) =>
-        InternetAddressList.TryParse(addresses.ToArray(), out var list)
-            ? list.Mailboxes.FirstOrDefault()?.LocalPart ?? "" : "";
+        !InternetAddressList.TryParse(addresses.ToArray(), out var list) || list.Count == 0 ? ""
+            : list[0] is MailboxAddress mailbox ? MimeUtils.Unquote(mailbox.LocalPart) : list[0].Name ?? "";
 
-    private static MessageIdList MessageIds(string? text)
-    {
-        var ids = new MessageIdList();
-        ids.AddRange(MimeUtils.EnumerateReferences(text ?? ""));
-        return ids;
-    }
-
-    private static ThreadNode Node(MessageThread thread) =>
-        new(thread.Message?.Index, [.. thread.Children.Select(Node)]);
+    /// <summary>Quotes make no difference (RFC 5256 §3).</summary>
+    private static IEnumerable<string> MessageIds(string? text) =>
+        MimeUtils.EnumerateReferences(text ?? "").Select(static id => MimeUtils.Unquote(id));
 }
 
 /// <param name="Place">In the view.</param>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using System.Text;
 using MailCluster.Shared.Imap;
 using MimeKit;
 
@@ -15,16 +16,20 @@ internal sealed record MessageStructure(
     /// <summary>What is kept takes some two times as much.</summary>
     public int Octets => Extended.Length + Plain.Length;
 
+    public bool HasGlobalMessage => HasMessage(Root)
+        && Encoding.Latin1.GetString(Plain).Contains("(\"message\" \"global\"", StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Never fails: what cannot be read as MIME is text.</summary>
-    public static async ValueTask<MessageStructure> ReadAsync(MessageText text)
+    public static async ValueTask<MessageStructure> ReadAsync(MessageText text, bool isRevision2 = false)
     {
         try
         {
             var tree = await MimeTree.ReadAsync(text).ConfigureAwait(false);
             var root = tree.Message.Body ?? throw new FormatException("There is nothing in it.");
+            await tree.CountLinesAsync().ConfigureAwait(false);
             return new(
-                Write(output => new StructureWriter(output, tree, isExtended: true).Write(root)),
-                Write(output => new StructureWriter(output, tree, isExtended: false).Write(root)),
+                Write(output => new StructureWriter(output, tree, isExtended: true, isRevision2).Write(root)),
+                Write(output => new StructureWriter(output, tree, isExtended: false, isRevision2).Write(root)),
                 Place(root, tree, text.Length),
                 await MessagePreview.ReadAsync(tree).ConfigureAwait(false));
         }
@@ -34,10 +39,12 @@ internal sealed record MessageStructure(
         }
     }
 
+    private static bool HasMessage(MessagePart part) => part.Message is not null || part.Parts.Any(HasMessage);
+
     private static MessageStructure Unreadable(MessageText text)
     {
         var plain = Write(output =>
-            output.Say($"(\"text\" \"plain\" NIL NIL NIL \"8bit\" {text.Length} 0)"));
+            output.Say($"(\"text\" \"plain\" ({StructureWriter.DefaultCharset}) NIL NIL \"8bit\" {text.Length} 0)"));
         return new(
             plain, plain, new MessagePart(0, 0, text.Length, [], null));
     }
@@ -64,10 +71,15 @@ internal sealed record MessageStructure(
             return new(0, length, length, [], null);
         }
 
+        ImmutableArray<MessagePart> parts = entity switch
+        {
+            // Its text stands in for a part, under the same header: clients cannot parse an empty one.
+            Multipart { Count: 0 } => [new(place.BeginOffset, place.HeadersEndOffset, place.EndOffset, [], null)],
+            Multipart multipart => [.. multipart.Select(part => Place(part, tree, length))],
+            _ => [],
+        };
         return new(
-            place.BeginOffset, place.HeadersEndOffset, place.EndOffset,
-            entity is Multipart multipart
-                ? [.. multipart.Select(part => Place(part, tree, length))] : ImmutableArray<MessagePart>.Empty,
+            place.BeginOffset, place.HeadersEndOffset, place.EndOffset, parts,
             entity is MimeKit.MessagePart { Message.Body: { } body } && HasPartsOfItsOwn(entity.ContentType)
                 ? Place(body, tree, length) : null,
             EncodingOf(entity));

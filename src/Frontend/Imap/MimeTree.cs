@@ -12,6 +12,7 @@ internal sealed class MimeTree
 
     private readonly MessageText _text;
     private readonly Dictionary<MimeEntity, MimeEntityEndEventArgs> _places = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<MimeEntity, int> _lines = new(ReferenceEqualityComparer.Instance);
 
     private MimeTree(MessageText text) => _text = text;
 
@@ -37,9 +38,27 @@ internal sealed class MimeTree
     public long OctetsOf(MimeEntity entity) =>
         PlaceOf(entity) is { } place ? place.EndOffset - place.HeadersEndOffset : 0;
 
+    /// <summary>Line ends in a text or an attached message, after <see cref="CountLinesAsync"/>.</summary>
+    public int LinesOf(MimeEntity entity) => _lines.GetValueOrDefault(entity);
+
+    /// <summary>MimeKit counts a last line that has no end too, and Dovecot does not.</summary>
+    public async ValueTask CountLinesAsync()
+    {
+        var last = new byte[1];
+        foreach (var (entity, place) in _places)
+        {
+            if (OctetsOf(entity) > 0 && (entity is Multipart { Count: 0 }
+                || entity.ContentType.IsMimeType("text", "*") || entity.ContentType.IsMimeType("message", "*")))
+            {
+                _ = await _text.ReadAsync(place.EndOffset - 1, last).ConfigureAwait(false);
+                _lines[entity] = Math.Max(place.Lines - (last[0] == '\n' ? 0 : 1), 0);
+            }
+        }
+    }
+
     /// <summary>What people read, without transfer encoding and charset.</summary>
     /// <param name="octetsMost">So much of the stored text is read at most.</param>
-    public async ValueTask<string> ReadTextAsync(TextPart part, int octetsMost)
+    public async ValueTask<string> ReadTextAsync(MimePart part, int octetsMost)
     {
         var octets = new byte[Math.Min(OctetsOf(part), octetsMost)];
         var count = octets.Length == 0

@@ -1,3 +1,4 @@
+using System.Buffers;
 using MailCluster.Shared.Imap;
 using MimeKit;
 
@@ -8,6 +9,9 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
 {
     /// <summary>Octets of the texts of one message, as they are stored; what is beyond is not looked at.</summary>
     private const int OctetsMost = 4 * 1024 * 1024;
+
+    private static readonly SearchValues<string> LooseAt =
+        SearchValues.Create([" @", "@ ", ")@", "@("], StringComparison.Ordinal);
 
     public string? Body { get; } = body;
 
@@ -31,15 +35,27 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
             header.ToArray(), depth == SearchDepth.Header ? null : await ReadBodyAsync(text).ConfigureAwait(false));
     }
 
-    public IEnumerable<string> Field(string name) => HeaderText.Values(header, name);
+    /// <summary>An address with blanks or comments around its @ also comes as the envelope has it.</summary>
+    public IEnumerable<string> Field(string name)
+    {
+        foreach (var value in HeaderText.Values(header, name))
+        {
+            yield return value;
+            if (name is "FROM" or "TO" or "CC" or "BCC" && value.AsSpan().ContainsAny(LooseAt)
+                && InternetAddressList.TryParse(value, out var addresses))
+            {
+                yield return addresses.ToString();
+            }
+        }
+    }
 
     /// <summary>Null: there is no such field.</summary>
-    public string? First(string name) => Field(name).FirstOrDefault();
+    public string? First(string name) => HeaderText.Values(header, name).FirstOrDefault();
 
     /// <summary>As it was written; empty: there is no such field.</summary>
     public ReadOnlyMemory<byte> FirstRaw(string name) => HeaderText.RawValues(header, name).FirstOrDefault();
 
-    /// <summary>All texts in it, with the headers of attached messages.</summary>
+    /// <summary>All texts in it, with the names of attached files and the headers of attached messages.</summary>
     private static async ValueTask<string> ReadBodyAsync(MessageText text)
     {
         try
@@ -49,7 +65,12 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
             var parts = new MimeIterator(tree.Message);
             while (left > 0 && parts.MoveNext())
             {
-                if (parts.Current is TextPart part)
+                if (parts.Current is MimePart { FileName: { } name })
+                {
+                    texts.Add(name);
+                }
+
+                if (parts.Current is MimePart part and (TextPart or MessageDeliveryStatus))
                 {
                     texts.Add(await tree.ReadTextAsync(part, left).ConfigureAwait(false));
                     left -= (int)Math.Min(tree.OctetsOf(part), left);

@@ -5,12 +5,15 @@ using MimeKit;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>BODYSTRUCTURE and BODY (RFC 9051 §7.5.2, body).</summary>
-internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree, bool isExtended)
+internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree, bool isExtended, bool isRevision2)
 {
+    /// <summary>The parameter of a text that names no charset (RFC 2046 §4.1.2).</summary>
+    public const string DefaultCharset = "\"charset\" \"us-ascii\"";
+
     public void Write(MimeEntity entity)
     {
         output.Say("(");
-        if (entity is Multipart { Count: > 0 } multipart)
+        if (entity is Multipart multipart)
         {
             Write(multipart);
         }
@@ -24,6 +27,12 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
 
     private void Write(Multipart multipart)
     {
+        if (multipart.Count == 0)
+        {
+            // The grammar wants a part. Its text stands in for one, as BODY[1] sends it.
+            WritePlainText(tree.OctetsOf(multipart), tree.LinesOf(multipart));
+        }
+
         foreach (var part in multipart)
         {
             Write(part);
@@ -42,12 +51,11 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
     private void WriteOne(MimeEntity entity)
     {
         var type = entity.ContentType;
-        var place = tree.PlaceOf(entity);
         output.SayString(type.MediaType);
         output.Say(" ");
         output.SayString(type.MediaSubtype);
         output.Say(" ");
-        Write(type.Parameters);
+        Write(type.Parameters, lacksCharset: type.IsMimeType("text", "*") && type.Charset is null);
         output.Say(" ");
         output.SayNullable(entity.ContentId is { } id ? $"<{id}>" : null);
         output.Say(" ");
@@ -56,9 +64,9 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
         output.SayString(entity.Headers[HeaderId.ContentTransferEncoding]?.Trim().ToLowerInvariant() is
             { Length: > 0 } encoding ? EnvelopeText.Encode(encoding)! : "7bit");
         output.Say($" {tree.OctetsOf(entity)}");
-        // RFC 9051 §7.5.2: this type alone. Clients take a message/global or a bounce's text/rfc822-headers with an
-        // envelope for a broken response.
-        var isMessage = type.IsMimeType("message", "rfc822");
+        // RFC 9051 §9, media-message. Clients take an envelope in any other type for a broken response, and those of
+        // IMAP4rev1 one in a message/global too.
+        var isMessage = type.IsMimeType("message", "rfc822") || (isRevision2 && type.IsMimeType("message", "global"));
         if (isMessage)
         {
             WriteMessage((entity as MimeKit.MessagePart)?.Message);
@@ -66,7 +74,7 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
 
         if (isMessage || type.IsMimeType("text", "*"))
         {
-            output.Say($" {Math.Max(place?.Lines ?? 0, 0)}");
+            output.Say($" {tree.LinesOf(entity)}");
         }
 
         if (isExtended)
@@ -90,9 +98,12 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
         }
         else
         {
-            output.Say("(\"text\" \"plain\" NIL NIL NIL \"7bit\" 0 0)");
+            WritePlainText(0, 0);
         }
     }
+
+    private void WritePlainText(long octets, int lines) =>
+        output.Say($"(\"text\" \"plain\" ({DefaultCharset}) NIL NIL \"7bit\" {octets} {lines})");
 
     /// <summary>Disposition, language and location.</summary>
     private void WriteEnd(MimeEntity entity)
@@ -111,16 +122,28 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
         }
 
         output.Say(" ");
-        output.SayNullable(EnvelopeText.Encode(entity.Headers[HeaderId.ContentLanguage]));
+        WriteLanguages(entity.Headers[HeaderId.ContentLanguage] ?? "");
         output.Say(" ");
         output.SayNullable(EnvelopeText.Encode(entity.Headers[HeaderId.ContentLocation]));
     }
 
-    private void Write(ParameterList parameters)
+    private void WriteLanguages(string field)
+    {
+        var tags = field.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        for (var i = 0; i < tags.Length; i++)
+        {
+            output.Say(i == 0 ? "(" : " ");
+            output.SayString(EnvelopeText.Encode(tags[i])!);
+        }
+
+        output.Say(tags.Length == 0 ? "NIL" : ")");
+    }
+
+    private void Write(ParameterList parameters, bool lacksCharset = false)
     {
         if (parameters.Count == 0)
         {
-            output.Say("NIL");
+            output.Say(lacksCharset ? $"({DefaultCharset})" : "NIL");
             return;
         }
 
@@ -134,6 +157,6 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
             before = " ";
         }
 
-        output.Say(")");
+        output.Say(lacksCharset ? $" {DefaultCharset})" : ")");
     }
 }

@@ -20,7 +20,7 @@ internal static class Surrogate
         message.Traits & (isUtf8 ? MessageTraits.Binary : MessageTraits.Binary | MessageTraits.Utf8Header);
 
     /// <summary>The same text where nothing in it has to change.</summary>
-    public static async ValueTask<MessageText> OpenAsync(
+    public static async ValueTask<(MessageText Text, bool IsDowngraded)> OpenAsync(
         FolderMessage message, MessageText text, MessageTraits reasons, MessageCache cache)
     {
         if ((reasons & MessageTraits.Binary) != 0)
@@ -33,7 +33,7 @@ internal static class Surrogate
         return (reasons & MessageTraits.Utf8Header) != 0
             && await text.ReadHeaderAsync().ConfigureAwait(false) is { } header
             && System.Text.Unicode.Utf8.IsValid(header.Span)
-            ? text.With([new(0, header.Length, AsciiHeader.Of(header.Span))]) : text;
+            ? (text.With([new(0, header.Length, AsciiHeader.Of(header.Span))]), true) : (text, false);
     }
 
     private static async ValueTask<ImmutableArray<TextEdit>> EncodeBinaryPartsAsync(

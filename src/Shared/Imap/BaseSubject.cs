@@ -4,34 +4,44 @@ namespace MailCluster.Shared.Imap;
 public static class BaseSubject
 {
     /// <param name="subject">Decoded and unfolded.</param>
-    public static string Of(string subject)
+    public static string Of(string subject) => Of(subject, out _);
+
+    /// <param name="isReply">It was marked as a reply or as forwarded.</param>
+    public static string Of(string subject, out bool isReply)
     {
-        var rest = subject.AsSpan();
+        isReply = false;
+        var rest = WithSingleBlanks(subject).AsSpan();
         while (true)
         {
-            rest = WithoutLeaders(WithoutTrailers(rest));
+            rest = WithoutLeaders(WithoutTrailers(rest, ref isReply), ref isReply);
             if (!rest.StartsWith("[fwd:", StringComparison.OrdinalIgnoreCase) || rest[^1] != ']')
             {
                 return rest.ToString();
             }
 
             rest = rest[5..^1];
+            isReply = true;
         }
     }
 
-    private static ReadOnlySpan<char> WithoutTrailers(ReadOnlySpan<char> text)
+    private static string WithSingleBlanks(string text) =>
+        text.Contains('\t', StringComparison.Ordinal) || text.Contains("  ", StringComparison.Ordinal)
+            ? string.Join(' ', text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)) : text;
+
+    private static ReadOnlySpan<char> WithoutTrailers(ReadOnlySpan<char> text, scoped ref bool isReply)
     {
         text = text.TrimEnd();
         while (text.EndsWith("(fwd)", StringComparison.OrdinalIgnoreCase))
         {
             text = text[..^5].TrimEnd();
+            isReply = true;
         }
 
         return text;
     }
 
     /// <summary>"Re:" and its kind with what stands in brackets before it; then brackets, if text remains.</summary>
-    private static ReadOnlySpan<char> WithoutLeaders(ReadOnlySpan<char> text)
+    private static ReadOnlySpan<char> WithoutLeaders(ReadOnlySpan<char> text, scoped ref bool isReply)
     {
         while (true)
         {
@@ -45,6 +55,7 @@ public static class BaseSubject
             if (Reply(text[behind..]) is > 0 and var reply)
             {
                 text = text[(behind + reply)..];
+                isReply = true;
             }
             else
             {

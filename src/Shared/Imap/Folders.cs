@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
@@ -42,6 +43,22 @@ internal static class Folders
                 Refuse(session, changed.Outcome);
             }
         });
+
+    /// <summary>True: answered with NO. One that the mailbox is known to have already can still be set.</summary>
+    public static bool RefusesLongKeyword(ImapSession session, ImmutableArray<string> keywords)
+    {
+        foreach (var keyword in keywords)
+        {
+            if (keyword.Length > FolderBook.KeywordLengthMax
+                && session.Selection?.View.Keywords.Contains(keyword) != true)
+            {
+                session.No("LIMIT", $"A keyword has at most {FolderBook.KeywordLengthMax} characters");
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     public static void Refuse(ImapSession session, ChangeOutcome outcome)
     {

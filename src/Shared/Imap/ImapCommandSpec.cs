@@ -35,5 +35,8 @@ internal delegate void ImapExecutor(ImapSession session, ref ImapArguments argum
 
 /// <summary>One row of the command table.</summary>
 /// <param name="UidExecute">As "UID …": numbers are UIDs, in the arguments and in what is answered.</param>
+/// <param name="NewsBeforeUid">What is told before that runs. Search keys may name sequence numbers even then.</param>
+/// <param name="SendsFetch">Its own FETCH responses come before those that tell of changed flags.</param>
 internal sealed record ImapCommandSpec(
-    string Verb, ImapStates States, ImapNews News, ImapExecutor Execute, ImapExecutor? UidExecute = null);
+    string Verb, ImapStates States, ImapNews News, ImapExecutor Execute, ImapExecutor? UidExecute = null,
+    ImapNews NewsBeforeUid = ImapNews.All, bool SendsFetch = false);

@@ -36,6 +36,7 @@ internal static class ImapCommandTable
         Idle.Spec,
         GetQuota.Spec,
         GetQuotaRoot.Spec,
+        SetQuota.Spec,
         Check.Spec,
         Close.Spec,
         Unselect.Spec,

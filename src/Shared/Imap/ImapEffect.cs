@@ -58,10 +58,10 @@ public abstract record ImapEffect
 
     public sealed record ListFolders(bool WithCounts = false) : Question<MailboxFolders>;
 
-    public sealed record CountFolder(FolderId Folder) : Question<FolderCounts>;
+    public sealed record CountFolder(FolderRow Folder) : Question<FolderCounts>;
 
     /// <summary>The folder is selected from now on.</summary>
-    public sealed record OpenFolder(FolderId Folder) : Question<OpenedFolder>;
+    public sealed record OpenFolder(FolderId Folder, bool IsReadOnly) : Question<OpenedFolder>;
 
     /// <summary>A folder as it is now; what is selected stays so.</summary>
     public sealed record ReadFolder(FolderId Folder) : Question<OpenedFolder>;
@@ -74,9 +74,10 @@ public abstract record ImapEffect
 
     /// <summary>One FETCH response for each message, written by the shell as it reads them.</summary>
     /// <param name="IsUtf8">The client reads headers in UTF-8 (RFC 6855 §3).</param>
+    /// <param name="IsRevision2">It expects an envelope in a message/global (RFC 9051 §9, media-message).</param>
     public sealed record Fetch(
-        FetchPlan Plan, FolderView View, Uid RecentFrom, ImmutableArray<int> Places, bool IsUtf8 = false)
-        : Question<Fetched>;
+        FetchPlan Plan, FolderView View, RecentUids Recent, ImmutableArray<int> Places, bool IsUtf8 = false,
+        bool IsRevision2 = false) : Question<Fetched>;
 
     public sealed record Search(SearchKey.And Keys, FolderView View) : Question<Found>;
 
@@ -108,11 +109,13 @@ public sealed record CompressionStarted;
 
 /// <param name="View">Null: the folder is not there any more.</param>
 /// <param name="IsExact">It has every acknowledged change; in a cluster the news of one may be on its way.</param>
-public sealed record OpenedFolder(FolderView? View, bool IsExact = false);
+/// <param name="RecentFrom">No other session has been shown the messages from this UID on; null: none are new.</param>
+public sealed record OpenedFolder(FolderView? View, bool IsExact = false, Uid? RecentFrom = null);
 
 /// <param name="IsAnyGone">Some messages have been removed meanwhile and could not be read.</param>
 /// <param name="IsAnyUnknown">Some were not decoded, as nobody knows their transfer encoding.</param>
-public sealed record Fetched(bool IsAnyGone, bool IsAnyUnknown = false);
+/// <param name="Downgraded">Ascending UIDs of those whose header was turned into US-ASCII; null: none.</param>
+public sealed record Fetched(bool IsAnyGone, bool IsAnyUnknown = false, IReadOnlyList<uint>? Downgraded = null);
 
 /// <summary>Places in the view; ascending, unless they were sorted.</summary>
 public sealed record Found(ImmutableArray<int> Places);

@@ -6,12 +6,16 @@ namespace MailCluster.Shared.Imap;
 /// <summary>Responses that several commands give.</summary>
 internal static class ImapResponses
 {
-    /// <summary>FLAGS: those that are in use (RFC 9051 §7.3.5).</summary>
-    public static void Flags(IBufferWriter<byte> output, FolderView view)
+    /// <summary>FLAGS and PERMANENTFLAGS (RFC 9051 §7.3.5, §7.1); "\*" says that new keywords can be made.</summary>
+    public static void Flags(IBufferWriter<byte> output, ImapSelection selection)
     {
-        output.Say("* FLAGS ");
-        ImapFlags.Write(output, FlagChange.All, -1, view.Keywords);
-        output.Say("\r\n");
+        var view = selection.View;
+        var names = string.Join(' ', view.Keywords.Prepend(@"\Answered \Flagged \Deleted \Seen \Draft"));
+        var isFull = view.Keywords.Length == FolderBook.KeywordsMost
+            && view.Messages().Aggregate(0L, static (bits, message) => bits | message.Keywords) == long.MaxValue;
+        output.Say($"* FLAGS ({names})\r\n* OK [PERMANENTFLAGS (");
+        output.Say(selection.IsReadOnly ? ")] Nothing can be changed\r\n"
+            : $"{names}{(isFull ? "" : @" \*")})] Flags are kept\r\n");
     }
 
     /// <summary>What BYE says of a connection that is ended from outside.</summary>
@@ -51,7 +55,7 @@ internal static class ImapResponses
         output.Say($"* {place + 1} FETCH (UID {message.Uid.Value} FLAGS ");
         ImapFlags.Write(
             output, message.Flags, message.Keywords, selection.View.Keywords,
-            message.Uid.Value >= selection.RecentFrom.Value);
+            selection.Recent.Contains(message.Uid));
         output.Say(withModSeq ? $" MODSEQ ({message.ModSeq.Value}))\r\n" : ")\r\n");
     }
 }

@@ -3,9 +3,12 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>The selected folder as the client knows it: sequence numbers are places in this view.</summary>
-/// <param name="recentFrom">Messages from this UID on are \Recent in this session (RFC 3501 §2.3.2).</param>
+/// <param name="recentFrom">No message below this UID is \Recent in this session (RFC 3501 §2.3.2).</param>
 internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recentFrom)
 {
+    /// <summary>Places of messages whose new flags are in the view and have not been told; null: none.</summary>
+    private List<int>? _untoldFlags;
+
     public FolderView View { get; private set; } = view;
 
     /// <summary>The view has messages that are gone, and a HIGHESTMODSEQ from before they went.</summary>
@@ -14,7 +17,7 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     /// <summary>By EXAMINE.</summary>
     public bool IsReadOnly => isReadOnly;
 
-    public Uid RecentFrom => recentFrom;
+    public RecentUids Recent { get; } = new(recentFrom);
 
     /// <summary>UIDs that the last SEARCH with SAVE found (RFC 5182 §2).</summary>
     public SequenceSet SavedUids { get; set; } = new([]);
@@ -23,7 +26,13 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     public int[] Find(SequenceSet set, bool isUid) =>
         set == SequenceSet.Saved ? SavedUids.Find(View, isUid: true) : set.Find(View, isUid);
 
-    public int Recent => View.Count - View.FirstFrom(recentFrom);
+    public void TakeRecent(OpenedFolder opened)
+    {
+        if (opened is { View: { } next, RecentFrom: { } first })
+        {
+            Recent.Add(first, next.UidNext);
+        }
+    }
 
     /// <summary>
     /// What has happened since the last view, each change once. Messages whose removal may not be told yet stay in the
@@ -32,12 +41,28 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     /// <param name="isKnown">Changes of flags that the client does not have to be told; null: none.</param>
     public void Tell(ImapSession session, FolderView next, ImapNews news, Func<FolderMessage, bool>? isKnown = null)
     {
+        Advance(session, next, news, isKnown);
+        TellFlags(session);
+    }
+
+    /// <summary>
+    /// As <see cref="Tell"/>, but changed flags wait for <see cref="TellFlags"/>: simple clients take the first FETCH
+    /// response for the one that they asked for.
+    /// </summary>
+    public void Advance(ImapSession session, FolderView next, ImapNews news, Func<FolderMessage, bool>? isKnown = null)
+    {
         if (ReferenceEquals(next, View))
         {
             return;
         }
 
         var difference = next.Since(View);
+        if (news == ImapNews.All && difference.Removed.Count > 0)
+        {
+            // Their places are about to change.
+            TellFlags(session);
+        }
+
         HasUntoldRemovals = difference.Removed.Count > 0 && news != ImapNews.All;
         if (HasUntoldRemovals)
         {
@@ -57,26 +82,38 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
             output.Say($"* {difference.Removed[i] + 1} EXPUNGE\r\n");
         }
 
-        var hasNewKeywords = next.Keywords.Length != View.Keywords.Length;
+        var hasNewKeywords = !next.Keywords.AsSpan().SequenceEqual(View.Keywords.AsSpan());
         View = next;
         if (difference.Added > 0)
         {
             output.Say($"* {next.Count} EXISTS\r\n");
-            output.Say(session.IsRevision2 ? "" : $"* {Recent} RECENT\r\n");
+            output.Say(session.IsRevision2 ? "" : $"* {Recent.CountIn(next)} RECENT\r\n");
         }
 
         if (hasNewKeywords)
         {
-            ImapResponses.Flags(output, next);
+            ImapResponses.Flags(output, this);
         }
 
+        // One that has changed again is told once, as it is now.
+        _untoldFlags = _untoldFlags?.Except(difference.Changed).ToList();
         foreach (var place in difference.Changed)
         {
             if (isKnown?.Invoke(next[place]) != true)
             {
-                ImapResponses.Changed(output, this, place, session.IsCondStore);
+                (_untoldFlags ??= []).Add(place);
             }
         }
+    }
+
+    public void TellFlags(ImapSession session)
+    {
+        for (var i = 0; i < _untoldFlags?.Count; i++)
+        {
+            ImapResponses.Changed(session.Output, this, _untoldFlags[i], session.IsCondStore);
+        }
+
+        _untoldFlags = null;
     }
 
     /// <summary>The client's view with the new flags and new messages of <paramref name="next"/>.</summary>

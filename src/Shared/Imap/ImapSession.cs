@@ -53,6 +53,9 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// <summary>For OLDER, YOUNGER and messages without a date; to be said before a line.</summary>
     public DateTimeOffset Now { get; set; }
 
+    /// <summary>The selected folder may have changed since it was last looked at; to be said before a line.</summary>
+    public bool HasNews { get; set; }
+
     /// <summary>Some of a command is here, and its end is not.</summary>
     public bool IsInCommand => _input.IsBegun;
 
@@ -145,6 +148,11 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Begin(effects);
         var then = _then!;
         _then = null;
+        if (answer is OpenedFolder opened)
+        {
+            Selection?.TakeRecent(opened);
+        }
+
         then(answer);
         Flush();
     }
@@ -174,7 +182,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         {
             Begin(effects);
             // Without an answer it is looked at again with the next change.
-            Ask(new ImapEffect.Refresh(default), opened => TakeNews(opened, ImapNews.All), static () => { });
+            Ask(new ImapEffect.Refresh(default), opened => this.TakeNews(opened, ImapNews.All), static () => { });
             Flush();
         }
     }
@@ -233,7 +241,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
             new ImapEffect.Refresh(default),
             opened =>
             {
-                if (TakeNews(opened, news))
+                if (this.TakeNews(opened, news))
                 {
                     Tell("OK", withModSeq ? $"HIGHESTMODSEQ {Selection!.View.HighestModSeq.Value}" : code, text);
                 }
@@ -311,19 +319,6 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         (State, _then) = (ImapStates.Closed, null);
     }
 
-    /// <summary>False: the folder is gone, and the session with it.</summary>
-    internal bool TakeNews(OpenedFolder opened, ImapNews news)
-    {
-        if (opened.View is not { } view || view.UidValidity != Selection!.View.UidValidity)
-        {
-            End(ConnectionEndReason.NotAllowed, "The selected mailbox has been deleted");
-            return false;
-        }
-
-        Selection.Tell(this, view, news);
-        return true;
-    }
-
     /// <param name="command">With its literals, as <see cref="ImapArguments"/> reads them.</param>
     internal void Run(ReadOnlySpan<byte> command)
     {
@@ -349,6 +344,11 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         {
             Bad(State == ImapStates.NotAuthenticated ? "Log in first" : "Not in this state");
         }
+        else if (isUid && HasNews)
+        {
+            this.RunAfterNews(command.ToArray(), _row);
+            return;
+        }
         else
         {
             _ = arguments.TryTakeSpace();
@@ -361,6 +361,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     private void Tell(string status, string? code, string text)
     {
+        Selection?.TellFlags(this);
         if (IsQresync && Selection is { HasUntoldRemovals: true } selection)
         {
             // A client that kept the MODSEQ of a FETCH would miss those removals when it resynchronizes (RFC 7162 §6).

@@ -37,11 +37,19 @@ internal sealed class ListedFolders
     /// <summary>By name, INBOX first.</summary>
     public IEnumerable<ListedFolder> Matching(ImmutableArray<string> patterns) =>
         from entry in _names
-        where patterns.Any(pattern => ListPattern.Matches(entry.Key, pattern))
+        where Matches(entry.Key, patterns)
         orderby entry.Key == FolderName.Inbox ? 0 : 1
         select Of(entry.Key, entry.Value);
 
     public ListedFolder Of(FolderRow folder) => Of(folder.Name, folder);
+
+    /// <summary>Names above the subscriptions that the patterns miss.</summary>
+    public HashSet<string> AboveMissed(ImmutableArray<string> patterns) =>
+        [.. _subscribed.Where(name => !Matches(name, patterns)).SelectMany(FolderName.Parents)];
+
+    private static bool Matches(string name, ImmutableArray<string> patterns) =>
+        patterns.Any(pattern => ListPattern.Matches(
+            name, name == FolderName.Inbox ? pattern.ToUpperInvariant() : pattern));
 
     private ListedFolder Of(string name, FolderRow? row) => new(
         name, row, _parents.Contains(name), _subscribed.Contains(name), _subscribedParents.Contains(name));

@@ -239,7 +239,7 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection)
     private SearchKey.InSet InSet(SequenceSet set, bool isUid) => set == SequenceSet.Saved
         ? new(selection.SavedUids, IsUid: true) : new(set, isUid);
 
-    private bool IsRecent(FolderMessage message) => message.Uid.Value >= selection.RecentFrom.Value;
+    private bool IsRecent(FolderMessage message) => selection.Recent.Contains(message.Uid);
 
     private static SearchKey.Of Has(MessageAttributes flag) => new((_, _, message) => (message.Flags & flag) != 0);
 

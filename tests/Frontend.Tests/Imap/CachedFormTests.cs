@@ -33,7 +33,7 @@ public sealed class CachedFormTests
         var bodies = new StoredMessages();
         var view = StoredMessages.View(bodies.Add(Header + Body));
         Assert.Equal(
-            "1923E4EAC7D69AF5",
+            "8BEE1252E1E3ADD8",
             HashOf(CachedForm.Of(await MessageStructure.ReadAsync(new MessageText(bodies, view[0])))));
     }
 
@@ -43,7 +43,7 @@ public sealed class CachedFormTests
         var bodies = new StoredMessages();
         var view = StoredMessages.View(bodies.Add(Header + Body));
         var text = await SearchedMessage.ReadAsync(new MessageText(bodies, view[0]), Shared.Imap.SearchDepth.Body);
-        Assert.Equal("3D42F4FC57D62DBC", HashOf(TextSignature.Of(text!.Header, text.Body!)));
+        Assert.Equal("592678B70535722C", HashOf(TextSignature.Of(text!.Header, text.Body!)));
     }
 
     private static string HashOf(byte[] octets) => Convert.ToHexString(SHA256.HashData(octets))[..16];

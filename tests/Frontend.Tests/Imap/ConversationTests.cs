@@ -4,7 +4,6 @@ using MailCluster.Frontend.Imap;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailKit;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Imap;
@@ -68,13 +67,13 @@ public sealed class ConversationTests
         }
 
         Assert.Equal(Count, places.Count);
-        Assert.InRange(deepest, 100, ReplyChains.LevelsMost + 2);
+        Assert.InRange(deepest, 100, Conversations.LevelsMost + 2);
     }
 
-    private static ImmutableArray<ThreadNode> Thread(List<MessageSummary> messages) =>
-        MessageOrder.Thread(messages, byReferences: true);
+    private static ImmutableArray<ThreadNode> Thread(List<ThreadedMessage> messages) =>
+        Conversations.ByReferences(messages);
 
-    private static MessageSummary Message(int place, string id, string references = "")
+    private static ThreadedMessage Message(int place, string id, string references = "")
     {
         references = references.Replace("<a>", "<a@x>", StringComparison.Ordinal)
             .Replace("<b>", "<b@x>", StringComparison.Ordinal);

@@ -55,7 +55,7 @@ public sealed class FetchTests : IAsyncDisposable
     {
         var response = await FetchAsync(Mixed, FetchItems.BodyStructure);
         Assert.StartsWith(
-            "* 1 FETCH (BODYSTRUCTURE ((\"text\" \"plain\" (\"charset\" \"utf-8\") NIL \"=?utf-8?b?bsO2dGU=?=\" \"base64\" 16 1 "
+            "* 1 FETCH (BODYSTRUCTURE ((\"text\" \"plain\" (\"charset\" \"utf-8\") NIL \"=?utf-8?b?bsO2dGU=?=\" \"base64\" 16 0 "
             + "NIL NIL NIL NIL)(\"message\" \"rfc822\" NIL NIL NIL \"7bit\" ",
             response, StringComparison.Ordinal);
         Assert.Contains("(NIL \"inner\" NIL NIL NIL NIL NIL NIL NIL NIL) (\"text\" \"html\"", response,
@@ -96,12 +96,14 @@ public sealed class FetchTests : IAsyncDisposable
 
     // Clients take an envelope in any other type for a broken response, and a bounce comes to everybody.
     [Theory]
-    [InlineData("text/rfc822-headers", "Subject: x\r\n", "\"text\" \"rfc822-headers\" NIL NIL NIL \"7bit\" 12 1")]
+    [InlineData(
+        "text/rfc822-headers", "Subject: x\r\n",
+        "\"text\" \"rfc822-headers\" (\"charset\" \"us-ascii\") NIL NIL \"7bit\" 12 1")]
     [InlineData("message/global", "Subject: x\r\n\r\ny", "\"message\" \"global\" NIL NIL NIL \"7bit\" 15")]
     [InlineData(
         "message/rfc822\r\nContent-Transfer-Encoding: base64", "eA==",
         "\"message\" \"rfc822\" NIL NIL NIL \"base64\" 4 (NIL NIL NIL NIL NIL NIL NIL NIL NIL NIL) "
-        + "(\"text\" \"plain\" NIL NIL NIL \"7bit\" 0 0) 1")]
+        + "(\"text\" \"plain\" (\"charset\" \"us-ascii\") NIL NIL \"7bit\" 0 0) 0")]
     public async Task Only_an_attached_message_has_an_envelope_and_it_always_has_one(
         string type, string part, string expected) => Assert.Equal(
             $"* 1 FETCH (BODY (({expected}) \"mixed\"))\r\n",
@@ -357,7 +359,7 @@ public sealed class FetchTests : IAsyncDisposable
     private async Task<(string Text, FetchOut Fetch)> FetchAsync(FolderView view, FetchPlan plan, bool isUtf8 = false)
     {
         var fetch = new FetchOut(
-            new ImapEffect.Fetch(plan, view, new Uid(uint.MaxValue), [.. Enumerable.Range(0, view.Count)], isUtf8),
+            new ImapEffect.Fetch(plan, view, new RecentUids(default), [.. Enumerable.Range(0, view.Count)], isUtf8),
             _bodies, _cache, NullLogger.Instance);
         var stream = new MemoryStream();
         var output = PipeWriter.Create(stream);

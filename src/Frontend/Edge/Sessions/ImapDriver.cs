@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Collections.Immutable;
 using MailCluster.Actors;
 using MailCluster.Actors.Limits;
-using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Imap;
@@ -25,10 +24,9 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     private readonly EffectQueue<ImapEffect> _effects = new();
     private readonly LogonGuard _logons = new(turns, Protocol, services);
     private AccountId? _account;
-    private OpenFolder? _folder;
+    private SelectedFolder? _folder;
     private readonly List<BodySpool> _messages = [];
     private FetchOut? _fetch;
-    private bool _isWatching;
     private bool _hasNews;
 
     public int LineOctetsMax => session.LineOctetsMax;
@@ -60,6 +58,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     {
         Commands++;
         session.Now = now;
+        session.HasNews = _folder is { HasChanged: true };
         session.Line(line, _effects.List);
         EndStep();
     }
@@ -184,22 +183,22 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         switch (question)
         {
             case ImapEffect.ListFolders list:
-                Ask(() => services.Folders.ListAsync(mailbox, list.WithCounts, CancellationToken.None));
+                Ask(() => list.WithCounts ? CountAllAsync(mailbox)
+                    : services.Folders.ListAsync(mailbox, withCounts: false, CancellationToken.None));
                 break;
             case ImapEffect.CountFolder count:
-                Ask<FolderCounts>(async () => await services.Folders
-                    .CountAsync(mailbox, count.Folder, CancellationToken.None).ConfigureAwait(false));
+                Ask(() => CountAsync(mailbox, count.Folder));
                 break;
             case ImapEffect.OpenFolder open:
                 LeaveFolder();
-                _folder = services.Folders.Open(mailbox, open.Folder);
-                Ask(() => RefreshAsync(_folder, default));
+                _folder = new(services.Folders, services.Recent, mailbox, open);
+                Ask(() => _folder.RefreshAsync(default));
                 break;
             case ImapEffect.ReadFolder read:
                 Ask(() => ReadFolderAsync(mailbox, read.Folder));
                 break;
             case ImapEffect.Refresh refresh:
-                Ask(() => RefreshAsync(_folder!, refresh.AtLeast));
+                Ask(() => _folder!.RefreshAsync(refresh.AtLeast));
                 break;
             case ImapEffect.Change change:
                 Ask(() => ChangeAsync(mailbox, change));
@@ -359,15 +358,20 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         _messages.Clear();
     }
 
-    private async ValueTask<OpenedFolder?> RefreshAsync(OpenFolder folder, ModSeq atLeast) =>
-        new(await folder.RefreshAsync(atLeast).ConfigureAwait(false), services.Folders.AreExact);
+    private async ValueTask<MailboxFolders?> CountAllAsync(MailboxId mailbox) =>
+        await services.Folders.ListAsync(mailbox, withCounts: true, CancellationToken.None).ConfigureAwait(false)
+            is { } all ? services.Recent.Correct(mailbox, all) : null;
+
+    private async ValueTask<FolderCounts?> CountAsync(MailboxId mailbox, FolderRow folder) => services.Recent.Correct(
+        mailbox, folder,
+        await services.Folders.CountAsync(mailbox, folder.Id, CancellationToken.None).ConfigureAwait(false));
 
     private async ValueTask<OpenedFolder?> ReadFolderAsync(MailboxId mailbox, FolderId id)
     {
         var folder = services.Folders.Open(mailbox, id);
         try
         {
-            return await RefreshAsync(folder, default).ConfigureAwait(false);
+            return new(await folder.RefreshAsync(default).ConfigureAwait(false));
         }
         finally
         {
@@ -425,7 +429,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
             responses.Release();
             _fetch = null;
-            Answer(new Fetched(responses.IsAnyGone, responses.IsAnyUnknown));
+            Answer(new Fetched(responses.IsAnyGone, responses.IsAnyUnknown, responses.Downgraded));
         });
     }
 
@@ -454,7 +458,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
             thread.Keys, thread.View, await IsIndexedAsync(mailbox, thread.Keys).ConfigureAwait(false),
             (place, text) => MessageOrder.Summary(thread.View[place], place, text!), SearchDepth.Header)
             .ConfigureAwait(false);
-        return new(MessageOrder.Thread([.. found], thread.ByReferences));
+        return new(thread.ByReferences ? Conversations.ByReferences(found) : Conversations.BySubject(found));
     }
 
     private async ValueTask<RemovedUids?> FindRemovedAsync(MailboxId mailbox, ImapEffect.FindRemoved find) =>
@@ -469,21 +473,8 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     private void Watch(bool isOn)
     {
-        if (_folder is null || _isWatching == isOn)
-        {
-            return;
-        }
-
-        _isWatching = isOn;
-        if (isOn)
-        {
-            _folder.Changed += turns.Wake;
-        }
-        else
-        {
-            _folder.Changed -= turns.Wake;
-            _hasNews = false;
-        }
+        _folder?.Watch(isOn ? turns.Wake : null);
+        _hasNews &= isOn;
     }
 
     private void LeaveFolder()
@@ -492,7 +483,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         {
             Watch(isOn: false);
             _folder = null;
-            services.Folders.Close(folder);
+            folder.Close();
         }
     }
 }

@@ -40,6 +40,11 @@ internal static class Append
             return;
         }
 
+        if (messages.Any(message => Folders.RefusesLongKeyword(session, message.Keywords)))
+        {
+            return;
+        }
+
         Folders.Find(
             session, name,
             folder => session.Ask(

@@ -41,25 +41,51 @@ internal static class Create
                 return;
             }
 
-            Folders.Change(
-                session,
-                new MailboxChange.CreateFolders(
-                    [.. folders.MissingFor(name).Select(each => new NewFolder(each, each == name ? use : null))]),
-                "CREATE completed");
+            var create = new MailboxChange.CreateFolders(
+                [.. folders.MissingFor(name).Select(each => new NewFolder(each, each == name ? use : null))]);
+            session.Ask(new ImapEffect.Change(create), changed =>
+            {
+                if (changed.Outcome == ChangeOutcome.Done)
+                {
+                    session.Ask(
+                        new ImapEffect.ListFolders(), now => Complete(session, now.Find(name)),
+                        () => Complete(session, null));
+                }
+                else
+                {
+                    Folders.Refuse(session, changed.Outcome);
+                }
+            });
         });
     }
 
-    /// <summary>One of them: a folder is for one thing.</summary>
+    /// <summary>The OK names the new folder's id (RFC 8474 §4.1).</summary>
+    private static void Complete(ImapSession session, FolderRow? folder) => session.Ok(
+        "CREATE completed", folder is null ? null : $"MAILBOXID ({ObjectIds.Of(folder.Id, folder.UidValidity)})");
+
+    /// <param name="use">Null: the list is empty. Several are joined by blanks, which no folder can be for.</param>
     private static bool TryTakeUse(ref ImapArguments arguments, out string? use)
     {
         use = null;
         if (!arguments.TryTake((byte)'(') || !arguments.TryTakeWord("USE"u8) || !arguments.TryTakeSpace()
-            || !arguments.TryTake((byte)'(') || !arguments.TryTake((byte)'\\') || !arguments.TryTakeAtom(out var name))
+            || !arguments.TryTake((byte)'('))
         {
             return false;
         }
 
-        use = "\\" + name;
-        return arguments.TryTake((byte)')') && arguments.TryTake((byte)')');
+        var uses = new List<string>();
+        while (!arguments.TryTake((byte)')'))
+        {
+            if (!arguments.TryTake((byte)'\\') || !arguments.TryTakeAtom(out var name))
+            {
+                return false;
+            }
+
+            uses.Add("\\" + name);
+            _ = arguments.TryTakeSpace();
+        }
+
+        use = uses.Count == 0 ? null : string.Join(' ', uses);
+        return arguments.TryTake((byte)')');
     }
 }

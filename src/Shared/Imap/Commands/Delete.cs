@@ -25,6 +25,7 @@ internal static class Delete
 
             if (session.Selection?.View.Folder == folder.Id)
             {
+                session.Output.Say("* OK [CLOSED] No mailbox is selected now\r\n");
                 session.Leave();
             }
 

@@ -8,7 +8,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Fetch
 {
     public static readonly ImapCommandSpec Spec =
-        new("FETCH", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid);
+        new("FETCH", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, SendsFetch: true);
 
     private const int SectionsMost = 100;
 
@@ -58,18 +58,58 @@ internal static class Fetch
             session.Ask(new ImapEffect.FindRemoved(view.Folder, plan.ChangedSince!.Value), removed =>
             {
                 Resync.TellRemoved(session, view, removed, set == SequenceSet.Saved ? selection.SavedUids : set);
-                Send(session, plan, places);
+                See(session, plan, places);
             });
             return;
         }
 
-        Send(session, plan, places);
+        See(session, plan, places);
+    }
+
+    /// <summary>Reading a message sets \Seen unless the client only peeks; its response has the new flags.</summary>
+    private static void See(ImapSession session, FetchPlan plan, ImmutableArray<int> places)
+    {
+        var selection = session.Selection!;
+        ImmutableArray<MessageNumber> unseen = plan.SetsSeen && !selection.IsReadOnly
+            ? [.. places.Select(place => selection.View[place]).Where(static message => !message.IsSeen)
+                .Select(static message => message.Number)]
+            : [];
+        if (unseen.IsEmpty)
+        {
+            Send(session, plan, places);
+            return;
+        }
+
+        // Mail can be read while flags cannot be written.
+        var sendUnchanged = () => Send(session, plan, places);
+        var seen = new FlagChange(MessageAttributes.None, MessageAttributes.Seen, false, [], []);
+        session.Ask(
+            new ImapEffect.Change(new MailboxChange.SetFlags(selection.View.Folder, unseen, seen, null)),
+            changed => session.Ask(
+                new ImapEffect.Refresh(changed.ModSeq), opened => SendWithFlags(session, plan, places, opened),
+                sendUnchanged),
+            sendUnchanged);
+    }
+
+    private static void SendWithFlags(
+        ImapSession session, FetchPlan plan, ImmutableArray<int> places, OpenedFolder opened)
+    {
+        var view = session.Selection!.View;
+        if (session.TryAdvance(
+            opened, ImapNews.WithoutRemovals, message => places.BinarySearch(view.IndexOf(message.Uid)) >= 0))
+        {
+            // RFC 7162 §3.1: changed flags come with UID and MODSEQ.
+            var items = FetchItems.Attributes | (session.IsCondStore ? FetchItems.Uid | FetchItems.ModSeq : 0);
+            Send(session, plan with { Items = plan.Items | items }, places);
+        }
     }
 
     private static void Send(ImapSession session, FetchPlan plan, ImmutableArray<int> places)
     {
         var selection = session.Selection!;
-        session.Ask(new ImapEffect.Fetch(plan, selection.View, selection.RecentFrom, places, session.IsUtf8), fetched =>
+        var fetch = new ImapEffect.Fetch(
+            plan, selection.View, selection.Recent, places, session.IsUtf8, session.IsRevision2);
+        session.Ask(fetch, fetched =>
         {
             if (fetched.IsAnyUnknown)
             {
@@ -81,29 +121,10 @@ internal static class Fetch
             }
             else
             {
-                See(session, plan, places);
+                // RFC 6858 §3.
+                session.Ok(
+                    "FETCH completed", fetched.Downgraded is { } uids ? $"DOWNGRADED {SequenceSet.Of(uids)}" : null);
             }
         });
-    }
-
-    /// <summary>Reading a message sets \Seen, unless the client only peeked.</summary>
-    private static void See(ImapSession session, FetchPlan plan, ImmutableArray<int> places)
-    {
-        var selection = session.Selection!;
-        ImmutableArray<MessageNumber> unseen = plan.SetsSeen && !selection.IsReadOnly
-            ? [.. places.Select(place => selection.View[place]).Where(static message => !message.IsSeen)
-                .Select(static message => message.Number)]
-            : [];
-        if (unseen.IsEmpty)
-        {
-            session.Ok("FETCH completed");
-            return;
-        }
-
-        var seen = new FlagChange(MessageAttributes.None, MessageAttributes.Seen, false, [], []);
-        session.Ask(
-            new ImapEffect.Change(new MailboxChange.SetFlags(selection.View.Folder, unseen, seen, null)),
-            _ => session.Ok("FETCH completed"),
-            () => session.Ok("FETCH completed"));
     }
 }

@@ -32,12 +32,9 @@ internal static class List
 
         session.Ask(new ImapEffect.ListFolders(WithCounts: options.Status is { NeedsCounts: true }), folders =>
         {
-            foreach (var folder in new ListedFolders(folders, options.IsSubscribed).Matching(patterns))
+            foreach (var folder in options.Choose(new ListedFolders(folders, options.IsSubscribed), patterns))
             {
-                if (options.Wants(folder))
-                {
-                    options.Write(session, folder);
-                }
+                options.Write(session, folder);
             }
 
             session.Ok("LIST completed");
@@ -169,9 +166,14 @@ internal static class List
             return true;
         }
 
-        public bool Wants(ListedFolder folder) =>
-            (!IsSubscribed || folder.IsSubscribed || (_isRecursive && folder.HasSubscribedBelow))
-            && (!_isSpecialUse || folder.Row?.SpecialUse is not null);
+        public IEnumerable<ListedFolder> Choose(ListedFolders folders, ImmutableArray<string> patterns)
+        {
+            // RFC 5258 §3.5: a parent is named only for children that are not named themselves.
+            var parents = _isRecursive ? folders.AboveMissed(patterns) : null;
+            return folders.Matching(patterns).Where(folder =>
+                (!IsSubscribed || folder.IsSubscribed || parents?.Contains(folder.Name) == true)
+                && (!_isSpecialUse || folder.Row?.SpecialUse is not null));
+        }
 
         public void Write(ImapSession session, ListedFolder folder)
         {

@@ -32,15 +32,19 @@ internal static class Rename
     private static void Execute(ImapSession session, MailboxFolders folders, string from, string to)
     {
         ImmutableArray<NewFolder> made = [.. folders.MissingFor(to).Select(static each => new NewFolder(each, null))];
-        if (folders.Find(from) is not { } folder)
+
+        // The name may be only a level above other folders.
+        FolderRow[] moved =
+            [.. folders.Folders.Where(each => each.Name == from || FolderName.IsBelow(each.Name, from))];
+        if (moved.Length == 0)
         {
             Folders.NotThere(session);
         }
-        else if (folders.Find(to) is not null || (FolderName.IsBelow(to, from) && folder.Id != FolderId.Inbox))
+        else if (folders.Find(to) is not null || (FolderName.IsBelow(to, from) && from != FolderName.Inbox))
         {
             session.No("ALREADYEXISTS", "The new name is taken, or below the old one");
         }
-        else if (folder.Id == FolderId.Inbox)
+        else if (from == FolderName.Inbox)
         {
             session.Ask(new ImapEffect.Change(new MailboxChange.CreateFolders(made)), changed =>
             {
@@ -56,8 +60,7 @@ internal static class Rename
         }
         else
         {
-            var renamed = folders.Folders.Where(each => each.Id == folder.Id || FolderName.IsBelow(each.Name, from))
-                .Select(each => (each.Id, to + each.Name[from.Length..]));
+            var renamed = moved.Select(each => (each.Id, to + each.Name[from.Length..]));
             var rename = new MailboxChange.RenameFolders([.. renamed]);
             if (!rename.Folders.All(static each => FolderName.IsValid(each.Name)))
             {

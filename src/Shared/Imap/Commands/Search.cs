@@ -8,7 +8,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Search
 {
     public static readonly ImapCommandSpec Spec =
-        new("SEARCH", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid);
+        new("SEARCH", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals);
 
     [Flags]
     private enum Results

@@ -28,7 +28,7 @@ internal static class Select
 
         session.Leave();
         Folders.Find(session, name, (folder, all) => session.Ask(
-            new ImapEffect.OpenFolder(folder.Id),
+            new ImapEffect.OpenFolder(folder.Id, isReadOnly),
             opened =>
             {
                 if (opened.View is not { } view)
@@ -39,6 +39,7 @@ internal static class Select
 
                 // IMAP4rev2 has no \Recent (RFC 9051 §2.3.2).
                 session.Open(new(view, isReadOnly, session.IsRevision2 ? new Uid(uint.MaxValue) : folder.RecentFrom));
+                session.Selection!.TakeRecent(opened);
                 Describe(session);
                 if (session.IsRevision2)
                 {
@@ -79,12 +80,9 @@ internal static class Select
         var selection = session.Selection!;
         var view = selection.View;
         var output = session.Output;
-        ImapResponses.Flags(output, view);
-        output.Say("* OK [PERMANENTFLAGS (");
-        output.Say(selection.IsReadOnly ? ")] Nothing can be changed\r\n"
-            : "\\Answered \\Flagged \\Deleted \\Seen \\Draft \\*)] Flags are kept\r\n");
+        ImapResponses.Flags(output, selection);
         output.Say($"* {view.Count} EXISTS\r\n");
-        output.Say(session.IsRevision2 ? "" : $"* {selection.Recent} RECENT\r\n");
+        output.Say(session.IsRevision2 ? "" : $"* {selection.Recent.CountIn(view)} RECENT\r\n");
         var unseen = 0;
         foreach (var message in view.Messages())
         {

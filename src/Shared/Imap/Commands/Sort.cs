@@ -6,7 +6,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Sort
 {
     public static readonly ImapCommandSpec Spec =
-        new("SORT", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid);
+        new("SORT", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
         Execute(session, ref arguments, isUid: false);

@@ -26,7 +26,7 @@ internal static class Status
             if (items.NeedsCounts)
             {
                 session.Ask(
-                    new ImapEffect.CountFolder(folder.Id),
+                    new ImapEffect.CountFolder(folder),
                     counts => Tell(session, items, folder with { Counts = counts }));
             }
             else
@@ -38,6 +38,13 @@ internal static class Status
 
     private static void Tell(ImapSession session, StatusItems items, FolderRow folder)
     {
+        if (folder.Counts is { } counts && session.Selection is { } selection && selection.View.Folder == folder.Id)
+        {
+            // What is recent in this session is so for nobody else.
+            var recent = Math.Clamp(selection.Recent.CountIn(selection.View), counts.Recent, counts.Messages);
+            folder = folder with { Counts = counts with { Recent = recent } };
+        }
+
         items.Write(session.Output, folder, session.IsUtf8, session.Options.MaxMessageSize);
         session.Ok("STATUS completed");
     }

@@ -39,6 +39,11 @@ internal static class Store
             return;
         }
 
+        if (Folders.RefusesLongKeyword(session, change.KeywordsAdded))
+        {
+            return;
+        }
+
         if (unchangedSince is not null)
         {
             Resync.UseModSeqs(session);

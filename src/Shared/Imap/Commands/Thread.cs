@@ -4,7 +4,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Thread
 {
     public static readonly ImapCommandSpec Spec =
-        new("THREAD", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid);
+        new("THREAD", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals);
 
     /// <summary>Forks behind each other that are written; deeper ones are left out.</summary>
     private const int DepthMost = 1000;

@@ -1,0 +1,10 @@
+namespace MailCluster.Shared.Imap.Commands;
+
+/// <summary>SETQUOTA. RFC 2087 §4.1: known, and allowed to no user.</summary>
+internal static class SetQuota
+{
+    public static readonly ImapCommandSpec Spec = new("SETQUOTA", ImapStates.LoggedIn, ImapNews.None, Execute);
+
+    private static void Execute(ImapSession session, ref ImapArguments arguments) =>
+        session.No("NOPERM", "Quotas are set by the administrator");
+}

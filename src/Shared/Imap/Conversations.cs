@@ -1,0 +1,158 @@
+using System.Collections.Immutable;
+
+namespace MailCluster.Shared.Imap;
+
+/// <summary>What THREAD looks at in a message.</summary>
+/// <param name="Place">In the view.</param>
+/// <param name="Sent">Unix milliseconds (RFC 5256 §2.2).</param>
+/// <param name="Subject">The base subject, as <see cref="SortText"/> has it.</param>
+/// <param name="References">Message-IDs of its ancestors, its parent last.</param>
+public sealed record ThreadedMessage(
+    int Place, long Sent, string Subject, bool IsReply, string? Id, ImmutableArray<string> References);
+
+/// <summary>The two algorithms of THREAD; the steps are those of RFC 5256 §3.</summary>
+public static class Conversations
+{
+    /// <summary>A deeper conversation falls into several. This bounds recursion and the search for circles.</summary>
+    public const int LevelsMost = 500;
+
+    /// <summary>ORDEREDSUBJECT: the first message with a subject is the parent of all others with it.</summary>
+    public static ImmutableArray<ThreadNode> BySubject(IEnumerable<ThreadedMessage> messages) =>
+    [
+        .. messages.OrderBy(static message => (message.Sent, message.Place))
+            .GroupBy(static message => message.Subject, static message => message.Place, StringComparer.Ordinal)
+            .Select(static places => new ThreadNode(
+                places.First(), [.. places.Skip(1).Select(static place => new ThreadNode(place, []))])),
+    ];
+
+    /// <param name="messages">In the order of their places.</param>
+    public static ImmutableArray<ThreadNode> ByReferences(IEnumerable<ThreadedMessage> messages)
+    {
+        var nodes = Link(messages);
+        foreach (var node in nodes.Where(static node => node.Message is not null))
+        {
+            // Step 3: a missing message stays only at the top.
+            var parent = node.Parent;
+            while (parent is { Message: null, Parent: not null })
+            {
+                parent = parent.Parent;
+            }
+
+            parent?.Children.Add(node);
+        }
+
+        var roots = nodes.Where(static node => node is { Parent: null } and not { Message: null, Children: [] })
+            .Select(static node => node is { Message: null, Children: [var only] } ? only : node);
+        return Sorted(JoinSubjects(roots.OrderBy(static node => node.Order)));
+    }
+
+    /// <summary>Step 1: a node for each message and each Message-ID that is named, with its parent.</summary>
+    private static List<Node> Link(IEnumerable<ThreadedMessage> messages)
+    {
+        var (named, unnamed) = (new Dictionary<string, Node>(StringComparer.Ordinal), new List<Node>());
+        foreach (var message in messages)
+        {
+            if (message.Id is null || Find(message.Id) is not { Message: null } own)
+            {
+                unnamed.Add(own = new());
+            }
+
+            Node? before = null;
+            foreach (var node in message.References.Select(Find))
+            {
+                if (node.Parent is null)
+                {
+                    node.PutBelow(before);
+                }
+
+                before = node;
+            }
+
+            own.Message = message;
+            own.PutBelow(before);
+        }
+
+        return [.. named.Values, .. unnamed];
+
+        Node Find(string id) => named.TryGetValue(id, out var node) ? node : named[id] = new();
+    }
+
+    /// <summary>Step 5: conversations with the same subject become one.</summary>
+    private static IEnumerable<Node> JoinSubjects(IEnumerable<Node> roots) =>
+        roots.GroupBy(static root => root.First.Subject, StringComparer.Ordinal)
+            .SelectMany(static same => same.Key.Length == 0 ? same.AsEnumerable() : [Join([.. same])]);
+
+    private static Node Join(List<Node> roots)
+    {
+        var top = roots.Find(static root => root.Message is null)
+            ?? roots.Find(static root => !root.Message!.IsReply) ?? roots[0];
+        roots.Remove(top);
+        foreach (var root in roots)
+        {
+            if (root.Message is null)
+            {
+                top.Children.AddRange(root.Children);
+            }
+            else if (top.Message is null || (root.Message.IsReply && !top.Message.IsReply))
+            {
+                top.Children.Add(root);
+            }
+            else
+            {
+                top = new() { Children = { top, root } };
+            }
+        }
+
+        return top;
+    }
+
+    /// <summary>Step 6: siblings by date.</summary>
+    private static ImmutableArray<ThreadNode> Sorted(IEnumerable<Node> siblings)
+    {
+        var sorted = ImmutableArray.CreateBuilder<ThreadNode>();
+        foreach (var node in siblings.OrderBy(static node => node.Order))
+        {
+            sorted.Add(new(node.Message?.Place, node.Children.Count == 0 ? [] : Sorted(node.Children)));
+        }
+
+        return sorted.DrainToImmutable();
+    }
+
+    private sealed class Node
+    {
+        /// <summary>The most levels that there have been below it.</summary>
+        private int _height;
+
+        /// <summary>Null: it is named by others, and missing.</summary>
+        public ThreadedMessage? Message { get; set; }
+
+        public Node? Parent { get; private set; }
+
+        public List<Node> Children { get; } = [];
+
+        /// <summary>Its earliest child stands for a missing message.</summary>
+        public ThreadedMessage First => Message ?? Children.MinBy(static child => child.Order)!.First;
+
+        public (long Sent, int Place) Order => (First.Sent, First.Place);
+
+        /// <summary>It is left without a parent where that would close a circle or be too deep.</summary>
+        public void PutBelow(Node? parent)
+        {
+            Parent = null;
+            var height = _height;
+            for (var above = parent; above is not null; above = above.Parent)
+            {
+                if (above == this || ++height >= LevelsMost)
+                {
+                    return;
+                }
+            }
+
+            Parent = parent;
+            for (var node = this; node.Parent is { } above && above._height <= node._height; node = above)
+            {
+                above._height = node._height + 1;
+            }
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Shared.Imap;
+
+/// <summary>The messages that are \Recent in one session: those that it saw first (RFC 3501 §2.3.2).</summary>
+/// <param name="from">No message below this UID is.</param>
+public sealed class RecentUids(Uid from)
+{
+    /// <summary>Beyond it the last range grows: a message is recent where that cannot be decided.</summary>
+    private const int RangesMost = 256;
+
+    // Ascending: the first UID of a range, the one behind its last, the first of the next range, and so on.
+    private readonly List<uint> _edges = [];
+
+    public bool Contains(Uid uid)
+    {
+        if (_edges.Count == 0 || uid.Value < _edges[0])
+        {
+            return false;
+        }
+
+        var at = _edges.BinarySearch(uid.Value);
+        return (at < 0 ? ~at : at + 1) % 2 == 1;
+    }
+
+    public int CountIn(FolderView view)
+    {
+        var count = 0;
+        for (var i = 0; i < _edges.Count; i += 2)
+        {
+            count += view.FirstFrom(new Uid(_edges[i + 1])) - view.FirstFrom(new Uid(_edges[i]));
+        }
+
+        return count;
+    }
+
+    /// <param name="end">Behind the last one.</param>
+    public void Add(Uid first, Uid end)
+    {
+        var start = Math.Max(first.Value, _edges.Count == 0 ? from.Value : _edges[^1]);
+        if (start >= end.Value)
+        {
+            return;
+        }
+
+        if (_edges.Count > 0 && (_edges[^1] == start || _edges.Count == 2 * RangesMost))
+        {
+            _edges[^1] = end.Value;
+        }
+        else
+        {
+            _edges.AddRange(start, end.Value);
+        }
+    }
+}

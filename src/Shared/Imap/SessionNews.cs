@@ -1,0 +1,50 @@
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Shared.Imap;
+
+/// <summary>How a session takes in what has changed in its selected folder.</summary>
+internal static class SessionNews
+{
+    /// <summary>Tells the client. False: the folder is gone, and the session with it (RFC 2180 §3.3).</summary>
+    public static bool TakeNews(this ImapSession session, OpenedFolder opened, ImapNews news)
+    {
+        var isThere = session.TryAdvance(opened, news);
+        if (isThere)
+        {
+            session.Selection!.TellFlags(session);
+        }
+
+        return isThere;
+    }
+
+    /// <summary>The same, but changed flags are told later (<see cref="ImapSelection.Advance"/>).</summary>
+    public static bool TryAdvance(
+        this ImapSession session, OpenedFolder opened, ImapNews news, Func<FolderMessage, bool>? isKnown = null)
+    {
+        if (opened.View is not { } view || view.UidValidity != session.Selection!.View.UidValidity)
+        {
+            session.End(ConnectionEndReason.NotAllowed, "The selected mailbox has been deleted");
+            return false;
+        }
+
+        session.Selection.Advance(session, view, news, isKnown);
+        return true;
+    }
+
+    /// <summary>A client may know a UID from another connection before this one has announced the message.</summary>
+    public static void RunAfterNews(this ImapSession session, byte[] command, ImapCommandSpec row)
+    {
+        session.HasNews = false;
+        session.Ask(
+            new ImapEffect.Refresh(default),
+            opened =>
+            {
+                var news = row.NewsBeforeUid;
+                if (row.SendsFetch ? session.TryAdvance(opened, news) : session.TakeNews(opened, news))
+                {
+                    session.Run(command);
+                }
+            },
+            () => session.Run(command));
+    }
+}
