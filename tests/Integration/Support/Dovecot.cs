@@ -20,7 +20,9 @@ internal sealed partial class Dovecot : IDisposable
 
     /// <param name="packing">Of its zlib plugin for what <see cref="Save"/> saves; empty: none.</param>
     /// <param name="hasImap">With TLS from the beginning, and a certificate that nobody can check.</param>
-    public Dovecot(Workplace workplace, string uidlFormat = "", string packing = "", bool hasImap = false)
+    /// <param name="settings">More lines for dovecot.conf, which win over those before.</param>
+    public Dovecot(
+        Workplace workplace, string uidlFormat = "", string packing = "", bool hasImap = false, string settings = "")
     {
         Tool.RequireRoot();
         Tool.Require("dovecot");
@@ -72,7 +74,7 @@ internal sealed partial class Dovecot : IDisposable
               }
             }
             {{(hasImap ? $"pop3_no_flag_updates = yes\n{ImapLogin(Imap.Port)}" : "")}}
-            """ + "\n");
+            """ + $"\n{settings}\n");
         _process = Process.Start(new ProcessStartInfo("dovecot", ["-F", "-c", configuration]))!;
         Until.True(CanConnect, "Dovecot listens");
     }
