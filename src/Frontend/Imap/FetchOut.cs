@@ -17,6 +17,7 @@ namespace MailCluster.Frontend.Imap;
 internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, MessageCache cache, ILogger log)
     : IOutgoing
 {
+    private readonly FetchItemWriter _items = new(fetch);
     private readonly FetchPieces _pieces = new();
     private readonly TextsAhead _ahead = new(bodies);
     private readonly ArrayBufferWriter<byte> _line = new(1024);
@@ -42,7 +43,6 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
     /// <summary>Up to this place it is in memory what the store keeps of the messages.</summary>
     private int _lookedUp;
-    private bool _isFirstItem;
 
     private bool NeedsStructure { get; } = (fetch.Plan.Items & FetchItems.OfBody) != 0
         || fetch.Plan.Sections.Any(static section => !IsOfHeader(section)
@@ -136,11 +136,11 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
         _next++;
         _line.ResetWrittenCount();
-        WriteBeginning(_line, place, message);
-        WriteTexts(_line, head, structure);
+        _items.WriteBeginning(_line, place, message);
+        _items.WriteTexts(_line, head, structure);
         foreach (var section in fetch.Plan.Sections)
         {
-            WriteFields(_line, section, head!.Fields);
+            _items.WriteFields(_line, section, head!.Fields);
         }
 
         _line.Write(")\r\n"u8);
@@ -250,8 +250,8 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         }
 
         var output = new ArrayBufferWriter<byte>(512);
-        WriteBeginning(output, place, message with { WireOctets = (uint)_text.Length });
-        WriteTexts(output, head, _structure);
+        _items.WriteBeginning(output, place, message with { WireOctets = (uint)_text.Length });
+        _items.WriteTexts(output, head, _structure);
         _sectionsLeft = fetch.Plan.Sections.Length;
         await AddSectionsAsync(output).ConfigureAwait(false);
     }
@@ -262,14 +262,14 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         while (_sectionsLeft > 0)
         {
             output = await AddAsync(fetch.Plan.Sections[^_sectionsLeft], _structure, output).ConfigureAwait(false);
-            if (--_sectionsLeft > 0 && !_isFirstItem)
+            if (--_sectionsLeft > 0 && !_items.HasNoItem)
             {
                 break;
             }
         }
 
         // A response has items; of a part that nobody can decode there is none.
-        if (!_isFirstItem)
+        if (!_items.HasNoItem)
         {
             output.Write(_sectionsLeft == 0 ? ")\r\n"u8 : ""u8);
             _pieces.Add(output.WrittenMemory);
@@ -287,21 +287,21 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         var found = structure is null || IsOfHeader(section) ? (0, _text!.Length) : structure.Root.Find(section);
         if (found is not var (start, end))
         {
-            SayName(head, section);
+            _items.SayName(head, section);
             head.Say("NIL");
             return head;
         }
 
         if (section.Text is SectionText.HeaderFields or SectionText.HeaderFieldsNot)
         {
-            WriteFields(
+            _items.WriteFields(
                 head, section,
                 (IsOfHeader(section) ? await _text!.ReadHeaderAsync().ConfigureAwait(false) ?? default
                     : await _text!.ReadRangeAsync(start, end).ConfigureAwait(false)).Span);
             return head;
         }
 
-        SayName(head, section);
+        _items.SayName(head, section);
         if (section.Offset is { } first)
         {
             start = Math.Min(start + first, end);
@@ -327,29 +327,6 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         return new(64);
     }
 
-    private void SayName(ArrayBufferWriter<byte> output, BodySection section)
-    {
-        SayItem(output, section.Name.StartsWith("RFC822", StringComparison.Ordinal)
-            ? section.Name : $"BODY[{section.Name}]");
-        output.Say(section.Offset is { } offset ? $"<{offset}> " : " ");
-    }
-
-    /// <summary>HEADER.FIELDS, or HEADER.FIELDS.NOT.</summary>
-    /// <param name="header">The fields to choose from.</param>
-    private void WriteFields(ArrayBufferWriter<byte> output, BodySection section, ReadOnlySpan<byte> header)
-    {
-        SayName(output, section);
-        ReadOnlySpan<byte> chosen = HeaderChoice.Of(header, section.Fields, section.Text == SectionText.HeaderFields);
-        if (section.Offset is { } first)
-        {
-            chosen = chosen[(int)Math.Min(first, (uint)chosen.Length)..];
-            chosen = chosen[..(int)Math.Min(section.Length, (uint)chosen.Length)];
-        }
-
-        output.Say($"{{{chosen.Length}}}\r\n");
-        output.SayWithoutNul(chosen);
-    }
-
     /// <summary>BINARY and BINARY.SIZE (RFC 9051 §7.5.2). What has a NUL in it goes as a literal8.</summary>
     private async ValueTask<ArrayBufferWriter<byte>> AddDecodedAsync(
         BodySection section, MessageStructure structure, ArrayBufferWriter<byte> head)
@@ -362,7 +339,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             return head;
         }
 
-        SayItem(head, $"{(isSize ? "BINARY.SIZE" : "BINARY")}[{section.Name}]");
+        _items.SayItem(head, $"{(isSize ? "BINARY.SIZE" : "BINARY")}[{section.Name}]");
         head.Say(section.Offset is { } offset ? $"<{offset}> " : " ");
         if (part is null || structure.Root.Find(section) is not var (start, end))
         {
@@ -386,108 +363,5 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         _pieces.AddRange(first, last, decoded);
 
         return new(64);
-    }
-
-    /// <summary>What only the text tells, as far as it was asked for.</summary>
-    private void WriteTexts(ArrayBufferWriter<byte> output, MessageHead? head, MessageStructure? structure)
-    {
-        Write(output, FetchItems.Envelope, "ENVELOPE "u8, head?.Envelope);
-        Write(output, FetchItems.Body, "BODY "u8, structure?.Plain);
-        Write(output, FetchItems.BodyStructure, "BODYSTRUCTURE "u8, structure?.Extended);
-        if ((fetch.Plan.Items & FetchItems.Preview) != 0)
-        {
-            SayItem(output, "PREVIEW "u8);
-            output.SayString(structure!.Preview);
-        }
-    }
-
-    private void Write(ArrayBufferWriter<byte> output, FetchItems item, ReadOnlySpan<byte> name, byte[]? text)
-    {
-        if ((fetch.Plan.Items & item) != 0)
-        {
-            SayItem(output, name);
-            output.Write(text!);
-        }
-    }
-
-    private void WriteBeginning(ArrayBufferWriter<byte> output, int place, in FolderMessage message)
-    {
-        var items = fetch.Plan.Items;
-        output.Write("* "u8);
-        output.Say((long)place + 1);
-        output.Write(" FETCH ("u8);
-        _isFirstItem = true;
-        SayNumber(output, FetchItems.Uid, "UID "u8, message.Uid.Value);
-        if ((items & FetchItems.Attributes) != 0)
-        {
-            SayItem(output, "FLAGS "u8);
-            ImapFlags.Write(
-                output, message.Flags, message.Keywords, fetch.View.Keywords,
-                fetch.Recent.Contains(message.Uid));
-        }
-
-        if ((items & FetchItems.InternalDate) != 0)
-        {
-            SayItem(output, "INTERNALDATE "u8);
-            SayDate(output, DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate));
-        }
-
-        SayNumber(output, FetchItems.Size, "RFC822.SIZE "u8, message.WireOctets);
-        if ((items & FetchItems.ModSeq) != 0)
-        {
-            SayItem(output, "MODSEQ ("u8);
-            output.Say(message.ModSeq.Value);
-            output.Write(")"u8);
-        }
-
-        if ((items & FetchItems.EmailId) != 0)
-        {
-            SayItem(output, $"EMAILID ({ObjectIds.Of(message)})");
-        }
-
-        if ((items & FetchItems.ThreadId) != 0)
-        {
-            SayItem(output, "THREADID NIL"u8);
-        }
-
-        if ((items & FetchItems.SaveDate) != 0)
-        {
-            SayItem(output, "SAVEDATE "u8);
-            SayDate(output, message.Number.Given);
-        }
-    }
-
-    /// <summary>date-time (RFC 9051 §9).</summary>
-    private static void SayDate(ArrayBufferWriter<byte> output, DateTimeOffset date)
-    {
-        // From "Sun, 06 Nov 1994 08:49:37 GMT", which the runtime writes much faster than a custom format.
-        Span<byte> text = stackalloc byte[29];
-        _ = date.UtcDateTime.TryFormat(text, out _, "R", System.Globalization.CultureInfo.InvariantCulture);
-        (text[4], text[7], text[11]) = ((byte)'"', (byte)'-', (byte)'-');
-        output.Write(text[4..26]);
-        output.Write("+0000\""u8);
-    }
-
-    private void SayNumber(ArrayBufferWriter<byte> output, FetchItems item, ReadOnlySpan<byte> name, long number)
-    {
-        if ((fetch.Plan.Items & item) != 0)
-        {
-            SayItem(output, name);
-            output.Say(number);
-        }
-    }
-
-    private void SayItem(ArrayBufferWriter<byte> output, string item)
-    {
-        SayItem(output, default(ReadOnlySpan<byte>));
-        output.Say(item);
-    }
-
-    /// <summary>Items are separated by one blank.</summary>
-    private void SayItem(ArrayBufferWriter<byte> output, ReadOnlySpan<byte> item)
-    {
-        output.Write(_isFirstItem ? ""u8 : " "u8);
-        _isFirstItem = false;
-        output.Write(item);
     }
 }
