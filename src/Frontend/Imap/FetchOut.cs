@@ -34,6 +34,10 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
     private readonly bool _isAllOfHead = fetch.Plan.Sections.All(IsOfHead);
 
+    /// <summary>BODY[] and nothing else of the text, as clients ask when they download a folder.</summary>
+    private readonly bool _isDownload = (fetch.Plan.Items & (FetchItems.Envelope | FetchItems.OfBody)) == 0
+        && fetch.Plan.Sections is [{ Part: [], Text: SectionText.All, Offset: null, Form: SectionForm.AsItIs }];
+
     // The message whose response is being written.
     private MessageText? _text;
     private MessageStructure? _structure;
@@ -43,6 +47,9 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
     /// <summary>Up to this place it is in memory what the store keeps of the messages.</summary>
     private int _lookedUp;
+
+    /// <summary>The place from which a download has read ahead last.</summary>
+    private int _readAheadFrom = -1;
 
     private bool NeedsStructure { get; } = (fetch.Plan.Items & FetchItems.OfBody) != 0
         || fetch.Plan.Sections.Any(static section => !IsOfHeader(section)
@@ -78,7 +85,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             {
                 return true;
             }
-            else if (!TryWriteKnown(output))
+            else if (!(_isDownload ? TryWriteReadAhead(output) : TryWriteKnown(output)))
             {
                 return false;
             }
@@ -104,6 +111,11 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             {
                 await LookUpAsync().ConfigureAwait(false);
             }
+            else if (_isDownload && _ahead.OctetsLeft == 0 && _readAheadFrom != _next)
+            {
+                _readAheadFrom = _next;
+                await _ahead.FillAsync(Wanted(_next)).ConfigureAwait(false);
+            }
             else
             {
                 await BeginAsync(_next++).ConfigureAwait(false);
@@ -122,6 +134,48 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     {
         _ahead.Release();
         _pieces.Release();
+    }
+
+    /// <summary>
+    /// Writes all messages that were read ahead and go out as they are stored, so that they leave in one send. False:
+    /// the next one is not such a message.
+    /// </summary>
+    private bool TryWriteReadAhead(PipeWriter output)
+    {
+        var first = _next;
+        for (; _next < fetch.Places.Length; _next++)
+        {
+            var place = fetch.Places[_next];
+            var message = fetch.View[place];
+            if (message.Octets != message.WireOctets || SurrogateReasons(message) != MessageTraits.None
+                || !_ahead.TryTakeWhole(message, out var octets))
+            {
+                break;
+            }
+
+            if (_next == first)
+            {
+                // One large buffer instead of many of 4 KiB.
+                _ = output.GetSpan(octets.Length + _ahead.OctetsLeft);
+            }
+
+            _line.ResetWrittenCount();
+            _items.WriteBeginning(_line, place, message);
+            _items.SayName(_line, fetch.Plan.Sections[0]);
+            _line.Say($"{{{octets.Length}}}\r\n");
+            output.Write(_line.WrittenSpan);
+            output.SayWithoutNul(octets);
+            output.Write(")\r\n"u8);
+            Sent = (Sent.Messages + 1, Sent.Octets + octets.Length);
+        }
+
+        if (_ahead.OctetsLeft == 0)
+        {
+            // A client that does not read must not hold the same octets twice (I8).
+            _ahead.Release();
+        }
+
+        return _next > first;
     }
 
     /// <summary>A message of whose text nothing has to be read. False: something has.</summary>
