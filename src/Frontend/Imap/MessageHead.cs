@@ -18,6 +18,9 @@ internal sealed record MessageHead(byte[] Envelope, byte[] Fields)
 
     private static readonly FrozenSet<string> Known = Names.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>The fields as searches see them, shared by all that do.</summary>
+    public SearchedMessage Searched => field ??= new(Fields);
+
     public static bool HasField(string name) => Known.Contains(name);
 
     public static MessageHead Of(ReadOnlyMemory<byte> header)

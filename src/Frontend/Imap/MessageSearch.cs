@@ -59,21 +59,28 @@ internal sealed class MessageSearch(IBodyStore bodies, MessageCache cache)
     private async IAsyncEnumerable<(int Place, SearchedMessage Text)> ReadHeadsAsync(
         FolderView view, int[] places, TextsAhead ahead)
     {
-        await cache.LookUpAsync(
-            CachedText.Head,
-            [.. places.Select(place => view[place].Body).Where(body => cache.FindHead(body) is null)])
-            .ConfigureAwait(false);
+        var isLookedUp = false;
         for (var i = 0; i < places.Length; i++)
         {
             var message = view[places[i]];
-            var head = cache.FindHead(message.Body) ?? await cache.ReadHeadAsync(
+            var head = cache.FindHead(message.Body);
+            if (head is null && !isLookedUp)
+            {
+                isLookedUp = true;
+                await cache.LookUpAsync(
+                    CachedText.Head,
+                    [.. places.Skip(i).Select(place => view[place].Body).Where(body => cache.FindHead(body) is null)])
+                    .ConfigureAwait(false);
+            }
+
+            head ??= cache.FindHead(message.Body) ?? await cache.ReadHeadAsync(
                 message,
                 await ahead.OpenAsync(message, Wanted(
                     view, places.Skip(i).Where(place => cache.FindHead(view[place].Body) is null), SearchDepth.Header))
                     .ConfigureAwait(false)).ConfigureAwait(false);
             if (head is not null)
             {
-                yield return (places[i], new SearchedMessage(head.Fields));
+                yield return (places[i], head.Searched);
             }
         }
     }

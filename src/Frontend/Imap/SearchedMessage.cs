@@ -13,6 +13,9 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     private static readonly SearchValues<string> LooseAt =
         SearchValues.Create([" @", "@ ", ")@", "@("], StringComparison.Ordinal);
 
+    /// <summary>A client that searches while its user types asks for the same field again and again.</summary>
+    private DecodedField? _lastField;
+
     public string? Body { get; } = body;
 
     public DateOnly? Sent => SentAt is { } sent ? DateOnly.FromDateTime(sent.DateTime) : null;
@@ -35,8 +38,11 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
             header.ToArray(), depth == SearchDepth.Header ? null : await ReadBodyAsync(text).ConfigureAwait(false));
     }
 
+    public IEnumerable<string> Field(string name) =>
+        (_lastField is { } last && last.Name == name ? last : _lastField = new(name, [.. Decode(name)])).Values;
+
     /// <summary>An address with blanks or comments around its @ also comes as the envelope has it.</summary>
-    public IEnumerable<string> Field(string name)
+    private IEnumerable<string> Decode(string name)
     {
         foreach (var value in HeaderText.Values(header, name))
         {
@@ -88,4 +94,6 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
             return "";
         }
     }
+
+    private sealed record DecodedField(string Name, string[] Values);
 }
