@@ -5,6 +5,8 @@ set -euo pipefail
 
 here="$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd)"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+# They take half of a build. The next build by hand runs them.
+without_analyzers=(-p:IsImplicitlyTriggeredBuild=true -p:OptimizeImplicitlyTriggeredBuild=true)
 
 say() { printf '%s\n' "$*" >&2; }
 
@@ -15,7 +17,7 @@ if ! command -v dotnet >/dev/null || ! dotnet --list-sdks | grep -q '^10\.'; the
 fi
 
 say "Building ..."
-if ! log="$(dotnet build "$here/src/Frontend" -c Release -v q -nologo 2>&1)"; then
+if ! log="$(dotnet build "$here/src/Frontend" -c Release -v q -nologo "${without_analyzers[@]}" 2>&1)"; then
   say "$log"
   exit 1
 fi
