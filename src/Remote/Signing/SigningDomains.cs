@@ -37,11 +37,11 @@ internal sealed class SigningDomains(
             return null;
         }
 
-        // The reverse-path proves nothing about forwarded mail: any user may write to an alias under any.
-        var user = isForwarded ? submittedBy : !WroteItself(header) && HasLoggedIn(header) ? header.ReturnPath : null;
+        // The login counts, not the reverse-path: any user may write to an alias under any.
+        var userDomain = DomainOf(submittedBy ?? "");
         var from = DomainOfFrom(header);
         var isOwn = (!isForwarded && (tenant.Value == 0 || WroteItself(header)))
-            || await LookUpAsync(DomainOf(user ?? ""), tenant, cancellationToken).ConfigureAwait(false) is not null;
+            || await LookUpAsync(userDomain, tenant, cancellationToken).ConfigureAwait(false) is not null;
         if (isOwn && await LookUpAsync(from, tenant, cancellationToken).ConfigureAwait(false)
             is { Keys.IsEmpty: false } author)
         {
@@ -93,17 +93,7 @@ internal sealed class SigningDomains(
     /// <summary>Whatever comes from a client has our Received: at its top.</summary>
     private static bool WroteItself(MessageHeader header) => header.Count == 0 || !header.Is(0, "Received"u8);
 
-    /// <summary>Whoever sent it to us, as our Received: says it (RFC 3848).</summary>
-    private static bool HasLoggedIn(MessageHeader header)
-    {
-        // from NAME (ADDRESS) by HOST (MailCluster) with PROTOCOL, as TraceHeaders writes it.
-        var words = Encoding.Latin1.GetString(header.ValueOf(0)).Split(
-            [' ', '\t', '\r', '\n'], 9, StringSplitOptions.RemoveEmptyEntries);
-        return words is ["from", _, _, "by", _, "(MailCluster)", "with", var protocol, ..]
-            && protocol.EndsWith('A');
-    }
-
-    /// <summary>Of its first address; empty: there is none.</summary>
+    /// <summary>Domain of the first address in From:; empty: there is none.</summary>
     private static string DomainOfFrom(MessageHeader header)
     {
         var at = header.LastIndexOf("From"u8, header.Count);

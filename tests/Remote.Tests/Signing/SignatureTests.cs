@@ -76,24 +76,23 @@ public sealed class SignatureTests
     }
 
     [Theory]
-    [InlineData("alice@example.test", "alice@example.test", 1, "ESMTPSA", "example.test")]
-    [InlineData("Alice <alice@EXAMPLE.test>, eve@x.test", "bounces@elsewhere.test", 1, "UTF8SMTPA", "example.test")]
-    [InlineData("eve@elsewhere.test", "alice@example.test", 1, "ESMTPSA", "example.test")]
-    [InlineData("bob@other.test", "alice@example.test", 1, "ESMTPSA", "example.test")]
-    [InlineData("eve@elsewhere.test", "eve@elsewhere.test", 1, "ESMTPSA", "")]
-    [InlineData("alice@example.test", "alice@example.test", 0, "ESMTPS", "example.test")]
+    [InlineData("alice@example.test", "alice@example.test", 1, true, "example.test")]
+    [InlineData("Alice <alice@EXAMPLE.test>, eve@x.test", "bounces@elsewhere.test", 1, true, "example.test")]
+    [InlineData("eve@elsewhere.test", "alice@example.test", 1, true, "example.test")]
+    [InlineData("bob@other.test", "alice@example.test", 1, true, "example.test")]
+    [InlineData("eve@elsewhere.test", "eve@elsewhere.test", 1, true, "")]
+    [InlineData("alice@example.test", "alice@example.test", 0, false, "example.test")]
     // Forwarded: what claims to be from the domain that forwards is not signed by it, other mail is.
-    [InlineData("alice@example.test", "srs@example.test", 1, "ESMTPS", "")]
-    [InlineData("alice@sub.example.test", "srs@example.test", 1, "ESMTP", "")]
-    [InlineData("eve@elsewhere.test", "srs@example.test", 1, "ESMTPS", "example.test")]
-    [InlineData("", "srs@example.test", 1, "ESMTPS", "example.test")]
+    [InlineData("alice@example.test", "srs@example.test", 1, false, "")]
+    [InlineData("alice@sub.example.test", "srs@example.test", 1, false, "")]
+    [InlineData("eve@elsewhere.test", "srs@example.test", 1, false, "example.test")]
+    [InlineData("", "srs@example.test", 1, false, "example.test")]
     public async Task The_domain_of_From_signs_when_the_sender_may_use_it_else_that_of_the_reverse_path(
-        string from, string sender, long tenant, string protocol, string expected)
+        string from, string sender, long tenant, bool hasLoggedIn, string expected)
     {
         var run = new SigningRun();
-        var own = SigningRun.Submitted.Replace("ESMTPSA", protocol, StringComparison.Ordinal);
-        var message = run.Store($"From: {from}\r\n\r\nx\r\n", own, sender, tenant);
-        var sent = await run.SendAsync(message, SigningRun.All);
+        var message = run.Store($"From: {from}\r\n\r\nx\r\n", sender: sender, tenant: tenant);
+        var sent = await run.SendAsync(hasLoggedIn ? message : message with { SubmittedBy = null }, SigningRun.All);
         Assert.Equal(
             expected.Length == 0 ? [] : new[] { "rsa-sha256", "ed25519-sha256" }.Select(each => $"{expected} {each}"),
             Verifier.Check(sent, run.Keys));
@@ -103,10 +102,11 @@ public sealed class SignatureTests
     public async Task A_user_of_one_tenant_does_not_get_the_signature_of_another_by_way_of_a_forwarder()
     {
         var run = new SigningRun();
-        var own = SigningRun.Submitted.Replace("alice@example.test", "eve@other.test", StringComparison.Ordinal);
-        var sent = await run.SendAsync(run.Store(Plain, own, "srs@example.test"), SigningRun.All);
+        var mail = run.Store(Plain, sender: "srs@example.test") with { SubmittedBy = "eve@other.test" };
+        var sent = await run.SendAsync(mail, SigningRun.All);
         Assert.Empty(Verifier.Check(sent, run.Keys));
-        sent = await run.SendAsync(run.Store(Plain, "Return-Path: <>\r\n", ""), SigningRun.All);
+        var report = run.Store(Plain, "Return-Path: <>\r\n", "") with { SubmittedBy = null };
+        sent = await run.SendAsync(report, SigningRun.All);
         Assert.Equal(Both, Verifier.Check(sent, run.Keys));
     }
 
@@ -127,7 +127,8 @@ public sealed class SignatureTests
 
         // The cached signature of a direct copy must not be reused for the forwarded one.
         await run.SendAsync(direct, SigningRun.All);
-        var sent = await run.SendAsync(direct with { ForwardedBy = "away@example.test" }, SigningRun.All);
+        var sent = await run.SendAsync(
+            direct with { ForwardedBy = "away@example.test", SubmittedBy = null }, SigningRun.All);
         Assert.Equal(isSigned, Encoding.Latin1.GetString(sent).Contains("DKIM-Signature", StringComparison.Ordinal));
     }
 

@@ -71,7 +71,7 @@ internal sealed class SigningRun : IBodyStore, ISigningKeyStore
         return new Transfer(
             new QueueKey("elsewhere.test", new TenantId(tenant)), sender,
             [new TransferRecipient("bob@elsewhere.test", NotifyOn.None, null)], body, octets.Length, kind, isUtf8,
-            RequiresTls: false, ReturnedPart.Unsaid, null, MessageTraits.None);
+            RequiresTls: false, ReturnedPart.Unsaid, null, MessageTraits.None, SubmittedBy: "alice@example.test");
     }
 
     public async Task<OutgoingText> PrepareAsync(Transfer transfer, PeerAbilities abilities) =>
