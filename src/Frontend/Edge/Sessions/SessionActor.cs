@@ -10,10 +10,10 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// Owns one connection: reads lines, has the protocol's driver answer them, and does what its effects need. Whatever it
 /// waits for comes as a message, one thing at a time, so nothing here is locked and no turn waits. Replies of a
 /// pipelined batch leave in one flush, or earlier when they fill a pipe; nothing is read while the client does not take
-/// its replies.
+/// its replies. Its phases are <see cref="Receive(object)"/>, Handshaking, Serving and Closed.
 /// </summary>
 #pragma warning disable CA1001 // Akka ends an actor by PostStop, and that disposes what it owns.
-internal sealed class SessionActor : UntypedActor, ISessionTurns
+internal sealed class SessionActor : ActorBase, ISessionTurns
 #pragma warning restore CA1001
 {
     /// <summary>How long an idle client outside a transaction is left alone once the node drains.</summary>
@@ -31,13 +31,13 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
     private IOutgoing? _outgoing;
     private Action? _whenTransferred;
     private Action? _whenFlushed;
-    private Task<FlushResult>? _flushing;
+    private ReplyFlush _replies;
     private CancellationTokenSource? _hurry;
     private CancellationTokenRegistration _gone;
     private ConnectionEndReason? _ended;
     private bool _isDraining;
 
-    /// <summary>The first turn is over, which holds up who connects next.</summary>
+    /// <summary>The first turn is over. It runs on the accepting thread, so it takes no input.</summary>
     private bool _isGreeted;
 
     public SessionActor(EdgeServices services, Connections connections)
@@ -50,11 +50,12 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
 
     ClientConnection ISessionTurns.Connection => _connection;
 
-    protected override void OnReceive(object message)
+    /// <summary>In every phase a turn handles its message, then works on until it has to wait.</summary>
+    protected override bool AroundReceive(Receive receive, object message)
     {
         try
         {
-            Handle(message);
+            receive(message);
             GoOn();
             _isGreeted = true;
         }
@@ -68,6 +69,9 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
             EdgeLog.ConnectionFault(_services.Log, _binding.Edge.Name, e);
             SayFault();
         }
+
+        // A signal that the phase has no use for is out of date, not unhandled.
+        return true;
     }
 
     /// <summary>The one place where a session ends, whatever the reason.</summary>
@@ -83,46 +87,10 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
         }
     }
 
-    private void Handle(object message)
+    /// <summary>The first phase: waiting for its connection.</summary>
+    protected override bool Receive(object message)
     {
-        switch (message)
-        {
-            case Signal signal when signal == Signal.Readable:
-                Take(_awaited.TakeInput());
-                break;
-            case Signal signal when signal == Signal.Answered:
-                _awaited.Resume();
-                break;
-            case Signal signal when signal == Signal.Clock:
-                LookAtClocks();
-                break;
-            case Signal signal when signal == Signal.News:
-                _driver?.Woken();
-                if (_awaited.Now == Waiting.ForInput)
-                {
-                    _connection.Input.CancelPendingRead();
-                }
-
-                break;
-            case Signal signal when signal == Signal.Drain:
-                Drain();
-                break;
-            case Signal signal when signal == Signal.Gone && _awaited.Now == Waiting.ForTime:
-                Close(ConnectionEndReason.ClientClosed);
-                break;
-            case SessionEnd end:
-                _connection.Expire(end.Why);
-                Interrupt();
-                break;
-            case Serve serve:
-                Begin(serve);
-                break;
-        }
-    }
-
-    private void Begin(Serve serve)
-    {
-        (_connection, _binding) = (serve.Connection, serve.Binding);
+        (_connection, _binding) = (Serve)message;
         _connection.BelongTo(Self);
         if (_binding.Edge.Tls == BindingTls.Implicit)
         {
@@ -130,7 +98,59 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
         }
         else
         {
+            Become(Serving);
             Greet();
+        }
+
+        return true;
+    }
+
+    /// <summary>TLS has the socket, before the greeting or after STARTTLS: no input is taken.</summary>
+    private bool Handshaking(object message) => WhileConnected(message);
+
+    private bool Serving(object message)
+    {
+        switch (message)
+        {
+            case Signal signal when signal == Signal.Readable:
+                Take(_awaited.TakeInput());
+                return true;
+            case Signal signal when signal == Signal.News && _awaited.Now == Waiting.ForInput:
+                _driver!.Woken();
+                _connection.Input.CancelPendingRead();
+                return true;
+            case Signal signal when signal == Signal.Gone && _awaited.Now == Waiting.ForTime:
+                Close(ConnectionEndReason.ClientClosed);
+                return true;
+            default:
+                return WhileConnected(message);
+        }
+    }
+
+    private static bool Closed(object message) => false;
+
+    private bool WhileConnected(object message)
+    {
+        switch (message)
+        {
+            case Signal signal when signal == Signal.Answered:
+                _awaited.Resume();
+                return true;
+            case Signal signal when signal == Signal.Clock:
+                LookAtClocks();
+                return true;
+            case Signal signal when signal == Signal.News:
+                _driver?.Woken();
+                return true;
+            case Signal signal when signal == Signal.Drain:
+                Drain();
+                return true;
+            case SessionEnd end:
+                _connection.Expire(end.Why);
+                Interrupt();
+                return true;
+            default:
+                return false;
         }
     }
 
@@ -145,19 +165,14 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
         _driver.Start(_connection.Place, _services.Time.GetUtcNow());
     }
 
-    /// <summary>Until something has to be waited for.</summary>
+    /// <summary>Works until something has to be waited for.</summary>
     private void GoOn()
     {
         while (_awaited.Now == Waiting.ForNothing)
         {
             if (_ended is { } reason)
             {
-                if (_connection.Output.UnflushedBytes > 0)
-                {
-                    _connection.GatherLast();
-                }
-
-                if (Flush())
+                if (_replies.TryFlushLast(_connection, _awaited, this))
                 {
                     Close(reason);
                 }
@@ -177,7 +192,7 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
             else if (_incoming is not null)
             {
                 Read();
-                FlushBeside();
+                _replies.FlushWhileReading(_connection, _awaited);
             }
             else if (!_driver!.CarryOut() && Flush())
             {
@@ -239,13 +254,7 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
     }
 
     private void Store(IIncoming octets, bool isWhole) =>
-        _awaited.For(Waiting.ForAnswer, octets.StoreAsync(isWhole), isWhole ? EndReceiving : static () => { });
-
-    private void EndReceiving()
-    {
-        _incoming = null;
-        EndTransfer();
-    }
+        _awaited.For(Waiting.ForAnswer, octets.StoreAsync(isWhole), isWhole ? EndTransfer : static () => { });
 
     private void SendMore(IOutgoing octets)
     {
@@ -256,7 +265,6 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
         }
         else if (octets.Write(_connection.Output))
         {
-            _outgoing = null;
             EndTransfer();
         }
         else if (_connection.Output.UnflushedBytes >= IOutgoing.UnflushedMax)
@@ -278,64 +286,11 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
     private void EndTransfer()
     {
         var then = _whenTransferred!;
-        _whenTransferred = null;
+        (_incoming, _outgoing, _whenTransferred) = (null, null, null);
         then();
     }
 
-    /// <summary>
-    /// The go-ahead for a body leaves when the body is waited for already: of a client that resets the connection right
-    /// behind its last dot, only what somebody waits for arrives.
-    /// </summary>
-    private void FlushBeside()
-    {
-        if (_awaited.Now == Waiting.ForInput && _connection.Output.UnflushedBytes is > 0 and var pending)
-        {
-            _connection.Sending(pending);
-            var flush = _connection.Output.FlushAsync();
-            _flushing = flush.IsCompleted ? null : flush.AsTask();
-        }
-    }
-
-    /// <summary>False: the client has to take more first, or has gone.</summary>
-    private bool Flush()
-    {
-        if (_flushing is { } before)
-        {
-            _flushing = null;
-            return AwaitClient(new(before));
-        }
-
-        var pending = _connection.Output.UnflushedBytes;
-        if (pending == 0)
-        {
-            return true;
-        }
-
-        _connection.Sending(pending);
-        var flush = _connection.Output.FlushAsync();
-        return flush.IsCompletedSuccessfully ? IsStillThere(flush.Result) : AwaitClient(flush);
-    }
-
-    private bool AwaitClient(ValueTask<FlushResult> flush)
-    {
-        _awaited.For(Waiting.ForClient, flush, result =>
-        {
-            _connection.Sent();
-            IsStillThere(result);
-        });
-        return false;
-    }
-
-    private bool IsStillThere(FlushResult flush)
-    {
-        if (!flush.IsCompleted && !flush.IsCanceled)
-        {
-            return true;
-        }
-
-        Close(_connection.Expired ?? ConnectionEndReason.ClientClosed);
-        return false;
-    }
+    private bool Flush() => _replies.TryFlush(_connection, _awaited, this);
 
     public void Ask<TAnswer>(ValueTask<TAnswer> question, Action<TAnswer> then) =>
         _awaited.For(Waiting.ForAnswer, question, then);
@@ -400,6 +355,7 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
 
     private void Handshake(Action then)
     {
+        Become(Handshaking);
         var hurry = _hurry = new();
         if (_connection.Expired is not null)
         {
@@ -408,6 +364,7 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
 
         _awaited.For(Waiting.ForHandshake, _connection.HandshakeAsync(_services.Certificates, hurry.Token), tls =>
         {
+            Become(Serving);
             hurry.Dispose();
             _hurry = null;
             _services.Metrics.Handshake(tls is not null);
@@ -448,9 +405,7 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
         }
     }
 
-    /// <summary>
-    /// The connection's time is over: what is waited for is given up, so that the last line can be said.
-    /// </summary>
+    /// <summary>The connection's time is over: stops waiting, so that the last line can be said.</summary>
     private void Interrupt()
     {
         _hurry?.Cancel();
@@ -527,10 +482,11 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
         Close(ConnectionEndReason.ServerFault);
     }
 
-    private void Close(ConnectionEndReason reason)
+    public void Close(ConnectionEndReason reason)
     {
         _ended ??= reason;
         _awaited.End();
+        Become(Closed);
         Context.Stop(Self);
     }
 }
