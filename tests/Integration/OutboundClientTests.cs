@@ -233,7 +233,7 @@ public sealed class OutboundClientTests(OutboundClientHosts fixture) : IClassFix
     public void Other_hosts_get_octet_for_octet_what_was_sent()
     {
         const string Letter =
-            "From: a\r\n\t(folded)  \r\nX-Odd:no blank \r\nDate: Mon, 7 Feb 1994 21:52:25 -0800\r\n"
+            "Subject: a\r\n\t(folded)  \r\nX-Odd:no blank \r\nDate: Mon, 7 Feb 1994 21:52:25 -0800\r\n"
             + "Message-ID: <a@b.test>\r\n\r\n.\r\n..\r\n \r\n\tMäx  \r\n\r\nend\r\n";
         Submission.Send(Node, 6, Letter, Recipients(6));
 

@@ -50,7 +50,9 @@ public sealed class OutboundSettingsHosts : IDisposable
             ["User"] = "friend@secure.test",
             ["PasswordFile"] = _workplace.Write("relay-password", Password + "\n"),
         });
+        Hosts.Add("authors.test");
         Running = Node.Start(settings);
+        Running.Admin("alias", "add", "sales@example.test", Node.User(1));
     }
 
     internal OtherHosts Hosts { get; } = new();
@@ -118,6 +120,34 @@ public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClas
         using Dialogue dialogue = Dialogue.Smtp(Node.Endpoint("others"), tls: true);
         dialogue.Ask("MAIL FROM:<anybody@anywhere.test>", "250");
         dialogue.Ask("RCPT TO:<bob@far.test>", "550 5.7.1");
+    }
+
+    [Theory]
+    [InlineData("From: Me\r\n <USER0001+tag@example.test>", "250")]
+    [InlineData("From: \"Müller, J.\" <sales@example.test>", "250")]
+    [InlineData("Subject: quoted\r\n\r\nFrom: user0002@example.test", "250")]
+    [InlineData("From: user0002@example.test", "550 5.7.1")]
+    [InlineData("from : somebody@elsewhere.test", "550 5.7.1")]
+    [InlineData("From: user0001@example.test,\r\n user0002@example.test", "550 5.7.1")]
+    [InlineData("From: <user0001@example.test> <user0002@example.test>", "550 5.7.1")]
+    [InlineData("From: user0001@example.test\r\nFrom: user0002@example.test", "550 5.7.1")]
+    [InlineData("no field\r\nFrom: user0002@example.test", "550 5.7.1")]
+    [InlineData("From: \"Boss <user0002@example.test>", "550 5.7.1")]
+    [InlineData("From: Boss:;", "550 5.7.1")]
+    [InlineData("From: user0001@example.test", "250", 1000)]
+    [InlineData("From: user0002@example.test", "550 5.7.1", 1000)]
+    public void From_must_be_the_users_own_in_mail_for_other_hosts_only(string header, string reply, int fields = 0)
+    {
+        string before = string.Concat(Enumerable.Repeat($"X-Filler: {new string('x', 70)}\r\n", fields));
+        byte[] letter = Encoding.UTF8.GetBytes($"{before}{header}\r\n\r\nbody\r\n");
+        using Dialogue dialogue = Submission.LogIn(Node, 1);
+        Sending.Envelope(dialogue, Node.User(1), "", [Node.User(2), "bob@authors.test"]);
+        dialogue.Ask("DATA", "354");
+        dialogue.Send(letter);
+        Assert.StartsWith(reply, dialogue.Ask("."), StringComparison.Ordinal);
+
+        Sending.Envelope(dialogue, Node.User(1), "", [Node.User(2)]);
+        Sending.ByDots(dialogue, letter);
     }
 
     [Fact]

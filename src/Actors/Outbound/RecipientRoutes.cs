@@ -61,6 +61,12 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
         };
     }
 
+    /// <summary>Whether the user may name this address in From:, by the rule for the envelope sender.</summary>
+    public async ValueTask<bool> IsOwnAsync(string address, SaslIdentity user, CancellationToken cancellationToken) =>
+        address.LastIndexOf('@') is > 0 and var at
+        && new SmtpPath(Unquoted(address[..at]), address[(at + 1)..]) is { IsNull: false } path
+        && await IsOwnAsync(path, user, cancellationToken);
+
     /// <summary>
     /// What comes back of mail that we have forwarded goes on to who sent it. Each step takes one host off the address,
     /// so it ends.

@@ -277,7 +277,9 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         var body = _body!;
         _body = null;
         body.CompleteHeader(binding.Session.Role == SmtpRole.Submission ? MissingFields(body) : []);
-        if (binding.Inspectors.IsEmpty)
+        var inspectors = AuthorInspector.AppliesTo(Party(), transaction)
+            ? binding.Inspectors.Insert(0, new AuthorInspector(services.Recipients)) : binding.Inspectors;
+        if (inspectors.IsEmpty)
         {
             Commit(body, transaction);
             return;
@@ -292,7 +294,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             IsFromStranger = IsFromStranger(transaction),
         };
         turns.AskForCommit(
-            _ => InspectorChain.InspectAsync(binding.Inspectors, services, body, arrived),
+            _ => InspectorChain.InspectAsync(inspectors, services, body, arrived),
             outcome => Inspected(body, outcome));
     }
 
