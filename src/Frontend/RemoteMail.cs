@@ -69,6 +69,7 @@ internal static class RemoteMail
         });
         services.AddSingleton(new StsOptions { Authorities = [.. authorities] }).AddSingleton<StsHttpSource>();
         services.AddSingleton<IStsSource>(static provider => provider.GetRequiredService<StsHttpSource>())
+            .AddSingleton(static provider => provider.GetRequiredService<IMailStore>().StsPolicies)
             .AddSingleton<StsPolicies>();
         services.AddSingleton<IRouteFinder>(provider => new RouteFinder(
             provider.GetRequiredService<RouteOptions>(), provider.GetRequiredService<IDnsLookup>(),

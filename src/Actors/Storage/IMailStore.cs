@@ -31,6 +31,8 @@ public interface IMailStore : IAsyncDisposable
 
     ISigningKeyStore SigningKeys { get; }
 
+    IStsPolicyStore StsPolicies { get; }
+
     IAutoReplyStore AutoReplies { get; }
 
     /// <summary>Null while the store takes writes; otherwise why not, for /health/ready and the log.</summary>

@@ -35,7 +35,7 @@ public sealed record StsOptions
 
     /// <summary>
     /// Domains whose policies are kept; at the bound those go that were not used for the longest time. 2 to 1,000,000.
-    /// Default 10,000, about 10 MB.
+    /// Default 10,000, about 10 MB. The store keeps as many.
     /// </summary>
     public int PoliciesMax { get; init; } = 10_000;
 

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
 using MailCluster.Remote.Dns;
 
 namespace MailCluster.Remote.Policy;
@@ -8,7 +9,8 @@ namespace MailCluster.Remote.Policy;
 /// policy's host say later: whoever could silence them would have switched it off (RFC 8461 §10.2).
 /// </summary>
 public sealed class StsPolicies(
-    StsOptions options, IDnsLookup dns, IStsSource source, DnsMetrics metrics, TimeProvider time)
+    StsOptions options, IDnsLookup dns, IStsSource source, IStsPolicyStore store, DnsMetrics metrics,
+    TimeProvider time)
 {
     private readonly BoundedCache<string, Kept> _kept = new(options.PoliciesMax, options.LifetimeMax, time);
 
@@ -16,17 +18,19 @@ public sealed class StsPolicies(
     private readonly Dictionary<string, Task<StsPolicy?>> _fetches = [];
 
     /// <returns>Null: the domain has none.</returns>
+    /// <exception cref="StoreUnavailableException">It may have one in the store, so its mail must wait.</exception>
     public async ValueTask<StsPolicy?> FindAsync(string domain, CancellationToken cancellationToken)
     {
         var texts = await dns.TextsAsync("_mta-sts." + domain, cancellationToken);
         var id = StsPolicy.IdOf(texts.Records);
+        var known = _kept.TryGet(domain, out var cached) ? cached : await LoadAsync(domain, cancellationToken);
         Task<StsPolicy?>? fetch;
         lock (_fetches)
         {
-            var kept = _kept.TryGet(domain, out var found) ? found : null;
-            if (id is null || (kept is not null && !IsDue(kept, id)))
+            var kept = _kept.TryGet(domain, out var found) ? found : known;
+            if (id is null || !IsDue(kept, id))
             {
-                return kept?.Policy;
+                return kept.Policy;
             }
 
             if (!_fetches.TryGetValue(domain, out fetch))
@@ -40,13 +44,53 @@ public sealed class StsPolicies(
         return await fetch.WaitAsync(cancellationToken);
     }
 
+    /// <summary>That the store has none is cached too, so that it is not asked with every message.</summary>
+    private async ValueTask<Kept> LoadAsync(string domain, CancellationToken cancellationToken)
+    {
+        var stored = await store.FindAsync(domain, cancellationToken);
+        var now = time.GetTimestamp();
+        var kept = new Kept(null, "", now, now, options.RetryAfter);
+        if (stored is not null && StsPolicy.TryParse(stored.Text, out var policy)
+            && time.GetUtcNow() - stored.Fetched is var age && age < LifetimeOf(policy!))
+        {
+            var fetchedAt = now - (long)(age.TotalSeconds * time.TimestampFrequency);
+            kept = new Kept(policy, stored.Id, fetchedAt, fetchedAt, LifetimeOf(policy!));
+        }
+
+        lock (_fetches)
+        {
+            // What a fetch has brought meanwhile, or is about to bring, is newer.
+            if (!_fetches.ContainsKey(domain) && !_kept.TryGet(domain, out _))
+            {
+                _kept.Set(domain, kept, kept.Lifetime - time.GetElapsedTime(kept.FetchedAt, now));
+            }
+        }
+
+        return kept;
+    }
+
+    private async Task SaveAsync(StoredStsPolicy policy)
+    {
+        try
+        {
+            await store.SaveAsync(policy, options.PoliciesMax, CancellationToken.None);
+        }
+        catch (StoreUnavailableException)
+        {
+            // The policy is in force from memory, and its next renewal saves it.
+        }
+    }
+
+    private TimeSpan LifetimeOf(StsPolicy policy) =>
+        policy.MaxAge < options.LifetimeMax ? policy.MaxAge : options.LifetimeMax;
+
     private bool IsDue(Kept kept, string id)
     {
         var age = time.GetElapsedTime(kept.TriedAt);
         return kept.HasFailed ? age >= options.RetryAfter : kept.Id != id || age >= options.RenewAfter;
     }
 
-    private async Task<StsPolicy?> FetchAsync(string domain, string id, Kept? before)
+    private async Task<StsPolicy?> FetchAsync(string domain, string id, Kept before)
     {
         // Who asks holds the lock, and the fetch must be in the list before it can end.
         await Task.Yield();
@@ -59,12 +103,13 @@ public sealed class StsPolicies(
             metrics.Fetched(isValid ? StsFetch.Fetched : text is null ? StsFetch.Failed : StsFetch.Invalid);
             if (isValid)
             {
-                var lifetime = policy!.MaxAge < options.LifetimeMax ? policy.MaxAge : options.LifetimeMax;
+                var lifetime = LifetimeOf(policy!);
                 _kept.Set(domain, new Kept(policy, id, now, now, lifetime), lifetime);
+                await SaveAsync(new(domain, id, policy!.ToText(), time.GetUtcNow()));
                 return policy;
             }
 
-            if (before?.Policy is null)
+            if (before.Policy is null)
             {
                 _kept.Set(domain, new Kept(null, id, now, now, options.RetryAfter, true), options.RetryAfter);
                 return null;

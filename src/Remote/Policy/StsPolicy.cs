@@ -78,6 +78,15 @@ public sealed record StsPolicy(StsMode Mode, TimeSpan MaxAge, ImmutableArray<str
         return true;
     }
 
+    /// <summary>The text that <see cref="TryParse"/> reads, without what else the domain had put into it.</summary>
+    public string ToText() => string.Join('\n', (string[])
+    [
+        "version: STSv1",
+        $"mode: {Mode.ToString().ToLowerInvariant()}",
+        string.Create(CultureInfo.InvariantCulture, $"max_age: {(long)MaxAge.TotalSeconds}"),
+        .. Exchangers.Select(static name => $"mx: {name}"),
+    ]);
+
     /// <summary>RFC 8461 §4.1: "*." stands for one label, the first.</summary>
     /// <param name="host">In lower case, with A-labels.</param>
     public bool Names(string host)

@@ -74,6 +74,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 
     public ISigningKeyStore SigningKeys { get; private set; } = null!;
 
+    public IStsPolicyStore StsPolicies { get; private set; } = null!;
+
     public IAutoReplyStore AutoReplies { get; private set; } = null!;
 
     public string? Fault => _availability.Fault;
@@ -267,6 +269,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         MessageCache = new MessageCacheStore(engine);
         Outbound = new OutboundStore(engine);
         SigningKeys = new SigningKeyStore(engine);
+        StsPolicies = new StsPolicyStore(engine);
         AutoReplies = new AutoReplyStore(engine);
         Trace = new TraceStore(engine, spool.ListOfAsync);
         await feed.StartAsync().ConfigureAwait(false);

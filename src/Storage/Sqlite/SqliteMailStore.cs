@@ -77,6 +77,7 @@ public sealed class SqliteMailStore : IMailStore
         MessageCache = new MessageCacheStore(engine);
         Outbound = new OutboundStore(engine);
         SigningKeys = new SigningKeyStore(engine);
+        StsPolicies = new StsPolicyStore(engine);
         AutoReplies = new AutoReplyStore(engine);
         Trace = new TraceStore(engine, spool.ListOfAsync);
         Removed = new SqliteRemovedStore(_readers, users, time);
@@ -112,6 +113,8 @@ public sealed class SqliteMailStore : IMailStore
     public IOutboundStore Outbound { get; }
 
     public ISigningKeyStore SigningKeys { get; }
+
+    public IStsPolicyStore StsPolicies { get; }
 
     public IAutoReplyStore AutoReplies { get; }
 

@@ -15,8 +15,8 @@ internal static class OldSpool
         DROP TABLE domain_trouble; DROP INDEX spool_queue; DROP INDEX spool_untold; DROP INDEX spool_held;
         ALTER TABLE spool DROP COLUMN destination; ALTER TABLE spool DROP COLUMN marks;
         ALTER TABLE spool DROP COLUMN forwarded_by; ALTER TABLE tenant DROP COLUMN dmarc;
-        ALTER TABLE tenant DROP COLUMN search_index;
-        DELETE FROM schema_version WHERE name LIKE '%outbound%' OR name LIKE '%search_index%';
+        ALTER TABLE tenant DROP COLUMN search_index; DROP TABLE sts_policy;
+        DELETE FROM schema_version WHERE version >= (SELECT version FROM schema_version WHERE name LIKE '%outbound%');
         """;
 
     private const string Columns =

@@ -320,6 +320,25 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    public async Task A_policy_replaces_that_of_its_domain_and_at_the_bound_the_oldest_goes()
+    {
+        var renewed = new StoredStsPolicy("a.test", "2", "new", Start.AddDays(2));
+        StoredStsPolicy[] policies =
+        [
+            new("a.test", "1", "old", Start), new("b.test", "1", "b", Start.AddDays(1)), renewed,
+            new("c.test", "1", "c", Start.AddDays(3)),
+        ];
+        foreach (var policy in policies)
+        {
+            await Store.StsPolicies.SaveAsync(policy, policiesMax: 2, Token);
+        }
+
+        Assert.Equal(renewed, await Store.StsPolicies.FindAsync("a.test", Token));
+        Assert.Null(await Store.StsPolicies.FindAsync("b.test", Token));
+        Assert.Equal(policies[^1], await Store.StsPolicies.FindAsync("c.test", Token));
+    }
+
+    [Fact]
     public async Task Marked_rows_are_found_by_mark_and_by_user()
     {
         var body = Store.Body("text");

@@ -102,7 +102,7 @@ public sealed class SqliteStoreTests : IDisposable
 
         Assert.Equal(8192, Scalar("PRAGMA page_size"));
         Assert.Equal(2, Scalar("PRAGMA auto_vacuum"));
-        Assert.Equal(13, Scalar("SELECT count(*) FROM schema_version"));
+        Assert.Equal(14, Scalar("SELECT count(*) FROM schema_version"));
         Assert.True(File.Exists(DatabasePath + "-wal"));
     }
 
@@ -144,7 +144,7 @@ public sealed class SqliteStoreTests : IDisposable
             DROP TABLE domain_trouble; DROP INDEX spool_queue; DROP INDEX spool_untold; DROP INDEX spool_held;
             ALTER TABLE spool DROP COLUMN destination; ALTER TABLE spool DROP COLUMN marks;
             ALTER TABLE spool DROP COLUMN forwarded_by; ALTER TABLE tenant DROP COLUMN dmarc;
-            ALTER TABLE tenant DROP COLUMN search_index;
+            ALTER TABLE tenant DROP COLUMN search_index; DROP TABLE sts_policy;
             DELETE FROM schema_version WHERE version >= 4;
             """);
         File.Delete(Path.Combine(_engine.DataDirectory, "store.position"));

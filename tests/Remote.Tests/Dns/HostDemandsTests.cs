@@ -224,7 +224,8 @@ public sealed class HostDemandsTests : IAsyncLifetime
         {
             Port = _host.Port, Authorities = [_host.Authority], Timeout = TimeSpan.FromSeconds(60),
         };
-        var policies = new StsPolicies(sts, dns, new StsHttpSource(sts, options, dns, time), _measured.Dns, time);
+        var policies = new StsPolicies(
+            sts, dns, new StsHttpSource(sts, options, dns, time), new SavedPolicies(), _measured.Dns, time);
         return await new RouteFinder(options, dns, policies, _measured.Dns, Random.Shared).FindAsync(
             new QueueKey("example.test", new TenantId(0)), TestContext.Current.CancellationToken);
     }

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Storage;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Policy;
 using MailCluster.Testing.Dns;
@@ -11,13 +12,12 @@ public sealed class StsPoliciesTests : IAsyncDisposable
     private readonly Measured _measured = new();
     private readonly MovedTime _time = new();
     private readonly Texts _texts = new();
-    private readonly StsPolicies _policies;
+    private readonly SavedPolicies _store = new();
+    private StsPolicies _policies;
 
     public StsPoliciesTests()
     {
-        var lookup = new DnsLookup(
-            new DnsOptions { Servers = [_dns.EndPoint], Timeout = TimeSpan.FromSeconds(60) }, _measured.Dns, _time);
-        _policies = new StsPolicies(new StsOptions(), lookup, _texts, _measured.Dns, _time);
+        _policies = Start();
         SetId("1");
     }
 
@@ -53,6 +53,34 @@ public sealed class StsPoliciesTests : IAsyncDisposable
         _time.Move(TimeSpan.FromDays(1));
 
         Assert.Equal(["b.test"], (await FindAsync())!.Exchangers);
+    }
+
+    [Fact]
+    public async Task After_a_restart_a_policy_holds_for_the_rest_of_its_time_although_its_record_is_gone()
+    {
+        _texts.Text = Policy("*.a.test", days: 10);
+        var fetched = await FindAsync();
+        _dns.Remove("_mta-sts.example.test");
+        _time.Move(TimeSpan.FromDays(9));
+        _policies = Start();
+
+        var loaded = await FindAsync();
+        Assert.Equal(["*.a.test"], loaded!.Exchangers);
+        Assert.Equal(fetched!.Mode, loaded.Mode);
+        _time.Move(TimeSpan.FromDays(2));
+        Assert.Null(await FindAsync());
+    }
+
+    [Fact]
+    public async Task A_store_that_is_away_stops_only_domains_of_which_nothing_is_known_in_memory()
+    {
+        _dns.Remove("_mta-sts.example.test");
+        Assert.Null(await FindAsync());
+        _store.IsAway = true;
+        Assert.Null(await FindAsync());
+
+        _policies = Start();
+        await Assert.ThrowsAsync<StoreUnavailableException>(async () => await FindAsync());
     }
 
     [Fact]
@@ -133,6 +161,13 @@ public sealed class StsPoliciesTests : IAsyncDisposable
 
     private Task<StsPolicy?> FindAsync() =>
         _policies.FindAsync("example.test", TestContext.Current.CancellationToken).AsTask();
+
+    private StsPolicies Start()
+    {
+        var lookup = new DnsLookup(
+            new DnsOptions { Servers = [_dns.EndPoint], Timeout = TimeSpan.FromSeconds(60) }, _measured.Dns, _time);
+        return new StsPolicies(new StsOptions(), lookup, _texts, _store, _measured.Dns, _time);
+    }
 
     private void SetId(string id)
     {

@@ -1,0 +1,21 @@
+using System.Collections.Concurrent;
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Remote.Tests.Dns;
+
+/// <summary>A store of policies in memory.</summary>
+internal sealed class SavedPolicies : IStsPolicyStore
+{
+    private readonly ConcurrentDictionary<string, StoredStsPolicy> _policies = new();
+
+    public bool IsAway { get; set; }
+
+    public ValueTask<StoredStsPolicy?> FindAsync(string domain, CancellationToken cancellationToken) =>
+        IsAway ? throw new StoreUnavailableException("Away.") : new(_policies.GetValueOrDefault(domain));
+
+    public Task SaveAsync(StoredStsPolicy policy, int policiesMax, CancellationToken cancellationToken)
+    {
+        _policies[policy.Domain] = IsAway ? throw new StoreUnavailableException("Away.") : policy;
+        return Task.CompletedTask;
+    }
+}
