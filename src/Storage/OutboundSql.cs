@@ -67,6 +67,11 @@ internal static class OutboundSql
         + "AND (marks & $1) <> 0 AND id > $2 AND ($3 = '' OR authenticated_user = $3) ORDER BY id LIMIT $4) "
         + "ORDER BY id";
 
+    /// <summary>Rows of body $1, the failed ones (mark 16) first, at most $2.</summary>
+    public const string ListCopies =
+        $"SELECT {SpoolColumns.Names} FROM spool WHERE body = $1 AND " + Active
+        + " ORDER BY (marks & 16) DESC, next_attempt, id LIMIT $2";
+
     private const string Trouble =
         "SELECT domain, failures, since, next_attempt, host, answer FROM domain_trouble ";
 

@@ -75,6 +75,12 @@ internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore
                 .ConfigureAwait(false))[0],
             cancellationToken);
 
+    public ValueTask<ImmutableArray<SpoolRow>> ListCopiesAsync(
+        BodyId body, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(OutboundSql.ListCopies, SpoolColumns.Read, body.Value, (long)limit),
+            cancellationToken);
+
     public ValueTask<ImmutableArray<SpoolRow>> ListMarkedAsync(
         SpoolMarks marks, string? user, SpoolId after, int limit, CancellationToken cancellationToken) =>
         engine.ReadAsync(

@@ -409,6 +409,11 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     {
         try
         {
+            if (rows[0].Remote!.HasFailed)
+            {
+                return await _parts.Courier.ReportFailedAsync(queue, rows);
+            }
+
             if (routeFailure is not null)
             {
                 return await _parts.Courier.DeferAsync(rows, routeFailure.Host, routeFailure.Reply);

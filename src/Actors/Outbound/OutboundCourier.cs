@@ -20,6 +20,7 @@ internal sealed class OutboundCourier(
     IOutboundStore store,
     ICommitter committer,
     SenderReports reports,
+    FailureReports failures,
     ForwardedSenders senders,
     Action<ImmutableArray<SpoolRow>> committed,
     IShardHomes homes,
@@ -172,8 +173,8 @@ internal sealed class OutboundCourier(
     {
         var now = time.GetUtcNow();
         var before = await store.FindTroubleAsync(domain, CancellationToken.None);
-        var failures = (before?.Failures ?? 0) + 1;
-        var next = now + options.BackoffAfter(failures);
+        var attempts = (before?.Failures ?? 0) + 1;
+        var next = now + options.BackoffAfter(attempts);
         if (GuardOf(domain) is not { } guard)
         {
             return next;
@@ -181,12 +182,12 @@ internal sealed class OutboundCourier(
 
         OutboundLog.Resting(log, domain, unreachable.Host, unreachable.Reply.ToString(), next);
         await CommitAsync(guard, [new StoreOperation.NoteTrouble(new DomainTrouble(
-            domain, failures, before?.Since ?? now, next, unreachable.Host, unreachable.Reply.ToString()))]);
+            domain, attempts, before?.Since ?? now, next, unreachable.Host, unreachable.Reply.ToString()))]);
         await TellOfLateAsync(domain, now - options.Lifetime, SpoolMarks.None, unreachable, isOver: true);
         if (options.DelayNotice > TimeSpan.Zero)
         {
             await TellOfLateAsync(
-                domain, now - options.DelayNotice, SpoolMarks.DelayTold, unreachable, isOver: false);
+                domain, now - options.DelayNotice, SpoolMarks.DelayTold | SpoolMarks.Failed, unreachable, isOver: false);
         }
 
         return next;
@@ -198,6 +199,17 @@ internal sealed class OutboundCourier(
         var deferred = new RecipientEnd(RecipientFate.Deferred, why);
         var end = await SettleAsync(rows, new(host, [.. rows.Select(_ => deferred)], PassesReportsOn: false));
         return end is SendEnd.Settled ? SendEnd.Deferred.Instance : end;
+    }
+
+    /// <summary>Rows that are marked as failed have become due: they are reported, never sent again.</summary>
+    public async Task<SendEnd> ReportFailedAsync(QueueKey queue, ImmutableArray<SpoolRow> rows)
+    {
+        var next = time.GetUtcNow() + options.MinBackoff;
+        var isSettled = await failures.TryReportMarkedAsync(rows[0].Body)
+            || (GuardOf(queue.Domain) is { } guard && await CommitAsync(guard, [
+                .. rows.Select(row => new StoreOperation.DeferSpooled(row.Id, row.Attempts, next, row.LastError)),
+            ]) == CommitOutcome.Committed);
+        return isSettled ? SendEnd.Deferred.Instance : SendEnd.Untouched.Instance;
     }
 
     public void SendFailed(Exception failure, ImmutableArray<SpoolRow> rows) =>
@@ -310,13 +322,12 @@ internal sealed class OutboundCourier(
         }
 
         var late = deferred.Where(copy => IsLate(copy.Row, now)).ToList();
-        var failure = await TryReportAsync(ReportedAction.Failed, refused);
+        var failure = await TryPlanAsync(refused, deferred);
         if (failure is null)
         {
             // No row is dropped without its report: these get another attempt.
             deferred = [.. deferred, .. refused];
-            refused = [];
-            failure = ReportMail.None;
+            failure = PlannedWrites.None;
         }
 
         var delay = await TryReportAsync(ReportedAction.Delayed, late);
@@ -328,7 +339,6 @@ internal sealed class OutboundCourier(
 
         var outcome = await CommitAsync(guard, [
             .. failure.Operations, .. delay.Operations,
-            .. refused.Select(static copy => new StoreOperation.TakeSpooled(copy.Row.Id)),
             .. deferred.Select(copy => new StoreOperation.DeferSpooled(
                 copy.Row.Id, copy.Row.Attempts + 1, now + options.BackoffAfter(copy.Row.Attempts + 1),
                 copy.Host.Length > 0 ? $"{copy.Host}: {copy.Reply}" : copy.Reply.ToString())),
@@ -339,7 +349,7 @@ internal sealed class OutboundCourier(
             return false;
         }
 
-        committed(failure.Rows);
+        failure.Committed();
         committed(delay.Rows);
         return true;
     }
@@ -358,6 +368,20 @@ internal sealed class OutboundCourier(
         }
     }
 
+    /// <inheritdoc cref="TryReportAsync"/>
+    private async ValueTask<PlannedWrites?> TryPlanAsync(List<ReportedCopy> refused, List<ReportedCopy> deferred)
+    {
+        try
+        {
+            return refused.Count == 0 ? PlannedWrites.None : await failures.PlanAsync(refused, deferred);
+        }
+        catch (Exception failure)
+        {
+            OutboundLog.ReportFailed(log, failure, refused[0].Row.Body.Value);
+            return null;
+        }
+    }
+
     private bool IsLate(SpoolRow row, DateTimeOffset now) =>
         options.DelayNotice > TimeSpan.Zero && now - row.Queued >= options.DelayNotice
         && (row.Remote!.Marks & SpoolMarks.DelayTold) == 0;
@@ -370,29 +394,15 @@ internal sealed class OutboundCourier(
         while (GuardOf(domain) is { } guard)
         {
             var page = await store.ListLateAsync(domain, before, without, LatePage, CancellationToken.None);
-            foreach (var message in page.GroupBy(static row => (row.Body, row.Envelope.Sender)))
+            foreach (var rows in page.GroupBy(static row => (row.Body, row.Envelope.Sender, row.Remote!.HasFailed)))
             {
-                List<ReportedCopy> copies =
-                [
-                    .. message.Select(row => new ReportedCopy(
-                        row, unreachable.Host, isOver ? Overdue(unreachable.Reply) : unreachable.Reply)),
-                ];
-                var report = await reports.WriteAsync(isOver ? ReportedAction.Failed : ReportedAction.Delayed, copies);
-                var outcome = await CommitAsync(guard, [
-                    .. report.Operations,
-                    .. copies.Select(copy => isOver
-                        ? (StoreOperation)new StoreOperation.TakeSpooled(copy.Row.Id)
-                        : new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold)),
-                ]);
-                if (outcome != CommitOutcome.Committed)
+                var reply = isOver ? Overdue(unreachable.Reply) : unreachable.Reply;
+                List<ReportedCopy> copies = [.. rows.Select(row => new ReportedCopy(row, unreachable.Host, reply))];
+                var isWritten = rows.Key.HasFailed ? await failures.TryReportMarkedAsync(rows.Key.Body)
+                    : isOver ? await ExpireAsync(guard, copies) : await TellOfDelayAsync(guard, copies);
+                if (!isWritten)
                 {
                     return;
-                }
-
-                committed(report.Rows);
-                if (isOver)
-                {
-                    Note(unreachable.Host, copies, TransferVerdict.Refused);
                 }
             }
 
@@ -401,6 +411,32 @@ internal sealed class OutboundCourier(
                 return;
             }
         }
+    }
+
+    private async Task<bool> ExpireAsync(ShardEpoch guard, List<ReportedCopy> copies)
+    {
+        var writes = await failures.PlanAsync(copies, []);
+        if (await CommitAsync(guard, [.. writes.Operations]) != CommitOutcome.Committed)
+        {
+            return false;
+        }
+
+        writes.Committed();
+        Note(copies[0].Host, copies, TransferVerdict.Refused);
+        return true;
+    }
+
+    private async Task<bool> TellOfDelayAsync(ShardEpoch guard, List<ReportedCopy> copies)
+    {
+        var report = await reports.WriteAsync(ReportedAction.Delayed, copies);
+        var marks = copies.Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold));
+        if (await CommitAsync(guard, [.. report.Operations, .. marks]) != CommitOutcome.Committed)
+        {
+            return false;
+        }
+
+        committed(report.Rows);
+        return true;
     }
 
     /// <summary>Null: the home is elsewhere.</summary>

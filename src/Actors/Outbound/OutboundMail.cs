@@ -50,9 +50,11 @@ public sealed class OutboundMail
         }
 
         var time = NodeSetup.Of(system).Time;
+        var logger = log.CreateLogger("MailCluster.Outbound");
+        var failures = new FailureReports(store, committer, reports, spool.Committed, options, time, logger);
         _courier = new OutboundCourier(
-            transport(), store, committer, reports, senders, spool.Committed, homes, options, time, metrics, trace,
-            log.CreateLogger("MailCluster.Outbound"));
+            transport(), store, committer, reports, failures, senders, spool.Committed, homes, options, time, metrics,
+            trace, logger);
         var parts = new DomainParts(
             _courier, store, options, budget, new TenantRate(limits, options.MessagesPerTenantAndMinute), time,
             shard => homes.Find(shard).Kind == HomeKind.Here);

@@ -45,6 +45,13 @@ public interface IOutboundStore
         string domain, DateTimeOffset acceptedBefore, SpoolMarks without, int limit,
         CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Rows of one message at all domains that are neither held nor given up: those marked as failed first, then in
+    /// the order in which they are due.
+    /// </summary>
+    ValueTask<ImmutableArray<SpoolRow>> ListCopiesAsync(
+        BodyId body, int limit, CancellationToken cancellationToken);
+
     ValueTask<DomainTrouble?> FindTroubleAsync(string domain, CancellationToken cancellationToken);
 
     /// <summary>In the order of names, from behind <paramref name="after"/> (null: from the first).</summary>

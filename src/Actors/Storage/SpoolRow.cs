@@ -31,6 +31,9 @@ public enum SpoolMarks
 
     /// <summary>An operator holds it.</summary>
     HeldByOperator = 8,
+
+    /// <summary>It has failed for good and only waits for its report; its last error says why.</summary>
+    Failed = 16,
 }
 
 /// <summary>Where a copy for a host elsewhere waits.</summary>
@@ -40,6 +43,8 @@ public enum SpoolMarks
 /// </param>
 public sealed record RemoteCopy(QueueKey Queue, SpoolMarks Marks = SpoolMarks.None, string? ForwardedBy = null)
 {
+    public bool HasFailed => (Marks & SpoolMarks.Failed) != 0;
+
     public bool IsHeld => (Marks & (SpoolMarks.HeldByLimit | SpoolMarks.HeldByOperator)) != 0;
 }
 

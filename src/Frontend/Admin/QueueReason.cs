@@ -34,6 +34,11 @@ internal static class QueueReason
             return "Mail is not sent to other hosts: Outbound.Enabled is false.";
         }
 
+        if (remote.HasFailed)
+        {
+            return $"It has failed ({row.LastError}). Its report waits briefly for the message's other recipients.";
+        }
+
         if (trouble is not null && trouble.NextAttempt > now)
         {
             var host = trouble.Host.Length > 0 ? $"{trouble.Host} was tried last: " : "";

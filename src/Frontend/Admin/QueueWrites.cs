@@ -38,7 +38,11 @@ internal sealed class QueueWrites(
         var now = time.GetUtcNow();
         await CommitAsync(
         [
-            .. rows.Select(row => Due(row, now) with { LastError = null }),
+            .. rows.Select(row => Due(row, now) with
+            {
+                // The report of a failed row is made from its last error.
+                LastError = row.Remote is { HasFailed: true } ? row.LastError : null,
+            }),
             .. rows.Select(static row => new StoreOperation.MarkSpooled(
                 row.Id, Added: SpoolMarks.None, Removed: QueueOperations.Held)),
         ]);

@@ -339,6 +339,21 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    public async Task Copies_of_a_message_are_found_at_all_domains_the_failed_ones_first()
+    {
+        var (body, other) = (Store.Body("text"), Store.Body("other"));
+        var later = Row(Queue, body) with { NextAttempt = Start.AddHours(1) };
+        var due = Row(new QueueKey("second.test", default), body) with { NextAttempt = Start };
+        var failed = Row(Queue, body, SpoolMarks.Failed) with { NextAttempt = Start.AddHours(2) };
+        await Store.CommitAsync(other, Insert(Row(Queue, other)));
+        await Store.CommitAsync(
+            body, Insert(later), Insert(due), Insert(failed), Insert(Row(Queue, body, SpoolMarks.HeldByOperator)));
+
+        Assert.Equal([failed, due, later], (await Store.Outbound.ListCopiesAsync(body.Body, 9, Token)).ToList());
+        Assert.Equal(failed, Assert.Single(await Store.Outbound.ListCopiesAsync(body.Body, 1, Token)));
+    }
+
+    [Fact]
     public async Task Marked_rows_are_found_by_mark_and_by_user()
     {
         var body = Store.Body("text");

@@ -108,6 +108,10 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         AccountId user, DateTimeOffset now, CancellationToken cancellationToken) =>
         ReadAsync(() => _database.Rows.Outbound.Count(user, now));
 
+    public ValueTask<ImmutableArray<SpoolRow>> ListCopiesAsync(
+        BodyId body, int limit, CancellationToken cancellationToken) =>
+        ReadAsync(() => _database.Rows.Outbound.ListCopies(body, limit));
+
     public ValueTask<ImmutableArray<SpoolRow>> ListMarkedAsync(
         SpoolMarks marks, string? user, SpoolId after, int limit, CancellationToken cancellationToken) =>
         ReadAsync(() => _database.Rows.Outbound.ListMarked(marks, user, after, limit));

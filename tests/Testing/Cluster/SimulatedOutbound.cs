@@ -73,6 +73,12 @@ public sealed class SimulatedOutbound(Func<IEnumerable<SpoolRow>> rows)
             .OrderBy(row => row.Queued).Take(limit).OrderBy(row => row.Id.Value),
     ];
 
+    public ImmutableArray<SpoolRow> ListCopies(BodyId body, int limit) =>
+    [
+        .. Active().Where(row => row.Body == body)
+            .OrderByDescending(row => row.Remote!.HasFailed).ThenBy(row => row.NextAttempt).Take(limit),
+    ];
+
     public ImmutableArray<DomainTrouble> ListTroubles(string? after, int limit) =>
         [.. Troubles.Values.Where(trouble => string.CompareOrdinal(trouble.Domain, after) > 0).Take(limit)];
 

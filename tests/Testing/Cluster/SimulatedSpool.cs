@@ -157,6 +157,13 @@ public sealed class SimulatedSpool : ISpoolStore, IOutboundStore
         return Outbound.Count(user, now);
     }
 
+    public async ValueTask<ImmutableArray<SpoolRow>> ListCopiesAsync(
+        BodyId body, int limit, CancellationToken cancellationToken)
+    {
+        await ReadAsync();
+        return Outbound.ListCopies(body, limit);
+    }
+
     public async ValueTask<ImmutableArray<SpoolRow>> ListMarkedAsync(
         SpoolMarks marks, string? user, SpoolId after, int limit, CancellationToken cancellationToken)
     {

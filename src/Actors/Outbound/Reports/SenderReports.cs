@@ -30,6 +30,23 @@ public sealed class SenderReports(
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     internal async ValueTask<ReportMail> WriteAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
     {
+        var report = await DraftAsync(action, copies);
+        Count(action, report);
+        return report;
+    }
+
+    internal void Count(ReportedAction action, ReportMail report)
+    {
+        if (!report.Operations.IsEmpty)
+        {
+            metrics.Reported(action);
+        }
+    }
+
+    /// <summary>Writes a report without counting it, for a commit that may lose against another node's.</summary>
+    /// <inheritdoc cref="WriteAsync"/>
+    internal async ValueTask<ReportMail> DraftAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
+    {
         if (copies.Count == 0)
         {
             return ReportMail.None;
@@ -57,8 +74,6 @@ public sealed class SenderReports(
         {
             report = DeliveryReport.Write(await MessageAsync(first, ReturnedOctetsLeast), due, body, now);
         }
-
-        metrics.Reported(action);
 
         // A report quotes the header, so it needs the same protection as the message (RFC 8689 §5).
         return MailOf(report, body, to, now, (first.Remote?.Marks ?? SpoolMarks.None) & SpoolMarks.RequiresTls);

@@ -1,0 +1,140 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Actors.Outbound.Reports;
+
+/// <summary>Writes for the caller's commit, and what it calls once they are committed.</summary>
+internal sealed record PlannedWrites(ImmutableArray<StoreOperation> Operations, Action Committed)
+{
+    public static readonly PlannedWrites None = new([], static () => { });
+}
+
+/// <summary>
+/// Gives the recipients of a message that fail at about the same time one report. Their domains may have different
+/// homes, so they meet in the store: while other copies are being tried, a failed row is only marked. A little later
+/// one node writes the report and removes all marked rows in one commit, which cannot succeed twice. After a crash
+/// the marked rows become due like retries, and are reported instead of sent.
+/// </summary>
+internal sealed class FailureReports(
+    IOutboundStore store, ICommitter committer, SenderReports reports, Action<ImmutableArray<SpoolRow>> committed,
+    OutboundOptions options, TimeProvider time, ILogger log)
+{
+    /// <summary>Reports that wait on a timer. Further ones are written when their rows become due.</summary>
+    private const int WaitingMax = 1000;
+
+    private const int FailedCommitsMax = 3;
+    private const string NoHost = "-";
+
+    /// <summary>How long a failure waits for those of the message's other recipients.</summary>
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
+
+    private int _waiting;
+
+    /// <param name="failed">Copies of one message that have just failed for good; at least one.</param>
+    /// <param name="deferred">Copies that the same commit puts off, and that are therefore not waited for.</param>
+    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    public async ValueTask<PlannedWrites> PlanAsync(List<ReportedCopy> failed, List<ReportedCopy> deferred)
+    {
+        var (body, now) = (failed[0].Row.Body, time.GetUtcNow());
+        var settled = failed.Concat(deferred).Select(static copy => copy.Row.Id).ToHashSet();
+        var limit = settled.Count + options.RecipientsPerTransfer;
+        var rows = failed.Exists(IsReportWanted)
+            ? await store.ListCopiesAsync(body, limit, CancellationToken.None) : [];
+        var others = rows.RemoveAll(row => settled.Contains(row.Id));
+        var mayMoreFail = rows.Length == limit
+            || others.Any(row => !row.Remote!.HasFailed && row.NextAttempt <= now + Window);
+        if (!mayMoreFail && !others.Any(static row => row.Remote!.HasFailed))
+        {
+            return await ReturnAsync(failed);
+        }
+
+        return new(
+            [
+                .. failed.Select(copy => new StoreOperation.DeferSpooled(
+                    copy.Row.Id, copy.Row.Attempts + 1, now + options.MinBackoff, ErrorOf(copy))),
+                .. failed.Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.Failed)),
+            ],
+            () => _ = mayMoreFail ? ReportLaterAsync(body, settled) : TryReportMarkedAsync(body));
+    }
+
+    /// <summary>Reports and removes all rows of a message that are marked as failed.</summary>
+    /// <param name="onlyIfFirst">
+    /// Does nothing unless one of these rows failed first, so that nodes do not race for one report. Null: always.
+    /// </param>
+    /// <returns>False: some may be left.</returns>
+    public async Task<bool> TryReportMarkedAsync(BodyId body, HashSet<SpoolId>? onlyIfFirst = null)
+    {
+        try
+        {
+            for (var failedCommits = 0; failedCommits < FailedCommitsMax;)
+            {
+                var rows = await store.ListCopiesAsync(body, options.RecipientsPerTransfer, CancellationToken.None);
+                List<ReportedCopy> failed = [.. rows.Where(static row => row.Remote!.HasFailed).Select(CopyOf)];
+                if (failed.Count == 0 || onlyIfFirst?.Contains(failed[0].Row.Id) is false)
+                {
+                    return true;
+                }
+
+                onlyIfFirst = null;
+                var writes = await ReturnAsync(failed);
+                var unit = new CommitUnit(1);
+                unit.Contribute(committer, null, [.. writes.Operations]);
+                if (await unit.Completion == CommitOutcome.Committed)
+                {
+                    writes.Committed();
+                }
+                else
+                {
+                    failedCommits++;
+                }
+            }
+        }
+        catch (Exception failure)
+        {
+            OutboundLog.ReportFailed(log, failure, body.Value);
+        }
+
+        return false;
+    }
+
+    private async Task ReportLaterAsync(BodyId body, HashSet<SpoolId> own)
+    {
+        if (Interlocked.Increment(ref _waiting) <= WaitingMax)
+        {
+            await Task.Delay(Window, time, CancellationToken.None);
+            await TryReportMarkedAsync(body, onlyIfFirst: own);
+        }
+
+        Interlocked.Decrement(ref _waiting);
+    }
+
+    private async ValueTask<PlannedWrites> ReturnAsync(List<ReportedCopy> failed)
+    {
+        var report = await reports.DraftAsync(ReportedAction.Failed, failed);
+        return new(
+            [.. report.Operations, .. failed.Select(static copy => new StoreOperation.TakeSpooled(copy.Row.Id))],
+            () =>
+            {
+                reports.Count(ReportedAction.Failed, report);
+                committed(report.Rows);
+            });
+    }
+
+    private static bool IsReportWanted(ReportedCopy copy) =>
+        ReportPolicy.IsDue(copy.Row.Envelope.Sender, copy.Wishes.Notify, ReportedAction.Failed);
+
+    /// <summary>The stored last error of a marked row: "mx.b.test: 550 5.1.1 User unknown".</summary>
+    private static string ErrorOf(ReportedCopy copy) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{(copy.Host.Length > 0 ? copy.Host : NoHost)}: {copy.Reply.Code} {copy.Reply.Status} {copy.Reply.Text}");
+
+    /// <summary>Reads <see cref="ErrorOf"/>, unless a hold or hand-over at that moment has overwritten it.</summary>
+    private static ReportedCopy CopyOf(SpoolRow row) =>
+        row.LastError?.Split(' ', 4) is [[.. var host, ':'], var number, var status, var text]
+        && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var code)
+            ? new(row, host == NoHost ? "" : host, new RemoteReply(code, status, text))
+            : new(row, "", new RemoteReply(0, "5.0.0", "The message could not be delivered"));
+}
