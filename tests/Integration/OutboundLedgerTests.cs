@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
 using MailCluster.Integration.Support;
+using Npgsql;
 using Xunit;
 
 namespace MailCluster.Integration;
@@ -31,6 +32,7 @@ public sealed class OutboundLedgerTests(ITestOutputHelper output)
             [.. domains.Select((domain, index) => hosts.Add(domain, new Moods(Seed + index).ObjectAsync))];
         using NodeCluster cluster = NodeCluster.Start(
             Nodes, Users, settings => Connect(hosts, settings), isLoopback: true);
+        AssertHoldReachesAnotherNode(cluster, hosts);
         OutboundSenders senders = new(cluster, domains, Seed);
         senders.Start();
 
@@ -71,6 +73,35 @@ public sealed class OutboundLedgerTests(ITestOutputHelper output)
         Assert.InRange(twice.Length, 0, 20 * kills.Count);
         // A run in which no host failed would have shown nothing.
         Assert.NotEmpty(reported);
+    }
+
+    /// <summary>
+    /// A domain starts with two transfers of 50 recipients. While its host stalls those, the last two recipients wait
+    /// in the memory of its home, and would leave together.
+    /// </summary>
+    private static void AssertHoldReachesAnotherNode(NodeCluster cluster, OtherHosts hosts)
+    {
+        TaskCompletionSource<string?> goOn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Receiver receiver = hosts.Add("stalled.test", command => command == "." ? new(goOn.Task) : default);
+        string[] others = [.. Enumerable.Range(0, 101).Select(number => $"r{number}@stalled.test")];
+        Submission.Send(cluster[1], 1, "Subject: hold\r\n\r\nbody\r\n", [.. others, "held@stalled.test"]);
+        Until.True(() => receiver.Connections > 0, "the home has read the rows");
+
+        using NpgsqlDataSource database =
+            NpgsqlDataSource.Create((string)cluster.Settings(1).Root["Store"]!["ConnectionString"]!);
+        using NpgsqlCommand find = database.CreateCommand(
+            "SELECT spool.id::text, node.name FROM spool JOIN shard ON shard.number = spool.shard "
+            + "JOIN node ON node.id = shard.owner WHERE recipient = 'held@stalled.test'");
+        using NpgsqlDataReader row = find.ExecuteReader();
+        Assert.True(row.Read());
+        int notHome = row.GetString(1) == NodeCluster.NameOf(1) ? 2 : 1;
+        cluster.Admin(notHome, "queue", "hold", row.GetString(0));
+        goOn.SetResult(null);
+
+        Until.True(() => receiver.Taken.Length == 3, "the others have it");
+        Assert.Equal(others.Order(), receiver.Taken.SelectMany(mail => mail.Recipients).Order());
+        cluster.Admin(notHome, "queue", "release", row.GetString(0));
+        Until.True(() => receiver.Taken is [_, _, _, { Recipients: ["held@stalled.test"] }], "it is released");
     }
 
     private static void Connect(OtherHosts hosts, NodeSettings settings)

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
@@ -39,7 +40,7 @@ public sealed class OutboundSettingsHosts : IDisposable
         Node.Start(settings).Dispose();
         settings.SeedUsers = 0;
         JsonNode outbound = settings.Root["Outbound"]!;
-        outbound["Exchangers"] = new JsonArray("mx10.by-name.test");
+        outbound["Exchangers"] = new JsonArray("mx10.by-name.test", "receiver.example.test");
         outbound["AuthorityFile"] = Path.Combine(_peerPlace.DataDirectory, "tls", "cert.pem");
         Hosts.Dns.Add("localhost", "127.0.0.1");
         outbound["Routes"] = new JsonArray(new JsonObject
@@ -50,12 +51,24 @@ public sealed class OutboundSettingsHosts : IDisposable
             ["User"] = "friend@secure.test",
             ["PasswordFile"] = _workplace.Write("relay-password", Password + "\n"),
         });
+
+        // This smart host greets with its name, which is also one of our exchangers.
+        IPEndPoint gateway = Hosts.AddHost("gateway.test");
+        Gateway = Hosts.Listen(gateway);
+        Hosts.Dns.Add("receiver.example.test", gateway.Address.ToString());
+        outbound["Routes"]!.AsArray().Add(new JsonObject
+        {
+            ["Domain"] = "gated.test",
+            [nameof(Hosts)] = new JsonArray($"receiver.example.test:{gateway.Port}"),
+        });
         Hosts.Add("authors.test");
         Running = Node.Start(settings);
         Running.Admin("alias", "add", "sales@example.test", Node.User(1));
     }
 
     internal OtherHosts Hosts { get; } = new();
+
+    internal Receiver Gateway { get; }
 
     internal Node Running { get; }
 
@@ -203,6 +216,32 @@ public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClas
 
         Assert.Equal([new ReportedFate($"bob@{domain}", "failed", "5.4.6")], Reports.Await(Node, user));
         Assert.Matches(@"leads\s+back", Assert.Single(Node.Mailbox(user)).Text);
+    }
+
+    [Fact]
+    public void A_node_on_a_wildcard_binding_knows_the_addresses_of_its_machine()
+    {
+        using Workplace workplace = new();
+        NodeSettings settings = new(workplace) { SeedUsers = 1 };
+        Hosts.Connect(settings);
+        int port = FreePort.On("0.0.0.0");
+        settings.Gateway["Endpoint"] = $"0.0.0.0:{port}";
+        settings.Root["Outbound"]!["Port"] = port;
+        Hosts.Dns.Add("mx.wildcard.test", "127.0.0.1");
+        Hosts.Dns.AddExchanger("wildcard.test", 10, "mx.wildcard.test");
+        using Node node = Node.Start(settings);
+        Submission.Send(node, 1, "Subject: round\r\n\r\nbody\r\n", "bob@wildcard.test");
+
+        Assert.Equal([new ReportedFate("bob@wildcard.test", "failed", "5.4.6")], Reports.Await(node, 1));
+        Assert.Matches(@"leads\s+back", Assert.Single(node.Mailbox(1)).Text);
+    }
+
+    [Fact]
+    public void A_smart_host_that_is_also_one_of_our_exchangers_gets_the_mail()
+    {
+        Submission.Send(Node, 1, "Subject: gated\r\n\r\nbody\r\n", "bob@gated.test");
+
+        Assert.Equal(["bob@gated.test"], fixture.Gateway.Single().Recipients);
     }
 
     private static void SendTo10000(Dialogue dialogue, int user, string domain, int accepted)
