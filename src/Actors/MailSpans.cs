@@ -46,7 +46,7 @@ public static class MailSpans
         Activity.Current = current;
     }
 
-    /// <summary>For another node, as W3C Trace Context writes it; empty: there is nothing to go on with.</summary>
+    /// <summary>The span's id for another node (W3C Trace Context); empty: there is no span.</summary>
     public static string ForWire(this Activity? span) => span?.Id ?? string.Empty;
 
     public static ActivityContext FromWire(string parent) =>

@@ -76,7 +76,7 @@ public sealed class AccountDirectory : IDisposable
     public async ValueTask<bool> IsOursAsync(string domain, CancellationToken cancellationToken) =>
         await FindDomainAsync(DomainName.Fold(domain), cancellationToken) is not null;
 
-    /// <summary>Whose domain it is; null: none of ours.</summary>
+    /// <summary>The tenant that owns the domain; null: none of ours.</summary>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     public async ValueTask<TenantId?> FindTenantAsync(string domain, CancellationToken cancellationToken) =>
         (await FindDomainAsync(DomainName.Fold(domain), cancellationToken))?.Tenant;

@@ -12,11 +12,11 @@ internal readonly record struct AddressName(string LocalPart, string Domain)
     public const string Postmaster = "postmaster";
 
     /// <summary>
-    /// Of a user or an alias (RFC 5321 §4.5.3.1.1). In characters, so never stricter than the clause.
+    /// Longest name of a user or alias (RFC 5321 §4.5.3.1.1). In characters, so never stricter than the clause.
     /// </summary>
     private const int OwnLocalPartMax = 64;
 
-    /// <summary>Of a recipient: bounce addresses (VERP) have whole addresses in their tag.</summary>
+    /// <summary>Longest local part of a recipient: bounce addresses (VERP) have whole addresses in their tag.</summary>
     private const int LocalPartMax = 1024;
 
     /// <summary>RFC 5321 §4.5.3.1.2.</summary>

@@ -14,7 +14,7 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
     private readonly List<string> _elsewhere = [];
     private int _count;
 
-    /// <summary>In the order in which they were found, each once.</summary>
+    /// <summary>The alias's mailboxes in the order found, each once.</summary>
     public IReadOnlyList<MailboxId> Mailboxes => _mailboxes;
 
     /// <summary>Addresses at other hosts, in the order in which they were found, each once.</summary>
@@ -89,7 +89,7 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
         }
     }
 
-    /// <param name="Address">As the alias has it.</param>
+    /// <param name="Address">The target as written in the alias.</param>
     /// <param name="IsItself">The alias names itself: the user of that name is meant.</param>
     public readonly record struct Target(AddressName Name, string Address, int Depth, bool IsItself);
 }

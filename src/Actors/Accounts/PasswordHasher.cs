@@ -21,7 +21,7 @@ public static class PasswordHasher
         return ScramSha256.Derive(password, RandomNumberGenerator.GetBytes(SaltOctets), iterations);
     }
 
-    /// <summary>For an account that may have app passwords: then with their salt and count, whatever is asked
+    /// <summary>Hashes a password. If the account has app passwords it uses their salt and count, whatever is asked
     /// for.</summary>
     /// <exception cref="ArgumentException">As above.</exception>
     public static ScramKeys HashFor(AccountRecord? account, string password, int iterations) =>
@@ -29,7 +29,7 @@ public static class PasswordHasher
             ? ScramSha256.Derive(password, device.Keys.Salt.AsSpan(), device.Keys.Iterations)
             : Hash(password, iterations);
 
-    /// <summary>For many at a time, on all cores; blocks its thread until they are made.</summary>
+    /// <summary>Hashes many passwords, on all cores; blocks its thread until they are made.</summary>
     /// <param name="progress">Is told the number made so far after each one, from any thread.</param>
     public static ImmutableArray<(string LocalPart, ScramKeys? Keys)> HashAll(
         ImmutableArray<(string LocalPart, string Password)> users,

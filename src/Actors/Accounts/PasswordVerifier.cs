@@ -230,6 +230,6 @@ public sealed class PasswordVerifier : IDisposable
     }
 
     /// <param name="AppPassword">The number of the one that it was; null: the account's own.</param>
-    /// <param name="Completed">To be kept instead of what is there.</param>
+    /// <param name="Completed">Keys to store in place of the present ones.</param>
     private sealed record Derived(bool Matches, int? AppPassword, ScramKeys? Completed);
 }

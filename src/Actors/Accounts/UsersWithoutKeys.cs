@@ -11,7 +11,7 @@ namespace MailCluster.Actors.Accounts;
 /// </summary>
 public sealed class UsersWithoutKeys : IDisposable
 {
-    /// <summary>With so many nobody asks who they are.</summary>
+    /// <summary>Most names that are listed.</summary>
     private const int NamesMax = 1000;
 
     private readonly IPasswordStore _store;
@@ -30,7 +30,7 @@ public sealed class UsersWithoutKeys : IDisposable
 
     /// <summary>Costs no lock and no I/O.</summary>
     /// <param name="users">
-    /// Who may use the binding, as <see cref="DomainName.FoldAddress"/> gives them; null: all.
+    /// Users who may use the binding, as <see cref="DomainName.FoldAddress"/> gives them; null: all.
     /// </param>
     public bool IsAnyIn(FrozenSet<string>? users)
     {

@@ -15,8 +15,8 @@ public sealed class WorkLane : IDisposable
     private bool _started;
     private bool _disposed;
 
-    /// <param name="name">Of the threads.</param>
-    /// <param name="threads">Works at one time; at least 1.</param>
+    /// <param name="name">Name of the threads.</param>
+    /// <param name="threads">How many jobs run at once; at least 1.</param>
     /// <param name="queueMax">Works that wait; at least 1.</param>
     public WorkLane(string name, int threads, int queueMax)
     {

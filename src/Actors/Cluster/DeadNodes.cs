@@ -12,7 +12,7 @@ internal sealed class DeadNodes(MemberParts parts, Action done)
     private readonly Dictionary<NodePeer, long> _seen = [];
     private bool _isUnderWay;
 
-    /// <param name="table">As it was read just now. One caller at a time.</param>
+    /// <param name="table">The cluster table, freshly read. One caller at a time.</param>
     public void Look(ClusterTable table, NodeLease lease)
     {
         var dead = Dead(table, lease.Self);
@@ -37,7 +37,7 @@ internal sealed class DeadNodes(MemberParts parts, Action done)
         }
     }
 
-    /// <summary>Who has no lease and is not down, or owns shards without being alive. Ascending.</summary>
+    /// <summary>Nodes that have no lease and are not down, or own shards without being alive. Ascending.</summary>
     private static ImmutableArray<NodePeer> Dead(ClusterTable table, NodePeer self)
     {
         var living = table.Nodes.Where(node => node.State != NodeState.Down && node.LeaseLeft > TimeSpan.Zero)

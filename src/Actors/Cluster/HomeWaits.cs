@@ -4,7 +4,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>Who waits for a shard to have another home, or for its home to be reached; bounded.</summary>
+/// <summary>Callers that wait for a shard to have another home, or for its home to be reached; bounded.</summary>
 internal sealed class HomeWaits(ActorSystem system, IShardHomes homes, int most)
 {
     private readonly Lock _gate = new();

@@ -12,7 +12,7 @@ internal interface IClusterSystems
     /// <summary>Peers from which nothing has been heard for a while.</summary>
     ImmutableArray<NodePeer> Silent { get; }
 
-    /// <summary>Who is to be linked, whenever the table has changed.</summary>
+    /// <summary>Sets the nodes to link to; called whenever the table has changed.</summary>
     void Expect(ImmutableArray<NodeRow> others);
 
     /// <summary>

@@ -34,7 +34,7 @@ public interface INodeLinks
 
     bool IsUp(NodePeer peer);
 
-    /// <summary>Who is to be linked; others are dropped. From membership, whenever the table changes.</summary>
+    /// <summary>Sets the nodes to link to and drops other links; called whenever the table changes.</summary>
     void Expect(ImmutableArray<NodeRow> others);
 
     /// <summary>Before the first <see cref="Expect"/>; once.</summary>

@@ -16,6 +16,6 @@ public interface IShardAsk<TReply>
     /// <summary>This node is the home. Nothing is serialised.</summary>
     ValueTask<TReply> AskHere(TimeSpan patience);
 
-    /// <param name="asks">To ask with (<see cref="ShardAsks.AskAsync"/>).</param>
+    /// <param name="asks">Sends the question (<see cref="ShardAsks.AskAsync"/>).</param>
     ValueTask<TReply> AskThere(ShardAsks asks, NodePeer home, TimeSpan patience);
 }

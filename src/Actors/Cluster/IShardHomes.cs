@@ -67,7 +67,7 @@ public sealed class LoneHomes : IShardHomes
 public interface IShardResidents
 {
     /// <summary>
-    /// Who there is, this node and those that are down included: as the table was read, before shards of that table
+    /// All nodes, this one and those that are down included: as the table was read, before shards of that table
     /// arrive or leave. Often; mostly nothing has changed.
     /// </summary>
     void NodesChanged(ImmutableArray<NodeRow> nodes);

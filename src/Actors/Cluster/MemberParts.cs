@@ -6,6 +6,6 @@ namespace MailCluster.Actors.Cluster;
 internal sealed record MemberParts(
     IClusterStore Store, MembershipOptions Options, TimeProvider Time, ClusterMetrics Metrics, ILogger Log)
 {
-    /// <summary>For one call of the store.</summary>
+    /// <summary>Time limit for one call of the store.</summary>
     public CancellationTokenSource Patience() => new(Options.CallPatience, Time);
 }

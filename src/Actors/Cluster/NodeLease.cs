@@ -34,7 +34,7 @@ internal sealed class NodeLease
     /// <summary>False: lost, or the node ends.</summary>
     public bool IsGoing => !_hasEnded;
 
-    /// <summary>At this moment, by the clock: a process that stood still hears no when it goes on.</summary>
+    /// <summary>Whether the lease holds now. Reads the clock, so a process that was paused sees its expiry.</summary>
     public bool IsGood => !_hasEnded && _parts.Time.GetTimestamp() < Volatile.Read(ref _until);
 
     /// <summary>

@@ -22,7 +22,7 @@ public readonly struct RemoteAsk
 
     public Envelope Envelope { get; }
 
-    /// <summary>For so long the asker waits.</summary>
+    /// <summary>How long the asking node waits for the answer.</summary>
     public TimeSpan Patience => TimeSpan.FromMilliseconds(Envelope.PatienceMilliseconds);
 
     /// <summary>False: it cannot be sent now; the asker's deadline ends its wait. Of a tell: there is nobody.</summary>

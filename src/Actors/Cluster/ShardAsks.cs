@@ -225,10 +225,10 @@ public sealed class ShardAsks : ILinkListener
         }
     }
 
-    /// <summary>For what this start of the node names to others: never the same twice.</summary>
+    /// <summary>An id for use between nodes, unique within this run of the node.</summary>
     internal ulong NextNumber() => (ulong)Interlocked.Increment(ref _numbers);
 
-    /// <summary>As <see cref="Envelope.Shard"/> has it.</summary>
+    /// <summary>The shard's number in <see cref="Envelope.Shard"/>.</summary>
     public static uint NumberOf(ShardId shard) => (uint)((shard.Cell * MailboxId.Shards) + shard.Number + 1);
 
     internal static Envelope NotHere(IShardHomes homes, Envelope ask)

@@ -4,7 +4,7 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// Who is home of which shard: the table as read last, and what this node itself took and gave back since. Of two rows
+/// The home of each shard: the table as read last, and what this node itself took and gave back since. Of two rows
 /// for one shard the one with the higher epoch is the later one. Tells residents what comes and goes, one call at a
 /// time.
 /// </summary>
@@ -25,7 +25,7 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
     /// <summary>Null: this node has none.</summary>
     public NodeLease? Lease => _view.Lease;
 
-    /// <summary>As last read, with what was learned since; null before the first read.</summary>
+    /// <summary>The cluster table as last read, with what was learned since; null before the first read.</summary>
     public ClusterTable? Table => _view.Table;
 
     public ShardHome Find(ShardId shard)
@@ -133,7 +133,7 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         }
     }
 
-    /// <summary>From now on this node is their home.</summary>
+    /// <summary>Makes this node the home of the tenure's shards.</summary>
     public void Open(ShardTenure tenure) => Change(() =>
     {
         if (tenure.At != ShardTenure.Stage.Taken || _tenures[tenure.Group.Number] != tenure)
@@ -146,7 +146,7 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         _residents?.Arrived(tenure.Shards);
     });
 
-    /// <summary>From now on nothing new begins there. Null: there are no residents who would have to leave.</summary>
+    /// <summary>Stops new work in the tenure's shards. Null: there are no residents who would have to leave.</summary>
     public IShardResidents? Close(ShardTenure tenure)
     {
         IShardResidents? residents = null;

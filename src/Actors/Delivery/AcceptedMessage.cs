@@ -10,9 +10,9 @@ namespace MailCluster.Actors.Delivery;
 /// <summary>A message that has been received whole, with its trace headers, and waits for its commit.</summary>
 /// <param name="Head">All of it up to <see cref="BodyLayout.HeadOctetsMax"/>. Not to be touched before the
 /// verdict.</param>
-/// <param name="Octets">Of head and chunks.</param>
-/// <param name="Chunks">Staged before, with <see cref="BodyStaging"/>.</param>
-/// <param name="WireOctets">As RETR would send it before dot-stuffing, every line ended by CRLF.</param>
+/// <param name="Octets">Size of head and chunks together.</param>
+/// <param name="Chunks">Number of chunks staged before, with <see cref="BodyStaging"/>.</param>
+/// <param name="WireOctets">Size as RETR would send it before dot-stuffing, every line ended by CRLF.</param>
 /// <param name="Envelope">At least one recipient.</param>
 /// <param name="Source">The client's address, for the message trace.</param>
 public sealed record AcceptedMessage(
@@ -49,7 +49,7 @@ public sealed record AcceptedMessage(
     }
 
     /// <summary>
-    /// Of all recipients, each once, ascending: the order in which a delivery goes through its mailboxes.
+    /// The mailboxes of all recipients, each once, ascending: the order in which a delivery visits them.
     /// </summary>
     public ImmutableArray<MailboxId> Mailboxes() => Envelope.Recipients switch
     {

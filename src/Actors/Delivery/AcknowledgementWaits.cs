@@ -21,7 +21,7 @@ internal enum AcknowledgementEnd
     NotWaited,
 }
 
-/// <summary>Who waits for which rows of the spool; at most so many at once.</summary>
+/// <summary>Sessions that wait for rows of the spool to be delivered; their number is bounded.</summary>
 internal sealed class AcknowledgementWaits(int most, TimeProvider time)
 {
     private readonly ConcurrentDictionary<SpoolId, Wait> _byRow = new();

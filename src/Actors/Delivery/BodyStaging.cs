@@ -16,7 +16,7 @@ public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
     /// <summary>
     /// Durable when committed; otherwise the body is not worth continuing.
     /// </summary>
-    /// <param name="sequence">From 1.</param>
+    /// <param name="sequence">Number of the chunk, from 1.</param>
     /// <param name="chunk">At most <see cref="BodyLayout.ChunkOctets"/>; less only in the last one.</param>
     /// <param name="cancellationToken">Looked at before, not during the commit: until that has ended, the memory is
     /// read.</param>

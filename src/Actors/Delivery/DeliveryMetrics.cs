@@ -59,7 +59,7 @@ public sealed class DeliveryMetrics
             });
     }
 
-    /// <param name="isSpooled">Of a committed message: its mailboxes had no part in the commit.</param>
+    /// <param name="isSpooled">The message was committed to the spool, not to its mailboxes.</param>
     public void Ended(AcceptVerdict verdict, bool isSpooled, TimeSpan duration)
     {
         _messages.Add(1, verdict switch

@@ -24,7 +24,7 @@ internal readonly record struct DirectEnd(CommitOutcome Outcome, ImmutableArray<
 internal sealed class DirectDelivery(
     MailboxRegion region, DeliveryOptions options, TimeProvider time, DeliveryMetrics metrics, ILogger log)
 {
-    /// <summary>Of all of them: only then can one commit write body and mailboxes.</summary>
+    /// <summary>Whether this node is home of all of them: only then can one commit write body and mailboxes.</summary>
     public bool IsHome(ImmutableArray<MailboxId> mailboxes)
     {
         foreach (var mailbox in mailboxes)

@@ -86,7 +86,7 @@ public sealed class ElsewhereRows(
 
     internal void Committed(ImmutableArray<SpoolRow> rows) => tells.Committed(rows);
 
-    /// <summary>Who forwards says for whom the message was (RFC 3461 §5.2.1).</summary>
+    /// <summary>A forwarded copy names its original recipient (RFC 3461 §5.2.1).</summary>
     private static ReportWishes WishesOf(SmtpTransaction envelope, SmtpRecipient to, RemoteTarget target)
     {
         var wishes = Spool.WishesOfCopy(envelope, to);

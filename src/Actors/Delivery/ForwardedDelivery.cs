@@ -169,7 +169,7 @@ internal sealed class ForwardedDelivery
         ask.Answer(new Envelope { MessageDelivered = answer });
     }
 
-    /// <summary>Of another version or a defect: a mailbox that came twice would wait for itself.</summary>
+    /// <summary>Checks what another node sent: a mailbox that is named twice would wait for itself.</summary>
     private static bool IsSound(DeliverMessage deliver, ImmutableArray<MailboxId> mailboxes)
     {
         if (mailboxes.IsEmpty || deliver.Octets is < 0 or > uint.MaxValue || deliver.Octets < deliver.Head.Length)

@@ -8,8 +8,8 @@ namespace MailCluster.Actors.Delivery;
 /// <summary>A message of another server's mailbox, received whole.</summary>
 /// <param name="Mailbox">Where it goes.</param>
 /// <param name="Key">Names the message at its source: the same one is imported once.</param>
-/// <param name="Head">As of <see cref="AcceptedMessage"/>; its memory is read until the verdict.</param>
-/// <param name="Chunks">Staged before.</param>
+/// <param name="Head">The first octets of the message; its memory is read until the verdict.</param>
+/// <param name="Chunks">Number of chunks staged before.</param>
 public sealed record ImportedMessage(
     MailboxId Mailbox,
     string Key,
@@ -26,6 +26,6 @@ public sealed record ImportedMessage(
 
 /// <summary>Where a message lay, as IMAP showed it.</summary>
 /// <param name="Folder">Here.</param>
-/// <param name="UidValidity">As of <see cref="MailboxChange.Import"/>, and so is the UID.</param>
+/// <param name="UidValidity">See <see cref="MailboxChange.Import"/>, also for the UID.</param>
 public sealed record ImportPlace(
     FolderId Folder, UidValidity UidValidity, Uid Uid, ImmutableArray<string> Keywords);

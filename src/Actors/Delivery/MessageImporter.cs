@@ -64,7 +64,9 @@ public sealed class MessageImporter
     /// The message takes its place before this returns, in the mailbox or on the way to its home: the messages of a
     /// source keep their order without waiting for each other's commits.
     /// </summary>
-    /// <param name="home">Of <see cref="HomeOf"/>, the same one for all that are to keep their order.</param>
+    /// <param name="home">
+    /// Result of <see cref="HomeOf"/>; the same for all messages that are to keep their order.
+    /// </param>
     public Task<ImportVerdict> ImportAsync(ImportedMessage message, NodePeer? home) =>
         message.Place is { } place ? PutAsync(message, place)
         : home is not { } there ? ImportHereAsync(message)

@@ -153,7 +153,7 @@ public sealed class Spool
         _elsewhere?.Committed(rows);
     }
 
-    /// <param name="count">Of recipients elsewhere; null: they are not counted.</param>
+    /// <param name="count">Counts the user's recipients at other hosts; null: they are not counted.</param>
     private Task<CommitOutcome> CommitAsync(
         AcceptedMessage message, ImmutableArray<SpoolRow> rows, StoreOperation.CountSent? count)
     {

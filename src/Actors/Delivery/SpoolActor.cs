@@ -140,7 +140,7 @@ internal sealed class SpoolActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>From where the last one came to; with a full queue the next tick goes on there.</summary>
+    /// <summary>Goes on where the last sweep stopped; with a full queue the next tick goes on there.</summary>
     private void Sweep()
     {
         _isSweeping = true;

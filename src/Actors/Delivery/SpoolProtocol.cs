@@ -38,6 +38,6 @@ internal static class SpoolProtocol
     /// <param name="Oldest">When the oldest of all rows that wait was queued.</param>
     public sealed record Swept(SpoolMailboxes? Mailboxes, DateTimeOffset? Oldest);
 
-    /// <param name="RetryAfter">Of a failed visit.</param>
+    /// <param name="RetryAfter">Pause before the next visit when this one has failed.</param>
     public sealed record Visited(MailboxId Mailbox, VisitEnd End, TimeSpan RetryAfter);
 }

@@ -142,7 +142,7 @@ internal sealed class SpoolTells
     /// <summary>Rows of a mailbox whose end other nodes wait for.</summary>
     public ImmutableArray<SpoolId> ForeignRows(MailboxId mailbox) => _foreign.Of(mailbox);
 
-    /// <summary>To the homes, or to this node's own visits.</summary>
+    /// <summary>Tells each mailbox's home, which may be this node, that rows wait for it.</summary>
     private void Tell(ImmutableArray<(MailboxId Mailbox, long Row)> rows, NodePeer acceptor, uint hops)
     {
         List<MailboxId> here = [];

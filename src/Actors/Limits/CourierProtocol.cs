@@ -18,7 +18,7 @@ internal static class CourierProtocol
     /// <summary>This node has become the home of these shards: what do others hold?</summary>
     public sealed record Gather(ImmutableArray<int> Shards);
 
-    /// <summary>For the new home of a shard that was here.</summary>
+    /// <summary>State to send to the new home of a shard that was here.</summary>
     public sealed record Moved(NodePeer To, ImmutableArray<Envelope> Parts);
 
     /// <summary>The interval is over: everything is reported.</summary>

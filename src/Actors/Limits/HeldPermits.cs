@@ -8,8 +8,8 @@ namespace MailCluster.Actors.Limits;
 /// every home's count is made from. It outlives every instance of a home. While the home of a source is here, permits
 /// come in the turns of that home only.
 /// </summary>
-/// <param name="comparer">Of sources.</param>
-/// <param name="isPartOfCluster">Then a shard's permits are found together.</param>
+/// <param name="comparer">Compares sources.</param>
+/// <param name="isPartOfCluster">True: permits can also be looked up by shard.</param>
 internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPartOfCluster)
 {
     /// <summary>Sources of one connection come and go; their tables are used again.</summary>
@@ -25,7 +25,7 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
     public int Count => Volatile.Read(ref _count);
 
     /// <summary>
-    /// Who tells another node of a change, or reports, holds it from the change until it is sent: so the other hears of
+    /// Lock held from a change or report until its message is sent, so that the other node hears of
     /// both in the order in which they happened. Sending serialises and never blocks.
     /// </summary>
     public Lock Gate { get; } = new();

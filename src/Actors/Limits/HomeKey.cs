@@ -5,7 +5,7 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// Who has a home: an address block, a user, a name that somebody logs in with, or all messages of a binding, or those
+/// A limit's key: an address block, a user, a name that somebody logs in with, or all messages of a binding, or those
 /// of a customer there.
 /// </summary>
 internal readonly record struct HomeKey
@@ -16,7 +16,7 @@ internal readonly record struct HomeKey
 
     private HomeKey(Kind kind, ulong value, string? binding) => (_kind, _value, _binding) = (kind, value, binding);
 
-    /// <summary>As on the wire.</summary>
+    /// <summary>The numbers are sent between nodes.</summary>
     private enum Kind : byte
     {
         IPv4 = LimitSubject.Types.Kind.Ipv4,

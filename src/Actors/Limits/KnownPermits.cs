@@ -54,7 +54,7 @@ internal sealed class KnownPermits(
 
     public bool IsHere(HomeKey source) => homes.Find(source.Shard).Kind == HomeKind.Here;
 
-    /// <summary>In a turn of the source's home. Gathering: who waits is woken.</summary>
+    /// <summary>Call in a turn of the source's home. If the shard is gathering, waiters are woken later.</summary>
     public ShardStanding StandingOf(HomeKey source)
     {
         var id = source.Shard;
@@ -108,9 +108,9 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>In a turn of the source's home.</summary>
-    /// <param name="others">Of connections of this node.</param>
-    /// <param name="isPartial">Then there may be more than is known, so nothing is granted.</param>
+    /// <summary>Call in a turn of the source's home.</summary>
+    /// <param name="others">Permits held by connections of this node.</param>
+    /// <param name="isPartial">True: there may be more permits than are known, so nothing is granted.</param>
     public Admission Grant(HomeKey source, string binding, Permit permit, int limit, int others, bool isPartial)
     {
         lock (_gate)
@@ -153,7 +153,7 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>Who is to hear that a place is free; once.</summary>
+    /// <summary>Takes the nodes that were refused, to tell them that a place is free.</summary>
     public ImmutableArray<NodePeer> TakeRefused(HomeKey source)
     {
         lock (_gate)
@@ -285,7 +285,7 @@ internal sealed class KnownPermits(
         return outcome;
     }
 
-    /// <summary>Who is there. Null: as before.</summary>
+    /// <summary>Takes the new list of nodes. Null: nothing has changed.</summary>
     public Outcome? NodesChanged(ImmutableArray<NodeRow> nodes)
     {
         lock (_gate)
@@ -351,7 +351,7 @@ internal sealed class KnownPermits(
         return outcome;
     }
 
-    /// <summary>Who has not reported which shard, of all that are here.</summary>
+    /// <summary>The reports still missing for shards at this node, by node and shard.</summary>
     public IEnumerable<(NodePeer Peer, int Shard)> Awaited(IEnumerable<int> numbers)
     {
         lock (_gate)

@@ -34,10 +34,10 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     public int CountOfSilent => _sources.Values.Sum(
         source => _peers.Where(peer => peer.IsAwaited && !peer.HasReported).Sum(peer => source.CountOf(peer.Who)));
 
-    /// <summary>Who was awaited, reported, or was granted something.</summary>
+    /// <summary>Nodes that were awaited, have reported, or were granted a permit.</summary>
     public IEnumerable<NodePeer> Holders => _peers.Select(peer => peer.Who);
 
-    /// <summary>Whose permits are known, by themselves or by a former home.</summary>
+    /// <summary>Nodes whose permits are known, from themselves or from a former home.</summary>
     public IEnumerable<NodePeer> Heard =>
         _peers.Where(peer => peer.HasReported || peer.IsVouched || !peer.IsAwaited).Select(peer => peer.Who);
 

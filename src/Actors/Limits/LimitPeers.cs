@@ -57,10 +57,10 @@ internal sealed class LimitPeers : IShardResidents
         _asks.Handle(Envelope.BodyOneofCase.ShardMoved, ask => Settle(Known.Moved(ask.Envelope.ShardMoved)));
     }
 
-    /// <summary>At this moment, by the lease too.</summary>
+    /// <summary>Whether this node is the key's home and its lease still holds.</summary>
     public bool IsHere(HomeKey home) => Known.IsHere(home);
 
-    /// <summary>To a home at another node. False: there is none, or it cannot be reached.</summary>
+    /// <summary>Sends to a home at another node. False: there is none, or it cannot be reached.</summary>
     public bool Tell(HomeKey home, Envelope message)
     {
         var at = _asks.Homes.Find(home.Shard);

@@ -7,7 +7,7 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>What stands before an attempt to log in.</summary>
-/// <param name="from">To the home of a name: the source; null to the home of that source.</param>
+/// <param name="from">The client's source when a name's home is asked; null when the source's is.</param>
 internal readonly struct LogonAsk(ShardActors shards, HomeKey home, SourceKey? from)
     : IShardAsk<LogonVerdict>
 {

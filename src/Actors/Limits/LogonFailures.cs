@@ -16,7 +16,7 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
     private readonly ExpiringMap<Pair, FailureLevel> _known =
         new(options.KnownMax, options.KnownLifetime.Ticks, new PairComparer(comparer));
 
-    /// <summary>With some whose failures are forgotten by now.</summary>
+    /// <summary>Number of entries, including some whose failures have expired.</summary>
     public int Count
     {
         get
@@ -73,7 +73,7 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
         }
     }
 
-    /// <summary>From here on this name is known at this source; its failures from there are forgotten.</summary>
+    /// <summary>Marks the name as known at this source; its failures from there are forgotten.</summary>
     public void Succeed(HomeKey home, SourceKey from)
     {
         lock (_gate)

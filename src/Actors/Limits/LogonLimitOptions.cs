@@ -16,7 +16,7 @@ public sealed record LogonLimitOptions
     public int? FailuresPerUser { get; init; } = 50;
 
     /// <summary>
-    /// In which as many failures as are allowed are forgotten, one by one. Default 10 minutes, so that who is refused
+    /// Time over which the allowed failures are forgotten, one by one. Default 10 minutes, so that a refused client
     /// waits seconds for the next attempt, not an hour.
     /// </summary>
     public TimeSpan Window { get; init; } = TimeSpan.FromMinutes(10);

@@ -34,7 +34,7 @@ public sealed class LogonLimits
     }
 
     /// <summary>Wrong credentials. Never waits.</summary>
-    /// <param name="isKnown">As the verdict on the attempt had it.</param>
+    /// <param name="isKnown">Whether the attempt's verdict found the name known at this source.</param>
     public void Failed(LogonName? name, SourceKey source, bool isKnown)
     {
         if (name is { } tried)

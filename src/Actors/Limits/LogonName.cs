@@ -7,7 +7,7 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// Whose failed logins count together: the name as it is compared, whether or not there is such a user, so that what it
+/// Key for counting failed logins: the name as it is compared, whether or not there is such a user, so that what it
 /// leads to tells nothing. Eight octets of a hash, because clients choose names of any length.
 /// </summary>
 /// <param name="Value">The same on every node.</param>

@@ -13,7 +13,7 @@ namespace MailCluster.Actors.Limits;
 /// </summary>
 internal sealed class PermitCourier : ReceiveActor, IWithTimers
 {
-    /// <summary>For one node at a time; with <see cref="ReportQueue.FrameOctets"/> 6 MB/s.</summary>
+    /// <summary>Frames sent to one node in one step; with <see cref="ReportQueue.FrameOctets"/> 6 MB/s.</summary>
     private const int FramesPerPace = 8;
 
     private const string ReportTimer = "report";

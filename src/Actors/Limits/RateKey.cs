@@ -2,7 +2,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>Whose messages a window counts (MessageRateSource).</summary>
+/// <summary>The sender whose messages a rate window counts (MessageRateSource).</summary>
 public readonly record struct RateKey
 {
     private RateKey(SourceKey? source, AccountId? user, TenantId? tenant) =>

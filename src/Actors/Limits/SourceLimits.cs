@@ -26,7 +26,7 @@ public sealed class SourceLimits
     private readonly ILogger _log;
     private long _lateLogged = long.MinValue;
 
-    /// <param name="asks">Of the cluster; null: this node is alone.</param>
+    /// <param name="asks">Asks the other nodes of the cluster; null: this node is alone.</param>
     public SourceLimits(
         ShardActors shards, SourceLimitOptions options, LimitsMetrics metrics, ILoggerFactory log,
         ShardAsks? asks = null)
@@ -67,7 +67,7 @@ public sealed class SourceLimits
     /// <inheritdoc cref="ShardOf(SourceKey)"/>
     public static ShardId ShardOf(string binding, RateKey key) => HomeKey.Of(binding, key).Shard;
 
-    /// <summary>To be told when shards come and go; null: this node is alone.</summary>
+    /// <summary>The listener to tell when shards come and go; null: this node is alone.</summary>
     public IShardResidents? Residents => _peers;
 
     public LogonLimits Logons { get; }
@@ -113,7 +113,7 @@ public sealed class SourceLimits
 
     /// <summary>Counts one message when the window (60 s, sliding) has room for it.</summary>
     /// <param name="binding">Windows of different bindings are different ones.</param>
-    /// <param name="key">Whose message it is.</param>
+    /// <param name="key">The sender that the message counts against.</param>
     /// <param name="perMinute">At least 1.</param>
     public ValueTask<RateVerdict> TakeMessageAsync(string binding, RateKey key, int perMinute)
     {

@@ -4,8 +4,8 @@ namespace MailCluster.Actors.Limits;
 
 /// <summary>What the tables of sources of a node share.</summary>
 /// <param name="Remembered">How much all of them remember.</param>
-/// <param name="Held">By connections of this node.</param>
-/// <param name="Known">By those of other nodes; null: there are none.</param>
+/// <param name="Held">Permits held by connections of this node.</param>
+/// <param name="Known">Permits held at other nodes; null: there are none.</param>
 /// <param name="Freed">Is told of every source that holds less than before.</param>
 internal sealed record SourceParts(
     SourceLimitOptions Options,

@@ -21,7 +21,7 @@ internal static class SourceProtocol
     }
 
     /// <summary>A connection has ended or was not answered; giving back what is not held changes nothing.</summary>
-    /// <param name="IsOfAsk">Whose ask was not answered: what it holds without leave since then stays.</param>
+    /// <param name="IsOfAsk">Undoes an unanswered ask; a permit held without a grant since then stays.</param>
     public sealed record GiveBack(HomeKey Home, Permit Permit, bool IsOfAsk) : Command(Home);
 
     /// <summary>A message wants its place in the window. Answered by a <see cref="RateVerdict"/>.</summary>
@@ -38,7 +38,7 @@ internal static class SourceProtocol
     public sealed record OweTarpit(HomeKey Home) : Command(Home);
 
     /// <summary>Somebody wants to log in. Answered by a <see cref="LogonVerdict"/>.</summary>
-    /// <param name="From">To the home of a name: the source; null to the home of that source.</param>
+    /// <param name="From">The client's source when a name's home is asked; null when the source's is.</param>
     public sealed record JudgeLogon(HomeKey Home, SourceKey? From) : Command(Home), IRefusable
     {
         /// <summary>
@@ -50,6 +50,6 @@ internal static class SourceProtocol
     /// <inheritdoc cref="JudgeLogon"/>
     public sealed record LogonFailed(HomeKey Home, SourceKey? From) : Command(Home);
 
-    /// <summary>To the home of a name: it is known at this source now.</summary>
+    /// <summary>Tells the home of a name that it is known at this source now.</summary>
     public sealed record LogonSucceeded(HomeKey Home, SourceKey From) : Command(Home);
 }

@@ -17,7 +17,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
     private const int SweepsPerIdleTimeout = 8;
 
     /// <summary>
-    /// Who has permits or a window, each with as many windows as there are bindings that it sends by: mostly one.
+    /// Sources with permits or rate windows. Each has a window per binding that it sends by: mostly one.
     /// </summary>
     private readonly Dictionary<HomeKey, BindingCounts[]> _homes = new(parts.Comparer);
 
@@ -198,7 +198,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
         }
     }
 
-    /// <summary>In the order in which they came. Who cannot be answered yet waits once more.</summary>
+    /// <summary>Answers waiting requests in their order. Those that cannot be answered yet wait again.</summary>
     private void GoOn(HomeKey home)
     {
         if (!_waiting.Remove(home, out var waiting))

@@ -4,7 +4,7 @@ namespace MailCluster.Actors.Outbound;
 /// How many messages go to a domain at once: one more with each success, half as many when its hosts take no further
 /// connection or defer a message, and none for the time being when nothing gets through.
 /// </summary>
-/// <param name="most">At once.</param>
+/// <param name="most">Most transfers at once.</param>
 /// <param name="perMinute">0: no limit.</param>
 internal sealed class DomainPace(int most, int perMinute)
 {

@@ -6,7 +6,7 @@ namespace MailCluster.Actors.Outbound;
 /// <summary>Gives forwarded mail a reverse-path of ours, and finds out whose it was when a report comes back.</summary>
 public sealed class ForwardedSenders(SenderRewriting rewriting, AccountDirectory directory)
 {
-    /// <param name="sender">As the wire has it.</param>
+    /// <param name="sender">The reverse-path as written in SMTP.</param>
     /// <param name="forwardedBy">The domain of ours whose alias leads elsewhere.</param>
     /// <exception cref="Storage.StoreUnavailableException">The store cannot be asked.</exception>
     public async ValueTask<string> RewriteAsync(

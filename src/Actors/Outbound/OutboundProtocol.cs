@@ -41,7 +41,7 @@ internal static class OutboundProtocol
     /// <summary>A page of a look through the store; null: it could not be read.</summary>
     public sealed record Looked(LookPage? Page);
 
-    /// <summary>From a domain's actor that has nothing to do.</summary>
+    /// <summary>Sent by a domain's actor that has nothing to do.</summary>
     /// <param name="Heard">How many times it was told of arrivals: when it was told once more, it goes on.</param>
     /// <param name="Next">When something is due again; null: nothing waits.</param>
     /// <param name="RestsUntil">Its hosts are not tried before that; tenants' own routes are.</param>

@@ -7,7 +7,7 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Outbound;
 
-/// <summary>Who sends, as far as it decides about recipients at other hosts.</summary>
+/// <summary>The sending client, as far as it decides about recipients at other hosts.</summary>
 /// <param name="User">Logged in on a binding for users; null: nobody.</param>
 /// <param name="IsTrusted">A host of ours that may send to anybody, in anybody's name.</param>
 public readonly record struct SendingParty(SaslIdentity? User, bool IsTrusted);
@@ -40,8 +40,8 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
             : Elsewhere(TraceHeaders.AddressOf(path), path.Domain!, party.User?.Tenant ?? default);
     }
 
-    /// <summary>For mail of our own, such as reports: to wherever the address is.</summary>
-    /// <param name="address">As the wire has it.</param>
+    /// <summary>Resolves a recipient of our own mail, such as a report, here or at another host.</summary>
+    /// <param name="address">The address as written in SMTP.</param>
     public async ValueTask<RecipientVerdict> AnywhereAsync(
         string address, TenantId tenant, CancellationToken cancellationToken)
     {

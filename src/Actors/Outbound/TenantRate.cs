@@ -7,7 +7,7 @@ namespace MailCluster.Actors.Outbound;
 /// <param name="perMinute">0: no limit.</param>
 internal sealed class TenantRate(SourceLimits? limits, int perMinute)
 {
-    /// <summary>In the place of a binding's name, which has no colon.</summary>
+    /// <summary>Name of the rate window. It cannot clash with a binding's name, which has no colon.</summary>
     private const string Window = "outbound:";
 
     /// <summary>False as well while nobody can say: the message waits a little longer.</summary>

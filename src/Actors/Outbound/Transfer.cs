@@ -10,7 +10,7 @@ namespace MailCluster.Actors.Outbound;
 /// <param name="Sender">The reverse-path as the wire has it; empty: the null one.</param>
 /// <param name="Recipients">At least one, at most 100 (RFC 5321 §4.5.3.1.8).</param>
 /// <param name="Octets">Size of the body as stored, which begins with our Return-Path: line.</param>
-/// <param name="Kind">As the client declared it with BODY=.</param>
+/// <param name="Kind">The body type that the client declared with BODY=.</param>
 /// <param name="IsSmtpUtf8">The client declared SMTPUTF8.</param>
 /// <param name="RequiresTls">Only over verified TLS, to hosts that offer REQUIRETLS (RFC 8689).</param>
 /// <param name="ForwardedBy">As in <see cref="Storage.RemoteCopy"/>.</param>
@@ -30,7 +30,7 @@ public sealed record Transfer(
     string? ForwardedBy = null,
     string? SubmittedBy = null);
 
-/// <param name="Address">As the wire has it.</param>
+/// <param name="Address">The address as written in SMTP.</param>
 /// <param name="OriginalRecipient">As in <see cref="ReportWishes"/>.</param>
 public sealed record TransferRecipient(string Address, NotifyOn Notify, string? OriginalRecipient);
 

@@ -9,7 +9,7 @@ namespace MailCluster.Actors.Runtime;
 /// <summary>Makes the actor systems of a node, all with the same dispatchers, mailboxes, timers and log.</summary>
 public static class NodeActors
 {
-    /// <summary>For <c>Props.WithDispatcher</c>: who tells an idle actor runs its turn at once.</summary>
+    /// <summary>Id of the dispatcher that runs an idle actor's turn at once, on the sender's thread.</summary>
     public const string InlineDispatcher = "mailcluster.inline-dispatcher";
 
     /// <summary>The same for who asks; who tells has the turn run on the pool.</summary>

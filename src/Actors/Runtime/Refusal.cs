@@ -15,7 +15,7 @@ public interface IRefusable
 
 internal static class Refusal
 {
-    /// <summary>For code that is no actor: nobody is the sender.</summary>
+    /// <summary>Answers from code that is no actor, without a sender.</summary>
     public static void Answer(this IActorRef asker, object answer) => asker.Tell(answer, ActorRefs.NoSender);
 
     /// <summary>The task of who asked by <see cref="Question"/> fails with <see cref="AskFailedException"/>.</summary>
@@ -33,7 +33,7 @@ internal static class Refusal
         }
     }
 
-    /// <summary>For <c>PreRestart</c>, which gets the message whose turn failed.</summary>
+    /// <summary>Call from <c>PreRestart</c>, which gets the message whose turn failed.</summary>
     public static void Lost(IActorContext context, object? message) =>
         Lost(NodeSetup.Of(context.System).Metrics, message, AskFailure.Failed, context.Sender);
 }

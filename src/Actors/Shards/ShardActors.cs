@@ -43,7 +43,7 @@ public sealed class ShardActors(ActorSystem system)
     internal void TellAtOnce(ShardId row, object message) =>
         InlineDispatcher.TellAtOnce(Of(ShardGroup.Of(row).Number), message, ActorRefs.NoSender);
 
-    /// <summary>Who is not there has nothing to do with it.</summary>
+    /// <summary>Tells the shard's actor if it runs; does not start it.</summary>
     internal void TellIfStarted(int number, object message) =>
         Volatile.Read(ref _actors[number])?.Tell(message, ActorRefs.NoSender);
 
@@ -52,7 +52,7 @@ public sealed class ShardActors(ActorSystem system)
         where TReply : notnull =>
         Question.AskAsync<TReply>(system, Of(ShardGroup.Of(row).Number), message, deadline);
 
-    /// <summary>By the actor itself, whoever made it.</summary>
+    /// <summary>Called by the shard's actor itself, whoever made it.</summary>
     internal void Started(int number, IActorRef actor)
     {
         lock (_gate)

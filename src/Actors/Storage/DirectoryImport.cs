@@ -5,7 +5,7 @@ namespace MailCluster.Actors.Storage;
 
 /// <summary>Users and aliases of another server. Domains that are not there are made.</summary>
 /// <param name="Tenant">
-/// Whose all domains are; null: the tenant of the first domain, or one of that domain's name when it is new.
+/// Owner of all domains; null: the tenant of the first domain, or one of that domain's name when it is new.
 /// </param>
 public sealed record DirectoryImport(
     string? Tenant, ImmutableArray<ImportedUser> Users, ImmutableArray<ImportedAlias> Aliases)
@@ -25,7 +25,7 @@ public sealed record ImportedUser(
 
 public sealed record ImportedAlias(int Line, string LocalPart, string Domain, ImmutableArray<string> Targets);
 
-/// <param name="Reason">For the administrator.</param>
+/// <param name="Reason">What is wrong, for the administrator.</param>
 public sealed record ImportFault(int Line, string Reason);
 
 /// <summary>What was written, or would be; with faults nothing is.</summary>

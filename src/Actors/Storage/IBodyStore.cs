@@ -23,7 +23,7 @@ public interface IBodyStore
     /// <summary>
     /// Fills <paramref name="destination"/> from the chunks that were staged for a body that is not live yet.
     /// </summary>
-    /// <param name="offset">From the first octet of the first chunk.</param>
+    /// <param name="offset">Counted from the first octet of the first chunk.</param>
     /// <exception cref="StoreUnavailableException">
     /// Not so many octets are staged, or the store cannot be asked.
     /// </exception>

@@ -13,7 +13,7 @@ public sealed record FolderImage(
 
 /// <summary>A mailbox as committed: what its actor starts from.</summary>
 /// <param name="Inbox">The messages of INBOX, ascending by number.</param>
-/// <param name="ForeignUniqueIds">Of INBOX; null: there are none.</param>
+/// <param name="ForeignUniqueIds">Imported unique-ids in INBOX; null: there are none.</param>
 /// <param name="TakenNumbers">Those that foreign unique-ids look like, removed messages' included.</param>
 /// <param name="IsWarned">It has had the notice of its present fullness.</param>
 public sealed record MailboxImage(
@@ -58,8 +58,8 @@ public interface IMailboxStore
     /// </summary>
     ValueTask<MailboxImage?> LoadAsync(MailboxId mailbox, CancellationToken cancellationToken);
 
-    /// <summary>As committed. Throws as <see cref="LoadAsync"/>.</summary>
-    /// <param name="key">Of <see cref="StoreOperation.RecordImport"/>.</param>
+    /// <summary>Looks up a committed import. Throws as <see cref="LoadAsync"/>.</summary>
+    /// <param name="key">The key given to <see cref="StoreOperation.RecordImport"/>.</param>
     /// <param name="foreignUniqueId">Null: it brings none.</param>
     ValueTask<ImportStanding> FindImportAsync(
         MailboxId mailbox, string key, string? foreignUniqueId, CancellationToken cancellationToken);

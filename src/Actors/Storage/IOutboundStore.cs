@@ -5,9 +5,9 @@ namespace MailCluster.Actors.Storage;
 
 /// <summary>A domain elsewhere that took no mail at the last attempt.</summary>
 /// <param name="Domain">As in <see cref="QueueKey.Domain"/>.</param>
-/// <param name="Failures">In a row.</param>
-/// <param name="Since">The first of them.</param>
-/// <param name="Host">That was tried last; empty: none was found.</param>
+/// <param name="Failures">Failed attempts in a row.</param>
+/// <param name="Since">Time of the first of them.</param>
+/// <param name="Host">The host that was tried last; empty: none was found.</param>
 /// <param name="Answer">What it said, or why it could not be asked.</param>
 public sealed record DomainTrouble(
     string Domain, int Failures, DateTimeOffset Since, DateTimeOffset NextAttempt, string Host, string Answer);
@@ -54,7 +54,7 @@ public interface IOutboundStore
 
     ValueTask<DomainTrouble?> FindTroubleAsync(string domain, CancellationToken cancellationToken);
 
-    /// <summary>In the order of names, from behind <paramref name="after"/> (null: from the first).</summary>
+    /// <summary>Lists by name, from behind <paramref name="after"/> (null: from the first).</summary>
     ValueTask<ImmutableArray<DomainTrouble>> ListTroublesAsync(
         string? after, int limit, CancellationToken cancellationToken);
 
@@ -65,7 +65,7 @@ public interface IOutboundStore
         AccountId user, DateTimeOffset now, CancellationToken cancellationToken);
 
     /// <summary>Rows that bear one of these marks; in the order of ids.</summary>
-    /// <param name="user">Who logged in to send them; null: anybody.</param>
+    /// <param name="user">The user who logged in to send them; null: anybody.</param>
     ValueTask<ImmutableArray<SpoolRow>> ListMarkedAsync(
         SpoolMarks marks, string? user, SpoolId after, int limit, CancellationToken cancellationToken);
 }

@@ -4,7 +4,7 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>Whose limits: a customer, a domain, one mailbox by address or number.</summary>
+/// <summary>What limits apply to: a customer, a domain, one mailbox by address or number.</summary>
 public abstract record LimitTarget
 {
     private LimitTarget()
@@ -21,9 +21,9 @@ public abstract record LimitTarget
 }
 
 /// <summary>What the levels above a target and the target itself say; nothing at the levels below it.</summary>
-/// <param name="Name">As it was given when it was made: a tenant's or domain's name, an address.</param>
+/// <param name="Name">The name given at its creation: a tenant's or domain's name, an address.</param>
 /// <param name="Id">Null: of a tenant or domain.</param>
-/// <param name="Total">Of a mailbox whose tenant has such a limit; null: it has none.</param>
+/// <param name="Total">The total limit of a mailbox's tenant; null: it has none.</param>
 public sealed record LimitLevels(
     string Name, MailboxLimits Tenant, MailboxLimits Domain, MailboxLimits Mailbox, MailboxId? Id,
     TenantTotal? Total = null);
@@ -65,14 +65,14 @@ public interface IQuotaStore
     /// </summary>
     ValueTask<long> UsedOctetsAsync(MailboxId mailbox, CancellationToken cancellationToken);
 
-    /// <summary>Of all messages of a tenant as committed: a sum over its mailboxes.</summary>
+    /// <summary>Size of all messages of a tenant as committed: a sum over its mailboxes.</summary>
     ValueTask<long> UsedByTenantAsync(TenantId tenant, CancellationToken cancellationToken);
 
     /// <summary>
     /// Mailboxes in the order of their numbers, from <paramref name="after"/> on, of which at most <paramref
     /// name="limit"/> are looked at. A mailbox without old messages is not named again before it has some.
     /// </summary>
-    /// <param name="presetDays">For those that no level says anything about; null: they keep everything.</param>
+    /// <param name="presetDays">Retention of mailboxes for which no level sets one; null: they keep everything.</param>
     ValueTask<RetentionPage> ListRetentionAsync(
         MailboxId after, int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken);
 

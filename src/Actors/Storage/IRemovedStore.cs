@@ -7,7 +7,7 @@ namespace MailCluster.Actors.Storage;
 /// <summary>What a store keeps of what was removed; the same for both engines.</summary>
 /// <param name="MessagesFor">Zero: a message that is removed is gone.</param>
 /// <param name="AccountsFor">Zero: a user who is removed is gone, with the mailbox.</param>
-/// <param name="OctetsMax">Of removed messages, for each mailbox: beyond it the oldest go.</param>
+/// <param name="OctetsMax">Most octets of removed messages kept per mailbox: beyond it the oldest go.</param>
 public sealed record RemovedKeeping(
     TimeSpan MessagesFor = default, TimeSpan AccountsFor = default, long OctetsMax = 1024 * 1024 * 1024);
 

@@ -17,7 +17,7 @@ public sealed record SigningKey(
 /// <summary>Keys of all domains, the same on all nodes.</summary>
 public interface ISigningKeyStore
 {
-    /// <summary>Of one domain, active or not, newest first; at most 16.</summary>
+    /// <summary>The keys of one domain, active or not, newest first; at most 16.</summary>
     ValueTask<ImmutableArray<SigningKey>> ListAsync(string domain, CancellationToken cancellationToken);
 
     /// <summary>AlreadyExists: the domain has a key of that selector. Conflict: it has 16.</summary>

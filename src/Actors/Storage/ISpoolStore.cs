@@ -6,7 +6,7 @@ namespace MailCluster.Actors.Storage;
 
 /// <summary>Which rows an administrator asks for; what is null is not asked.</summary>
 /// <param name="Recipient">The whole address, letters of ASCII compared without case.</param>
-/// <param name="Domain">Of the recipient, compared the same way.</param>
+/// <param name="Domain">The recipient's domain, compared the same way.</param>
 public sealed record SpoolFilter(MailboxId? Mailbox = null, string? Recipient = null, string? Domain = null)
 {
     /// <summary>

@@ -20,7 +20,7 @@ public enum DmarcAction
 }
 
 /// <summary>What a customer may have, all mailboxes together, and wants done.</summary>
-/// <param name="TotalOctets">Of all messages; null: no limit.</param>
+/// <param name="TotalOctets">Limit on the size of all messages; null: no limit.</param>
 /// <param name="UsersMax">Without the postmaster of each domain; null: no limit.</param>
 /// <param name="HasSearchIndex">See <see cref="CachedText.Words"/>.</param>
 public sealed record TenantTerms(
@@ -29,7 +29,7 @@ public sealed record TenantTerms(
 
 public sealed record TenantState(TenantId Id, string Name, TenantTerms Terms, long Domains);
 
-/// <summary>Of whom use is listed.</summary>
+/// <summary>What a listing of usage covers.</summary>
 public abstract record UsageScope
 {
     private UsageScope()
@@ -47,8 +47,8 @@ public abstract record UsageScope
 }
 
 /// <param name="Name">A tenant's, a domain's, or what stands before a user's @.</param>
-/// <param name="Octets">Of the messages that are there, as stored.</param>
-/// <param name="Traffic">Of the month that was asked for.</param>
+/// <param name="Octets">Size of the messages that are there, as stored.</param>
+/// <param name="Traffic">Traffic in the month that was asked for.</param>
 public sealed record UsageRow(string Name, long Users, long Messages, long Octets, MailTraffic Traffic);
 
 /// <summary>Customers: what they may have and what they use. Names compare by invariant lower case.</summary>
@@ -69,7 +69,7 @@ public interface ITenantStore
     /// </summary>
     Task ForgetWordsAsync(TenantId tenant, CancellationToken cancellationToken);
 
-    /// <summary>In the order of names, from behind <paramref name="after"/>.</summary>
+    /// <summary>Lists tenants by name, from behind <paramref name="after"/>.</summary>
     ValueTask<ImmutableArray<TenantState>> ListAsync(string? after, int limit, CancellationToken cancellationToken);
 
     Task<DirectoryChange> AddAsync(string name, TenantTerms terms, CancellationToken cancellationToken);
@@ -86,7 +86,7 @@ public interface ITenantStore
         TenantId tenant, int limit, CancellationToken cancellationToken);
 
     /// <param name="after">The last name of the page before.</param>
-    /// <param name="month">Whose traffic is meant, such as 202612.</param>
+    /// <param name="month">The month whose traffic is listed, such as 202612.</param>
     ValueTask<ImmutableArray<UsageRow>> ListUsageAsync(
         UsageScope scope, string? after, int month, int limit, CancellationToken cancellationToken);
 }

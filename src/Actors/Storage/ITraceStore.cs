@@ -6,8 +6,8 @@ namespace MailCluster.Actors.Storage;
 /// <summary>Some hundred events of the message trace as they are stored.</summary>
 /// <param name="Id">Begins with the time of the block: <see cref="Tracing.TracePacking.IdOf"/>.</param>
 /// <param name="Events">How many there are.</param>
-/// <param name="Keys">Of <see cref="Shared.Tracing.TraceKeys"/>.</param>
-/// <param name="Octets">As <see cref="Tracing.TracePacking"/> packs them.</param>
+/// <param name="Keys">Search keys, made by <see cref="Shared.Tracing.TraceKeys"/>.</param>
+/// <param name="Octets">The events as <see cref="Tracing.TracePacking"/> packs them.</param>
 public sealed record TraceBlock(long Id, int Events, ReadOnlyMemory<byte> Keys, ReadOnlyMemory<byte> Octets);
 
 public readonly record struct TraceBlockKeys(long Id, int Events, byte[] Keys);
@@ -39,7 +39,7 @@ public interface ITraceStore
     /// Durable when the task completes. A block whose id is there already is that block, which has grown since.
     /// </summary>
     /// <param name="month">Such as 202612.</param>
-    /// <param name="traffic">To be added, each mailbox once; of mailboxes that are gone nothing is noted.</param>
+    /// <param name="traffic">Counts to add, each mailbox once; of mailboxes that are gone nothing is noted.</param>
     /// <exception cref="StoreUnavailableException">Nothing, or all of it, was written.</exception>
     Task WriteAsync(
         ImmutableArray<TraceBlock> blocks, int month, ImmutableArray<KeyValuePair<long, MailTraffic>> traffic,
@@ -51,7 +51,7 @@ public interface ITraceStore
     ValueTask<ImmutableArray<TraceBlockKeys>> ListAsync(
         long from, long before, int limit, CancellationToken cancellationToken);
 
-    /// <summary>In any order; those that have gone meanwhile are left out.</summary>
+    /// <summary>Reads blocks in any order; those that have gone meanwhile are left out.</summary>
     ValueTask<ImmutableArray<TraceBlock>> ReadAsync(ImmutableArray<long> ids, CancellationToken cancellationToken);
 
     /// <summary>

@@ -6,7 +6,7 @@ namespace MailCluster.Actors.Storage;
 
 /// <summary>What was said in MAIL and RCPT about one copy of a message.</summary>
 /// <param name="Sender">The reverse-path; empty for the null one (RFC 5321 §4.5.5).</param>
-/// <param name="Recipient">As RCPT named it, which may be an alias of the mailbox.</param>
+/// <param name="Recipient">The address that RCPT named, which may be an alias of the mailbox.</param>
 /// <param name="AuthenticatedUser">Null: the client was nobody in particular.</param>
 public sealed record SpoolEnvelope(
     string Sender, string Recipient, SmtpBodyKind Body, bool SmtpUtf8, string? AuthenticatedUser)
@@ -50,13 +50,13 @@ public sealed record RemoteCopy(QueueKey Queue, SpoolMarks Marks = SpoolMarks.No
 
 /// <summary>One copy of an acknowledged message that is not in its mailbox, or at the host elsewhere, yet.</summary>
 /// <param name="Mailbox">0 of a copy for a host elsewhere.</param>
-/// <param name="Octets">As stored.</param>
-/// <param name="WireOctets">With every line ended by CRLF.</param>
+/// <param name="Octets">Size as stored.</param>
+/// <param name="WireOctets">Size with every line ended by CRLF.</param>
 /// <param name="Queued">When the message was accepted.</param>
-/// <param name="Attempts">Those that failed.</param>
+/// <param name="Attempts">Number of failed attempts.</param>
 /// <param name="NextAttempt">Null: given up, until an administrator asks for another one.</param>
 /// <param name="LastError">Why the last attempt failed; null before one has.</param>
-/// <param name="Traits">Of its octets.</param>
+/// <param name="Traits">What the message's octets were found to contain.</param>
 public sealed record SpoolRow(
     SpoolId Id,
     MailboxId Mailbox,

@@ -98,7 +98,7 @@ public abstract record StoreOperation
 
     public sealed record RenameFolder(MailboxId Mailbox, FolderId Folder, string Name) : StoreOperation, IFolderWrite;
 
-    /// <summary>With its messages.</summary>
+    /// <summary>Deletes a folder with its messages.</summary>
     public sealed record DeleteFolder(MailboxId Mailbox, FolderId Folder) : StoreOperation, IFolderWrite;
 
     public sealed record Subscribe(MailboxId Mailbox, string Name, bool IsSubscribed) : StoreOperation, IFolderWrite;

@@ -55,7 +55,7 @@ public sealed class MailTrace : IAsyncDisposable
 
     public void Start() => _loop = RunAsync();
 
-    /// <summary>From any thread. Its time is now.</summary>
+    /// <summary>Records an event at the present time; thread-safe.</summary>
     public void Add(in TraceEvent what)
     {
         var now = _time.GetUtcNow();

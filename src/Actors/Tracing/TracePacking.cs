@@ -14,7 +14,7 @@ namespace MailCluster.Actors.Tracing;
 /// </summary>
 public static class TracePacking
 {
-    /// <summary>Of the id: what tells blocks of one millisecond apart. The rest is the time.</summary>
+    /// <summary>Bits of a block's id that tell blocks of one millisecond apart. The rest is the time.</summary>
     private const int SaltBits = 20;
 
     private const int Quality = 1;

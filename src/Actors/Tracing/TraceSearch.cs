@@ -224,7 +224,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
                 _events.Count > limit ? _events[limit - 1].Place : null);
         }
 
-        /// <param name="time">Of events that are older, some may not have been looked at.</param>
+        /// <param name="time">How far back the search is complete; older events may not have been read.</param>
         public TracePage PageDownTo(long time)
         {
             _events.RemoveAll(one => one.Place.Time <= time);

@@ -94,7 +94,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         Member.Homes.Table?.Nodes.Where(node => node.State != NodeState.Down) ?? [];
 
     /// <summary>Finds the database, gets a place in it and keeps that; no shards and no clients yet.</summary>
-    /// <exception cref="Storage.StoreOpenException">With what an administrator has to know.</exception>
+    /// <exception cref="Storage.StoreOpenException">Its message tells the administrator why.</exception>
     public static async Task<ClusterNode> JoinAsync(
         MailClusterOptions options, Foundation foundation, TimeProvider time, CancellationToken cancellationToken)
     {

@@ -38,7 +38,7 @@ internal sealed record ClusterAddress(IPEndPoint Listens, string Advertised, boo
 
     private static string SchemeOf(bool isTls) => isTls ? "ssl.tcp" : "tcp";
 
-    /// <summary>As Akka.Remote writes it: the address of IPv6 in brackets and in its shortest form.</summary>
+    /// <summary>The host as Akka.Remote writes it: an IPv6 address in brackets and in its shortest form.</summary>
     private static string HostOf(string host) => IPAddress.TryParse(host, out var address)
         ? address.GetAddressBytes().Length == 16 ? $"[{address}]" : address.ToString()
         : host;

@@ -44,7 +44,7 @@ internal sealed class FrameQueue(int octetsMax, int framesMax)
     /// <summary>
     /// Asks as long as there are any, then bulk. Null: nothing waits; the next frame wakes the actor.
     /// </summary>
-    /// <param name="room">For bulk only if there is.</param>
+    /// <param name="room">Whether the link has room; bulk frames are taken only then.</param>
     public Pack? Take(bool room, out int octets)
     {
         lock (_gate)

@@ -101,7 +101,7 @@ internal sealed class LinkMetrics
         Count(_framesReceived, _octetsReceived, pack.Bulk, BulkTag);
     }
 
-    /// <param name="reason">Of a closed set, see the instrument.</param>
+    /// <param name="reason">One of the fixed labels that the instrument lists.</param>
     public void FrameRefused(string reason) =>
         _refusedFrames.Add(1, new KeyValuePair<string, object?>("reason", reason));
 

@@ -9,7 +9,7 @@ internal sealed record LinkOptions
     public LinkTlsFiles? Tls { get; init; }
 
     /// <summary>
-    /// Who has sent nothing for so long says that it lives; who has no link yet says Hello as often.
+    /// Silence after which a node sends a heartbeat; also the interval of Hello while there is no link.
     /// </summary>
     public TimeSpan PingInterval { get; init; } = TimeSpan.FromMilliseconds(250);
 
@@ -21,7 +21,7 @@ internal sealed record LinkOptions
     /// </summary>
     public TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>For a connection that is dialled, and for a handshake of TLS on either side.</summary>
+    /// <summary>Time limit for dialling a connection, and for a handshake of TLS on either side.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2.5);
 
     /// <summary>
@@ -48,7 +48,7 @@ internal sealed record LinkOptions
     /// <summary>How long links that are closed on purpose may take to say so.</summary>
     public TimeSpan GoodbyeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>As often and as soon as the lease of nodes asks for.</summary>
+    /// <summary>Options whose intervals and time limits fit the lease of nodes.</summary>
     public static LinkOptions For(TimeSpan lease) => new()
     {
         PingInterval = Least(lease / 10, TimeSpan.FromSeconds(1)),

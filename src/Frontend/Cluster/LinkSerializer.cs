@@ -36,7 +36,7 @@ public sealed class LinkSerializer(ExtendedActorSystem system) : SerializerWithS
 }
 
 /// <summary>
-/// In the place of serializers that make whatever type a peer names: neither writes nor reads anything.
+/// Replaces the serializers that make whatever type a peer names: neither writes nor reads anything.
 /// </summary>
 /// <remarks>Made by Akka by its type name, with the settings of what it replaces if there are any.</remarks>
 public sealed class RefusingSerializer(ExtendedActorSystem system) : Serializer(system)

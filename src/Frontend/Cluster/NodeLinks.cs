@@ -41,13 +41,13 @@ internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
     /// <summary>Peers from which nothing has been heard for a while.</summary>
     public ImmutableArray<NodePeer> Silent => [.. Status.Where(link => link.IsSilent).Select(link => link.Peer)];
 
-    /// <summary>For the systems that are to join: where they listen, and how they are connected.</summary>
+    /// <summary>Setup for actor systems that are to join: where they listen, and how they are connected.</summary>
     public Setup At(ClusterAddress address) => new LinkSetup(address, _around, _credentials);
 
     public void Listen(ILinkListener listener) => _around.Listener = listener;
 
     /// <summary>
-    /// Who this node is from now on, and in which system. The one before has ended, and its links with it.
+    /// Sets this node's identity and actor system. The one before has ended, and its links with it.
     /// </summary>
     public void Join(LinkIdentity self, ActorSystem system)
     {

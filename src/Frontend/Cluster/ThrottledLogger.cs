@@ -16,7 +16,7 @@ public sealed partial class ThrottledLogger : ReceiveActor, IRequiresMessageQueu
     private readonly TimeProvider _time = NodeSetup.Of(Context.System).Time;
     private readonly ILogger _log = NodeSetup.Of(Context.System).Loggers.CreateLogger("Akka");
 
-    /// <summary>As many as Akka has places in its source that say something.</summary>
+    /// <summary>Bounded by the number of log statements in Akka's source.</summary>
     private readonly Dictionary<(Type?, string), long> _said = [];
 
     public ThrottledLogger()

@@ -4,8 +4,8 @@ namespace MailCluster.Actors.Cluster.Wire;
 
 /// <summary>What a node says of itself on its links.</summary>
 /// <param name="Cluster">See <see cref="ClusterTable"/>.</param>
-/// <param name="Name">For logs.</param>
-/// <param name="ProgramVersion">For logs.</param>
+/// <param name="Name">The node's name, for logs.</param>
+/// <param name="ProgramVersion">The program's version, for logs.</param>
 public sealed record LinkIdentity(string Cluster, NodePeer Self, string Name, string ProgramVersion)
 {
     /// <summary>What this program speaks.</summary>

@@ -72,7 +72,7 @@ internal sealed class AutoReplyActor : ReceiveActor, IWithTimers
     private const int MailboxesMax = 100_000;
     private const int WaitingMax = 1000;
 
-    /// <summary>As Sieve's vacation has it by default (RFC 5230 §4.1).</summary>
+    /// <summary>Time between replies to one sender: the default of Sieve's vacation (RFC 5230 §4.1).</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromDays(7);
 
     private static readonly TimeSpan LoadInterval = TimeSpan.FromMinutes(1);
@@ -157,7 +157,7 @@ internal sealed class AutoReplyActor : ReceiveActor, IWithTimers
         public static readonly Load Instance = new();
     }
 
-    /// <param name="Address">By which the message came.</param>
+    /// <param name="Address">The address that the message was sent to.</param>
     /// <param name="Header">The beginning of the message.</param>
     public sealed record Arrived(MailboxId Mailbox, string Sender, string Address, byte[] Header);
 

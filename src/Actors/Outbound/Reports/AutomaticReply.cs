@@ -43,7 +43,7 @@ public static class AutomaticReply
     public static bool IsInForce(AutoReply reply, DateTimeOffset now) =>
         now >= (reply.From ?? DateTimeOffset.MinValue) && now < (reply.Until ?? DateTimeOffset.MaxValue);
 
-    /// <param name="octets">Of the message as stored, or of its header.</param>
+    /// <param name="octets">The message as stored, or its header.</param>
     /// <param name="sender">The reverse-path as the wire has it.</param>
     /// <param name="addresses">The user's own and its aliases.</param>
     public static ReplyHindrance HindranceOf(
@@ -66,9 +66,9 @@ public static class AutomaticReply
     }
 
     /// <param name="octets">As in <see cref="HindranceOf"/>.</param>
-    /// <param name="sender">Of the message, who gets the reply (RFC 3834 §4).</param>
-    /// <param name="address">Of the user.</param>
-    /// <param name="body">Of the reply itself; makes its Message-ID: unique.</param>
+    /// <param name="sender">The message's sender, who gets the reply (RFC 3834 §4).</param>
+    /// <param name="address">The user's address.</param>
+    /// <param name="body">Body id of the reply; makes its Message-ID: unique.</param>
     public static WrittenMessage Write(
         AutoReply reply, ReadOnlySpan<byte> octets, string sender, string address, BodyId body, DateTimeOffset now)
     {

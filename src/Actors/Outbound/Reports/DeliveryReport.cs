@@ -14,7 +14,7 @@ public static class DeliveryReport
     /// <param name="recipients">
     /// At least one: those that <see cref="ReportPolicy.Due"/> gives for one attempt.
     /// </param>
-    /// <param name="body">Of the report itself; makes its Message-ID: unique.</param>
+    /// <param name="body">Body id of the report; makes its Message-ID: unique.</param>
     public static WrittenMessage Write(
         ReportedMessage message, ImmutableArray<ReportedRecipient> recipients, BodyId body, DateTimeOffset now)
     {

@@ -36,7 +36,7 @@ internal static class DeliveryStatus
         return Encoding.UTF8.GetBytes(text.ToString());
     }
 
-    /// <summary>In the order of RFC 3464 §2.3.</summary>
+    /// <summary>Writes a recipient's fields in the order of RFC 3464 §2.3.</summary>
     private static void Write(StringBuilder text, ReportedRecipient recipient, bool isInternational)
     {
         if (recipient.OriginalRecipient is { } original)

@@ -5,7 +5,7 @@ namespace MailCluster.Actors.Outbound.Reports;
 /// <summary>What strangers wrote (replies, addresses, subjects), so that it is text wherever it is put.</summary>
 internal static class ForeignText
 {
-    /// <summary>With a field's name it fits on a line of 998 octets (RFC 5322 §2.1.1).</summary>
+    /// <summary>Longest text: with a field's name it fits on a line of 998 octets (RFC 5322 §2.1.1).</summary>
     public const int OctetsMax = 900;
 
     /// <summary>

@@ -3,7 +3,7 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Outbound.Reports;
 
-/// <summary>Who hears what about his message (RFC 3461 §5.2, §6).</summary>
+/// <summary>Decides which reports a sender gets (RFC 3461 §5.2, §6).</summary>
 public static class ReportPolicy
 {
     /// <summary>

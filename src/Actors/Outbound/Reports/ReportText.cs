@@ -10,7 +10,7 @@ internal static class ReportText
     private const string Indent = "    ";
     private const int LineCharactersMax = 78;
 
-    /// <param name="subject">Of the message; empty: it has none.</param>
+    /// <param name="subject">The message's subject; empty: it has none.</param>
     public static string Subject(ReportedAction gravest, string subject)
     {
         var what = gravest switch

@@ -23,7 +23,7 @@ public enum ReportedAction
 
 /// <summary>What has become of a message for one recipient.</summary>
 /// <param name="Address">
-/// As the wire has it. Of a copy that a user of ours forwards it is his own address: where his mail goes is nobody's
+/// The address as written in SMTP. For a forwarded copy it is our user's own: where his mail goes is nobody's
 /// business (RFC 3464 §4.2).
 /// </param>
 /// <param name="Reply">The last one, of <see cref="Host"/> or of us.</param>
@@ -38,16 +38,16 @@ public sealed record ReportedRecipient(string Address, ReportedAction Action, Re
 
     public DateTimeOffset? LastAttempt { get; init; }
 
-    /// <summary>Of a delayed one; null: not said.</summary>
+    /// <summary>When attempts at a delayed copy end; null: not said.</summary>
     public DateTimeOffset? TriedUntil { get; init; }
 }
 
 /// <summary>The message that a report is about.</summary>
-/// <param name="HostName">Ours.</param>
-/// <param name="QueueId">As the client was told at the end of its data.</param>
+/// <param name="HostName">Our host name.</param>
+/// <param name="QueueId">The id that the client was told at the end of its data.</param>
 /// <param name="Sender">The reverse-path as the wire has it; never the null one.</param>
 /// <param name="Octets">
-/// Of the message as stored: all of them, or at least its header. More than <see cref="ReturnedMessage.OctetsMax"/> are
+/// The stored message: all its octets, or at least its header. More than <see cref="ReturnedMessage.OctetsMax"/> are
 /// of no use.
 /// </param>
 /// <param name="IsWhole"><paramref name="Octets"/> are all there are.</param>

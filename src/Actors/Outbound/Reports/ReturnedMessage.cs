@@ -8,7 +8,7 @@ namespace MailCluster.Actors.Outbound.Reports;
 public static class ReturnedMessage
 {
     /// <summary>
-    /// Of a message that comes back whole: enough for a letter to be sent again, not for its attachments. RFC 3461 §6.2
+    /// Largest message returned whole: enough for a letter to be sent again, not for its attachments. RFC 3461 §6.2
     /// leaves the size to us.
     /// </summary>
     public const int OctetsMax = 256 * 1024;

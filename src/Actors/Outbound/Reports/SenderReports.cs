@@ -13,12 +13,12 @@ namespace MailCluster.Actors.Outbound.Reports;
 /// Writes what a sender is to hear and finds where he is, at one of our mailboxes or elsewhere: rows of the spool like
 /// any, committed with what they report, so that there is one report whatever crashes.
 /// </summary>
-/// <param name="hostName">Ours.</param>
+/// <param name="hostName">Our host name.</param>
 public sealed class SenderReports(
     RecipientRoutes routes, IBodyStore bodies, ISpoolStore spool, string hostName, OutboundOptions options,
     OutboundMetrics metrics, TimeProvider time, ILoggerFactory log)
 {
-    /// <summary>Of a message that comes back: with it a report fits into the head of a body.</summary>
+    /// <summary>Most octets of a message that are returned, so that a report fits into the head of a body.</summary>
     private const int ReturnedOctetsMax = 40 * 1024;
 
     /// <summary>When the parts had to be encoded and did not fit.</summary>
@@ -26,7 +26,7 @@ public sealed class SenderReports(
 
     private readonly ILogger _log = log.CreateLogger("MailCluster.Outbound");
 
-    /// <param name="copies">Of one message.</param>
+    /// <param name="copies">Copies of one message.</param>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     internal async ValueTask<ReportMail> WriteAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
     {
@@ -80,7 +80,7 @@ public sealed class SenderReports(
     }
 
     /// <summary>An automatic reply, from the null sender; none when nobody is there to read it.</summary>
-    /// <param name="header">Of the message that is answered.</param>
+    /// <param name="header">Header of the message that is answered.</param>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     internal async ValueTask<ReportMail> AnswerAsync(
         AutoReply reply, ReadOnlyMemory<byte> header, string sender, string address, DateTimeOffset now)
@@ -146,7 +146,7 @@ public sealed class SenderReports(
         }
     }
 
-    /// <summary>From the null sender, so that nobody answers it.</summary>
+    /// <summary>Makes the rows of mail from the null sender, so that nobody answers it.</summary>
     private ReportMail MailOf(
         WrittenMessage mail, BodyId body, RecipientVerdict.Local to, DateTimeOffset now,
         SpoolMarks marks = SpoolMarks.None)

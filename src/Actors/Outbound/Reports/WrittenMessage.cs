@@ -13,12 +13,12 @@ namespace MailCluster.Actors.Outbound.Reports;
 /// (RFC 3834 §3.3, RFC 3461 §6.1).
 /// </summary>
 /// <param name="Recipient">Whom it goes to, as the wire has it.</param>
-/// <param name="Octets">With "Return-Path: &lt;&gt;" before all.</param>
-/// <param name="Body">For BODY= of MAIL.</param>
+/// <param name="Octets">The message, beginning with "Return-Path: &lt;&gt;".</param>
+/// <param name="Body">Value for BODY= of MAIL.</param>
 /// <param name="IsSmtpUtf8">MAIL needs SMTPUTF8: there is UTF-8 in its addresses, and so in its header.</param>
 public sealed record WrittenMessage(string Recipient, byte[] Octets, SmtpBodyKind Body, bool IsSmtpUtf8)
 {
-    /// <summary>Of References:, which grows with every answer.</summary>
+    /// <summary>Most ids kept in References:, which grows with every answer.</summary>
     private const int ReferencesMax = 20;
 
     private const int MessageIdCharactersMax = 250;

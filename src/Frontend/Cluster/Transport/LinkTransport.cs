@@ -32,7 +32,7 @@ internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposab
     private Address _local = Address.AllSystems;
     private int _inbound;
 
-    /// <summary>As Akka calls it.</summary>
+    /// <summary>The constructor that Akka calls by reflection.</summary>
     public LinkTransport(ActorSystem system, Config config)
     {
         (System, Config) = (system, config);
@@ -128,7 +128,7 @@ internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposab
         return new NetworkStream(socket, ownsSocket: true);
     }
 
-    /// <summary>For one connection until it is there.</summary>
+    /// <summary>Time limit for setting up one connection.</summary>
     private CancellationTokenSource Patience()
     {
         var patience = CancellationTokenSource.CreateLinkedTokenSource(_ending);

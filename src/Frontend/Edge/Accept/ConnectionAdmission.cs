@@ -11,7 +11,7 @@ internal readonly record struct ConnectionPlace(
     ConnectionRefusal? Refusal, bool IsInBinding, bool HasPermit, bool IsOwing);
 
 /// <summary>
-/// Who is let in: what this node can tell by itself first, then one ask to the home of the source (I6). Places
+/// Admits connections: this node's own checks first, then one ask to the home of the source (I6). Places
 /// are per node, counts of a source are over all nodes.
 /// </summary>
 internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch resources, NodeStatus status)

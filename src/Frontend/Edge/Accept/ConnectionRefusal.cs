@@ -9,7 +9,7 @@ internal enum ConnectionRefusal
     /// <summary>The node drains (OXSMTP-EV-13).</summary>
     Draining,
 
-    /// <summary>In BlockedIPRanges of a gateway (OXSMTP-EV-17).</summary>
+    /// <summary>The source is in BlockedIPRanges of a gateway (OXSMTP-EV-17).</summary>
     Blocked,
 
     /// <summary>Outside of RemoteIPRanges (OXSMTP-EV-14).</summary>

@@ -8,7 +8,7 @@ namespace MailCluster.Frontend.Edge.Accept;
 /// </summary>
 internal sealed class FirstTurns(EdgeMetrics metrics)
 {
-    /// <summary>Of so many turns in a row one is a stranger's even if users wait: who was let in is served.</summary>
+    /// <summary>One turn in this many goes to a stranger even if users wait, so that strangers never starve.</summary>
     private const int StrangersShare = 4;
 
     private readonly Queue<Waiting> _users = [];
@@ -28,7 +28,7 @@ internal sealed class FirstTurns(EdgeMetrics metrics)
     public long Age(bool isStranger, long now) =>
         (isStranger ? _strangers : _users).TryPeek(out var first) ? now - first.Since : 0;
 
-    /// <summary>Who is to be let in next, outside of any lock; null: none waits.</summary>
+    /// <summary>Takes the connection to let in next, outside of any lock; null: none waits.</summary>
     public Waiting? TakeNext()
     {
         var isStranger = _users.Count == 0 || ++_turns % StrangersShare == 0;

@@ -35,7 +35,7 @@ internal sealed class MailAccept : IConnectionListener
     private static readonly TimeSpan ComplaintInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Who lets a client in also takes it through the edge's graph, and greets it: no other thread is woken for that.
+    /// The thread that lets a client in also takes it through the edge's graph and greets it: no other is woken.
     /// </summary>
     private readonly Channel<Socket> _accepted = Channel.CreateBounded<Socket>(
         new BoundedChannelOptions(AcceptedMax) { SingleReader = true, AllowSynchronousContinuations = true });

@@ -98,7 +98,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Who is turned away just now and why, for /health/ready; null: nobody is.</summary>
+    /// <summary>Which clients are turned away just now and why, for /health/ready; null: none.</summary>
     public string? Why => (Judge(isStranger: true), Judge(isStranger: false)) switch
     {
         (_, not ShedReason.None) => $"new connections are turned away: {Cause(ShedReason.Turn)}",

@@ -65,7 +65,7 @@ internal sealed record SourceRules
     /// places can be taken.
     /// </summary>
     /// <param name="max">Places of the binding on this node; null: no limit, and then no share of it.</param>
-    /// <param name="taken">Of them, before the new connection.</param>
+    /// <param name="taken">Places in use before the new connection.</param>
     public int LimitWith(int? max, int taken)
     {
         var limit = PerSource ?? int.MaxValue;

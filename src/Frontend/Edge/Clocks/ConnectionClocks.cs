@@ -25,7 +25,7 @@ internal enum DueNow
 /// <see cref="Next"/> only. Time is handed in, in milliseconds of <see cref="IdleClock"/>.
 /// </summary>
 /// <param name="started">Now.</param>
-/// <param name="whole">From the start, whatever flows (OXSMTP-EV-01); null: no limit.</param>
+/// <param name="whole">Longest life of the connection, busy or not (OXSMTP-EV-01); null: no limit.</param>
 internal sealed class ConnectionClocks(long started, TimeSpan? whole)
 {
     /// <summary>After a time-out the last line may take this long to leave; then the socket is reset.</summary>
@@ -97,7 +97,7 @@ internal sealed class ConnectionClocks(long started, TimeSpan? whole)
     /// <summary>A message is being committed: the client is not cut off before its answer (I1).</summary>
     public void BeginCommit() => _isCommitting = true;
 
-    /// <summary>From now on a last line has its time.</summary>
+    /// <summary>The commit is over: the time allowed for a last line starts now.</summary>
     public void EndCommit(long now)
     {
         _isCommitting = false;
