@@ -194,7 +194,7 @@ public sealed class AccountDirectory : IDisposable
         };
     }
 
-    /// <param name="alias">That leads to them: they are its tenant's.</param>
+    /// <param name="alias">The alias that leads to them; they count for its tenant.</param>
     private async ValueTask<ImmutableArray<RemoteTarget>> TargetsAsync(
         AddressName alias, IReadOnlyList<string> addresses, CancellationToken cancellationToken)
     {

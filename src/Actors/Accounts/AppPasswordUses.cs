@@ -15,7 +15,7 @@ public sealed class AppPasswordUses(IPasswordStore store, AccountOptions options
     private readonly BoundedCache<(AccountId Account, int Number), bool> _noted =
         new(options.PasswordCacheEntries, Interval, time);
 
-    /// <summary>After a login. Nobody waits for it: when the store is away, the next login tries again.</summary>
+    /// <summary>Records a login in the background: when the store is away, the next login tries again.</summary>
     public void Note(SaslIdentity identity)
     {
         if (identity.AppPassword is { } number && !_noted.TryGet((identity.Account, number), out _))

@@ -38,7 +38,7 @@ public sealed class UsersWithoutKeys : IDisposable
         return names.Count > 0 && (users is null || names.Count >= NamesMax || users.Overlaps(names));
     }
 
-    /// <summary>Before clients are served.</summary>
+    /// <summary>Call before clients are served.</summary>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     public async Task LoadAsync(CancellationToken cancellationToken) =>
         _names = (await _store.ListWithoutKeysAsync(NamesMax, cancellationToken))

@@ -183,7 +183,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// Until the lease is lost, Akka has ended the system or the others are out of reach. False: the node ends.
+    /// Runs until the lease is lost, Akka has ended the system or the others are out of reach. False: the node ends.
     /// </summary>
     private async Task<bool> IsGivenUpAsync(HeldLease held, IClusterSystem system)
     {

@@ -10,7 +10,7 @@ internal sealed class HomeWaits(ActorSystem system, IShardHomes homes, int most)
     private readonly Lock _gate = new();
     private readonly List<Wait> _waits = [];
 
-    /// <summary>Until the home is another one than was seen, it is linked anew, or the time is over.</summary>
+    /// <summary>Waits until the shard's home changes, it is linked anew, or the time is over.</summary>
     /// <exception cref="AskFailedException">Too many wait already, or the node ends.</exception>
     public async ValueTask UntilAsync(ShardId shard, ShardHome seen, TimeSpan time)
     {

@@ -37,7 +37,7 @@ public interface INodeLinks
     /// <summary>Sets the nodes to link to and drops other links; called whenever the table changes.</summary>
     void Expect(ImmutableArray<NodeRow> others);
 
-    /// <summary>Before the first <see cref="Expect"/>; once.</summary>
+    /// <summary>Call once, before the first <see cref="Expect"/>.</summary>
     void Listen(ILinkListener listener);
 }
 
@@ -49,7 +49,7 @@ public interface ILinkListener
     /// <param name="wireVersion">The newest that both speak.</param>
     void Up(NodePeer peer, int wireVersion);
 
-    /// <summary>After the last <see cref="Received"/> of that link.</summary>
+    /// <summary>Called after the last <see cref="Received"/> of that link.</summary>
     void Down(NodePeer peer);
 
     /// <param name="frame">Only for the time of the call.</param>

@@ -16,7 +16,7 @@ public sealed record MembershipOptions
 
     public TimeSpan PollEvery => LeaseDuration / 5;
 
-    /// <summary>Before the end of the lease that a node stops serving: 0.4 s of 2.5 s.</summary>
+    /// <summary>How long before the end of its lease a node stops serving: 0.4 s of 2.5 s.</summary>
     internal TimeSpan Margin => LeaseDuration * 0.16;
 
     /// <summary>What a renewal may take: two can stay without an answer and the third still be in time.</summary>

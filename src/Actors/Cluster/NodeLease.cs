@@ -44,7 +44,7 @@ internal sealed class NodeLease
     public bool IsSteady => IsGood && Volatile.Read(ref _steadySince) is var since and not Never
         && _parts.Time.GetElapsedTime(since) >= _parts.Options.LeaseDuration;
 
-    /// <summary>Until this node stops serving; negative: since.</summary>
+    /// <summary>Time until this node stops serving; negative once it has.</summary>
     public TimeSpan Left => _parts.Time.GetElapsedTime(_parts.Time.GetTimestamp(), Volatile.Read(ref _until));
 
     /// <summary>This incarnation serves nothing any more. For good.</summary>

@@ -66,7 +66,7 @@ public sealed class ShardAsks : ILinkListener
 
     internal ILogger Log => _log;
 
-    /// <summary>Before the first link; one handler for each kind. It returns soon and answers when it can.</summary>
+    /// <summary>Sets a kind's handler, before the first link. It must return soon and may answer later.</summary>
     public void Handle(Envelope.BodyOneofCase kind, Action<RemoteAsk> handler) => _handlers[(int)kind] = handler;
 
     /// <summary>As <see cref="Handle"/>; what it throws is the answer.</summary>
@@ -181,7 +181,7 @@ public sealed class ShardAsks : ILinkListener
         return isSent;
     }
 
-    /// <summary>Until the shard's home is another one than was seen, at most so long.</summary>
+    /// <summary>Waits until the shard's home changes or the time is over.</summary>
     /// <exception cref="AskFailedException">Too many wait already, or the node ends.</exception>
     internal ValueTask UntilChangedAsync(ShardId shard, ShardHome seen, TimeSpan time) =>
         _waits.UntilAsync(shard, seen, time);

@@ -32,7 +32,7 @@ internal sealed class ShardClaims
     /// <summary>Null: the rows are not this node's under this lease.</summary>
     public ShardTenure? Find(ShardGroup group) => _homes.Find(group, _lease);
 
-    /// <summary>Until this node has the rows; false: nobody wants them here any more, or its lease is lost.</summary>
+    /// <summary>Claims the rows for this node; false: they are no longer wanted here, or its lease is lost.</summary>
     /// <param name="lost">Told when the database says that the rows are another's all the same.</param>
     public async Task<bool> TakeAsync(ShardGroup group, Action<Exception>? lost, Func<bool> isWanted)
     {

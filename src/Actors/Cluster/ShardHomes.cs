@@ -42,7 +42,7 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
             : home with { Kind = HomeKind.Unknown };
     }
 
-    /// <summary>Before the first shard comes.</summary>
+    /// <summary>Sets the listener for shards that come and go; call before the first comes.</summary>
     public void House(IShardResidents residents)
     {
         lock (_gate)

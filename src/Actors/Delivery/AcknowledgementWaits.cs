@@ -29,7 +29,7 @@ internal sealed class AcknowledgementWaits(int most, TimeProvider time)
 
     public int Count => Volatile.Read(ref _count);
 
-    /// <summary>Before the rows are committed, so that no delivery is missed. Null at the bound.</summary>
+    /// <summary>Call before the rows are committed, so that no delivery is missed. Null at the bound.</summary>
     public Wait? TryBegin(ImmutableArray<SpoolRow> rows)
     {
         if (Interlocked.Increment(ref _count) > most)

@@ -82,7 +82,7 @@ internal sealed class SpoolCourier(
 
     public void ReadFailed(Exception failure) => DeliveryLog.SpoolNotRead(log, failure);
 
-    /// <summary>Its home visits it.</summary>
+    /// <summary>Result for a mailbox whose home is another node, which delivers to it.</summary>
     private SpoolProtocol.Visited Elsewhere(MailboxId mailbox) => new(mailbox, VisitEnd.Failed, options.SweepInterval);
 
     /// <summary>Rows that had arrived before this node was told who waits for them.</summary>

@@ -42,14 +42,14 @@ public sealed record SpoolOptions
     /// <summary>Rows in one tell to another node. Default 1024: at most 20 KiB.</summary>
     public int RowsPerTell { get; init; } = 1024;
 
-    /// <summary>After the first attempt that failed; doubles with each further one. Default 1 s.</summary>
+    /// <summary>Pause after the first failed attempt; doubles with each further one. Default 1 s.</summary>
     public TimeSpan MinBackoff { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Where the doubling ends. Default 5 minutes: a mailbox that is mended is found within that.</summary>
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// After it a failed attempt is the last one. Default 5 days (RFC 5321 §4.5.4.1).
+    /// Age at which a failed attempt is the last one. Default 5 days (RFC 5321 §4.5.4.1).
     /// </summary>
     public TimeSpan Lifetime { get; init; } = TimeSpan.FromDays(5);
 

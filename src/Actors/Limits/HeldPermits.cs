@@ -92,7 +92,7 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
         }
     }
 
-    /// <summary>Before another node is asked.</summary>
+    /// <summary>Notes a pending permit; call before another node is asked for it.</summary>
     public void Ask(HomeKey source, string binding, long connection, NodePeer home)
     {
         lock (Gate)

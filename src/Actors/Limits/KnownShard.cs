@@ -45,7 +45,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
 
     public KnownSource? Find(HomeKey source) => _sources.GetValueOrDefault(source);
 
-    /// <summary>Its actor is woken when the standing is another.</summary>
+    /// <summary>Has the source's actor woken when its shard's standing changes.</summary>
     public void Wait(HomeKey source)
     {
         if ((_waitingSet ??= new(comparer)).Add(source))
@@ -164,7 +164,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
         }
     }
 
-    /// <summary>Its lease has ended.</summary>
+    /// <summary>Drops the permits of a node whose lease has ended.</summary>
     public void RemoveNode(NodePeer holder, List<HomeKey> freed)
     {
         RemoveBefore(holder, long.MaxValue, freed);

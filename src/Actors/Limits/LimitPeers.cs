@@ -36,7 +36,7 @@ internal sealed class LimitPeers : IShardResidents
 
     public ShardAsks Asks => _asks;
 
-    /// <summary>Before the first link.</summary>
+    /// <summary>Call before the first link is up.</summary>
     public void Start()
     {
         _courier = _asks.System.ActorOf(

@@ -19,7 +19,7 @@ public sealed class LogonLimits
         ShardActors shards, LimitPeers? peers, TimeSpan deadline, LimitsMetrics metrics) =>
         (_shards, _peers, _deadline, _metrics) = (shards, peers, deadline, metrics);
 
-    /// <summary>Before a password is checked. A home that does not answer in time holds nobody up.</summary>
+    /// <summary>Call before a password is checked. A home that does not answer in time holds nobody up.</summary>
     /// <param name="name">Null: the mechanism has not told it yet, and the source alone counts.</param>
     public async ValueTask<LogonVerdict> JudgeAsync(LogonName? name, SourceKey source)
     {

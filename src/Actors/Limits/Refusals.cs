@@ -25,7 +25,7 @@ internal sealed class Refusals(SourceLimitOptions options, TimeProvider time, Ho
     /// <summary>Read before an ask, for <see cref="Add"/>: tells whether something was given back since.</summary>
     public long Freed(HomeKey source) => Volatile.Read(ref StripeOf(source));
 
-    /// <summary>After the home was told, so that an ask which comes later finds the place free.</summary>
+    /// <summary>Call after the home was told, so that an ask which comes later finds the place free.</summary>
     public void Free(HomeKey source) => Interlocked.Increment(ref StripeOf(source));
 
     /// <summary>True: an ask would be refused. One with a higher limit than was refused might not be.</summary>

@@ -9,7 +9,7 @@ public sealed record OutboundOptions
     public bool IsOn { get; init; }
 
     /// <summary>
-    /// After the first attempt that failed; doubles with each further one. Default 5 minutes: most hosts that put a
+    /// Pause after the first failed attempt; doubles with each further one. Default 5 minutes: most hosts that put a
     /// stranger off take him then.
     /// </summary>
     public TimeSpan MinBackoff { get; init; } = TimeSpan.FromMinutes(5);
@@ -18,12 +18,12 @@ public sealed record OutboundOptions
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromHours(2);
 
     /// <summary>
-    /// After it a failed attempt is the last one, and the message goes back. Default 5 days (RFC 5321 §4.5.4.1).
+    /// Age at which a failed attempt is the last, and the message goes back. Default 5 days (RFC 5321 §4.5.4.1).
     /// </summary>
     public TimeSpan Lifetime { get; init; } = TimeSpan.FromDays(5);
 
     /// <summary>
-    /// After it a failed attempt has the sender told, once, that the message is late. Default 4 hours; 0: never.
+    /// Age at which a failed attempt has the sender told, once, that the message is late. Default 4 hours; 0: never.
     /// </summary>
     public TimeSpan DelayNotice { get; init; } = TimeSpan.FromHours(4);
 

@@ -35,7 +35,7 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
 
     public bool IsReading { get; private set; }
 
-    /// <summary>Until then the tenant sends as much as it may, to this domain or others.</summary>
+    /// <summary>The tenant has reached a limit: nothing of this queue is sent before this time.</summary>
     public DateTimeOffset RestsUntil { get; set; }
 
     /// <summary>Nothing of it is waiting here or under way.</summary>

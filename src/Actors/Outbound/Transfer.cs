@@ -66,7 +66,7 @@ public abstract record TransferEnd
     }
 
     /// <summary>A host has answered for each recipient, in the order of the transfer.</summary>
-    /// <param name="Host">Its name.</param>
+    /// <param name="Host">The name of the host that answered.</param>
     /// <param name="PassesReportsOn">It offers DSN: reports of success are its duty (RFC 3461 §5.2.1).</param>
     public sealed record Answered(string Host, ImmutableArray<RecipientEnd> Recipients, bool PassesReportsOn)
         : TransferEnd;
@@ -74,7 +74,7 @@ public abstract record TransferEnd
     /// <summary>
     /// No host of the domain could be spoken to, or none takes any mail now: whatever waits for the domain rests.
     /// </summary>
-    /// <param name="Host">That was tried last; empty: none was found.</param>
+    /// <param name="Host">The host that was tried last; empty: none was found.</param>
     public sealed record Unreachable(string Host, RemoteReply Reply) : TransferEnd;
 
     /// <summary>

@@ -297,7 +297,7 @@ public sealed class MailTrace : IAsyncDisposable
 
     /// <param name="Closed">How many of the blocks are full and done with once they are written.</param>
     /// <param name="Grown">The one that is not, and has so many events in this batch.</param>
-    /// <param name="Events">That were not written before.</param>
+    /// <param name="Events">Events that were not written before.</param>
     private readonly record struct Batch(
         ImmutableArray<TraceBlock> Blocks, Dictionary<long, MailTraffic> Traffic, int Closed, Block? Grown,
         int GrownTo, int Events);

@@ -9,7 +9,7 @@ namespace MailCluster.Frontend.Cluster;
 /// Frames for one peer, serialised already, that Akka has not got yet: its own buffer has no bound. Any thread appends,
 /// the link's actor takes.
 /// </summary>
-/// <param name="octetsMax">That wait, in each lane.</param>
+/// <param name="octetsMax">Most octets that may wait in each lane.</param>
 internal sealed class FrameQueue(int octetsMax, int framesMax)
 {
     /// <summary>A pack goes when it has so much; its last frame may make it twice as large.</summary>

@@ -19,7 +19,7 @@ internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposab
     /// on.</summary>
     private const int InboundMax = 1024;
 
-    /// <summary>After the system has run out of sockets or memory for one.</summary>
+    /// <summary>Pause in accepting after the system has run out of sockets or memory.</summary>
     private static readonly TimeSpan s_acceptPause = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<LinkConnection, bool> _connections = new();

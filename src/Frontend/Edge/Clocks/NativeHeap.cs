@@ -12,7 +12,7 @@ internal static class NativeHeap
     // malloc.h of glibc.
     private const int ArenaMax = -8;
 
-    /// <summary>Before the first connection: one arena for four cores.</summary>
+    /// <summary>Limits malloc to one arena per four cores; call before the first connection.</summary>
     public static void Limit() => Call(static () => MallOpt(ArenaMax, Math.Max(1, Environment.ProcessorCount / 4)));
 
     /// <summary>Gives whole free pages back to the system.</summary>
