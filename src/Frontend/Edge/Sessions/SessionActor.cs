@@ -10,10 +10,10 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// Owns one connection: reads lines, has the protocol's driver answer them, and does what its effects need. Whatever it
 /// waits for comes as a message, one thing at a time, so nothing here is locked and no turn waits. Replies of a
 /// pipelined batch leave in one flush, or earlier when they fill a pipe; nothing is read while the client does not take
-/// its replies. Its phases are <see cref="Receive(object)"/>, Handshaking, Serving and Closed.
+/// its replies.
 /// </summary>
 #pragma warning disable CA1001 // Akka ends an actor by PostStop, and that disposes what it owns.
-internal sealed class SessionActor : ActorBase, ISessionTurns
+internal sealed class SessionActor : UntypedActor, ISessionTurns
 #pragma warning restore CA1001
 {
     /// <summary>How long an idle client outside a transaction is left alone once the node drains.</summary>
@@ -35,6 +35,7 @@ internal sealed class SessionActor : ActorBase, ISessionTurns
     private CancellationTokenSource? _hurry;
     private CancellationTokenRegistration _gone;
     private ConnectionEndReason? _ended;
+    private SessionPhase _phase;
     private bool _isDraining;
 
     /// <summary>The first turn is over. It runs on the accepting thread, so it takes no input.</summary>
@@ -51,11 +52,25 @@ internal sealed class SessionActor : ActorBase, ISessionTurns
     ClientConnection ISessionTurns.Connection => _connection;
 
     /// <summary>In every phase a turn handles its message, then works on until it has to wait.</summary>
-    protected override bool AroundReceive(Receive receive, object message)
+    protected override void OnReceive(object message)
     {
         try
         {
-            receive(message);
+            switch (_phase)
+            {
+                case SessionPhase.Unconnected when message is Serve serve:
+                    Begin(serve);
+                    break;
+                case SessionPhase.Handshaking:
+                    WhileConnected(message);
+                    break;
+                case SessionPhase.Serving:
+                    Serving(message);
+                    break;
+                case SessionPhase.Closed:
+                    return;
+            }
+
             GoOn();
             _isGreeted = true;
         }
@@ -69,9 +84,6 @@ internal sealed class SessionActor : ActorBase, ISessionTurns
             EdgeLog.ConnectionFault(_services.Log, _binding.Edge.Name, e);
             SayFault();
         }
-
-        // A signal that the phase has no use for is out of date, not unhandled.
-        return true;
     }
 
     /// <summary>The one place where a session ends, whatever the reason.</summary>
@@ -87,10 +99,9 @@ internal sealed class SessionActor : ActorBase, ISessionTurns
         }
     }
 
-    /// <summary>The first phase: waiting for its connection.</summary>
-    protected override bool Receive(object message)
+    private void Begin(Serve serve)
     {
-        (_connection, _binding) = (Serve)message;
+        (_connection, _binding) = serve;
         _connection.BelongTo(Self);
         if (_binding.Edge.Tls == BindingTls.Implicit)
         {
@@ -98,61 +109,56 @@ internal sealed class SessionActor : ActorBase, ISessionTurns
         }
         else
         {
-            Become(Serving);
+            Become(SessionPhase.Serving);
             Greet();
         }
-
-        return true;
     }
 
-    /// <summary>TLS has the socket, before the greeting or after STARTTLS: no input is taken.</summary>
-    private bool Handshaking(object message) => WhileConnected(message);
-
-    private bool Serving(object message)
+    private void Serving(object message)
     {
         switch (message)
         {
             case Signal signal when signal == Signal.Readable:
                 Take(_awaited.TakeInput());
-                return true;
+                break;
             case Signal signal when signal == Signal.News && _awaited.Now == Waiting.ForInput:
                 _driver!.Woken();
                 _connection.Input.CancelPendingRead();
-                return true;
+                break;
             case Signal signal when signal == Signal.Gone && _awaited.Now == Waiting.ForTime:
                 Close(ConnectionEndReason.ClientClosed);
-                return true;
+                break;
             default:
-                return WhileConnected(message);
+                WhileConnected(message);
+                break;
         }
     }
 
-    private static bool Closed(object message) => false;
-
-    private bool WhileConnected(object message)
+    /// <summary>What is handled both during a handshake and while serving.</summary>
+    private void WhileConnected(object message)
     {
         switch (message)
         {
             case Signal signal when signal == Signal.Answered:
                 _awaited.Resume();
-                return true;
+                break;
             case Signal signal when signal == Signal.Clock:
                 LookAtClocks();
-                return true;
+                break;
             case Signal signal when signal == Signal.News:
                 _driver?.Woken();
-                return true;
+                break;
             case Signal signal when signal == Signal.Drain:
                 Drain();
-                return true;
+                break;
             case SessionEnd end:
                 _connection.Expire(end.Why);
                 Interrupt();
-                return true;
-            default:
-                return false;
+                break;
         }
     }
+
+    private void Become(SessionPhase phase) => _phase = phase;
 
     private void Greet()
     {
@@ -355,7 +361,7 @@ internal sealed class SessionActor : ActorBase, ISessionTurns
 
     private void Handshake(Action then)
     {
-        Become(Handshaking);
+        Become(SessionPhase.Handshaking);
         var hurry = _hurry = new();
         if (_connection.Expired is not null)
         {
@@ -364,7 +370,7 @@ internal sealed class SessionActor : ActorBase, ISessionTurns
 
         _awaited.For(Waiting.ForHandshake, _connection.HandshakeAsync(_services.Certificates, hurry.Token), tls =>
         {
-            Become(Serving);
+            Become(SessionPhase.Serving);
             hurry.Dispose();
             _hurry = null;
             _services.Metrics.Handshake(tls is not null);
@@ -486,7 +492,7 @@ internal sealed class SessionActor : ActorBase, ISessionTurns
     {
         _ended ??= reason;
         _awaited.End();
-        Become(Closed);
+        Become(SessionPhase.Closed);
         Context.Stop(Self);
     }
 }
