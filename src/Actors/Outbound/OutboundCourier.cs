@@ -187,7 +187,8 @@ internal sealed class OutboundCourier(
         if (options.DelayNotice > TimeSpan.Zero)
         {
             await TellOfLateAsync(
-                domain, now - options.DelayNotice, SpoolMarks.DelayTold | SpoolMarks.Failed, unreachable, isOver: false);
+                domain, now - options.DelayNotice, SpoolMarks.DelayTold | SpoolMarks.Failed, unreachable,
+                isOver: false);
         }
 
         return next;
