@@ -41,6 +41,16 @@ internal static class Tool
     public static ToolResult Try(string program, string? input, params string[] arguments) =>
         Try(new ProcessStartInfo(program, arguments), input);
 
+    /// <summary>For programs that read or write files in their user's home directory.</summary>
+    public static ToolResult TryInHome(string program, string home, params string[] arguments)
+    {
+        ProcessStartInfo start = new(program, arguments);
+        start.Environment["HOME"] = home;
+        start.Environment["FETCHMAILHOME"] = home;
+        start.Environment["TERM"] = "dumb";
+        return Try(start, "");
+    }
+
     public static ToolResult Try(ProcessStartInfo start, string? input)
     {
         start.RedirectStandardInput = true;
