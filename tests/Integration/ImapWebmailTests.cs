@@ -1,4 +1,5 @@
 using MailCluster.Integration.Support;
+using PuppeteerSharp;
 using Xunit;
 
 namespace MailCluster.Integration;
@@ -7,29 +8,29 @@ namespace MailCluster.Integration;
 public sealed class ImapWebmailTests(ImapNode fixture) : IClassFixture<ImapNode>
 {
     [Fact]
-    public void Roundcube_reads_searches_moves_and_sends()
+    public async Task Roundcube_in_a_browser_reads_searches_moves_and_sends()
     {
         int user = fixture.NextUser();
         Node node = fixture.Running;
         node.Deliver(user, "From: a@elsewhere.test\r\nSubject: first\r\n\r\nabout apples\r\n");
         node.Deliver(user, "From: a@elsewhere.test\r\nSubject: second\r\n\r\nabout pears\r\n");
         using Workplace workplace = new();
-        using Roundcube roundcube = Roundcube.Open(workplace, fixture.Imaps, node.Endpoint("submission"), user);
+        using RoundcubeServer server = new(workplace, fixture.Imaps, node.Endpoint("submission"));
+        await using IBrowser browser = await Chromium.StartAsync(workplace);
+        Roundcube roundcube = await Roundcube.LogInAsync(browser, server.Address, user);
 
-        Assert.Equal(["second", "first"], roundcube.List("INBOX").Select(row => row.Subject));
-        Assert.Equal(["first"], roundcube.Search("INBOX", "FIRST", "subject").Select(row => row.Subject));
-        (string uid, string subject) = Assert.Single(roundcube.Search("INBOX", "pears", "text"));
-        Assert.Equal("second", subject);
-        Assert.Contains("about pears", roundcube.Show("INBOX", uid), StringComparison.Ordinal);
+        Assert.Equal(["second", "first"], await roundcube.ListAsync("INBOX"));
+        Assert.Equal(["second"], await roundcube.SearchAsync("PEARS"));
+        Assert.Equal("about pears", (await roundcube.ReadAsync("second")).Trim());
 
-        roundcube.Move("INBOX", uid, "Archive");
-        Assert.Equal(["first"], roundcube.List("INBOX").Select(row => row.Subject));
-        Assert.Equal(["second"], roundcube.List("Archive").Select(row => row.Subject));
+        await roundcube.MoveAsync("Archive");
+        Assert.Equal(["second"], await roundcube.ListAsync("Archive"));
+        Assert.Equal(["first"], await roundcube.ListAsync("INBOX"));
 
-        roundcube.Send(Node.User(user), "Grüße", "Schöne Grüße");
-        (uid, subject) = Assert.Single(roundcube.List("Sent"));
-        Assert.Equal("Grüße", subject);
-        Assert.Contains("Schöne Grüße", roundcube.Show("Sent", uid), StringComparison.Ordinal);
-        Until.True(() => roundcube.List("INBOX").Count == 2, "it is delivered");
+        await roundcube.SendAsync(Node.User(user), "Grüße", "Schöne Grüße");
+        Assert.Equal(["Grüße"], await roundcube.ListAsync("Sent"));
+        Until.True(() => node.Mailbox(user).Count == 2, "it is delivered");
+        Assert.Equal(["Grüße", "first"], await roundcube.ListAsync("INBOX"));
+        Assert.Equal("Schöne Grüße", (await roundcube.ReadAsync("Grüße")).Trim());
     }
 }

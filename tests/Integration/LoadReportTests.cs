@@ -49,7 +49,7 @@ public sealed partial class LoadReportTests : IDisposable
         string file = Write("page", isGreen: false);
         string text = File.ReadAllText(file);
         Assert.DoesNotMatch("(?i)<script|<link|<img|@import|url\\(|src=", text);
-        string dom = Tool.Run("chromium", [.. Chromium("light"), "--dump-dom", $"file://{file}"]);
+        string dom = Tool.Run("chromium", [.. Switches("light"), "--dump-dom", $"file://{file}"]);
         foreach (string chart in new[] { "throughput", "latency", "percentiles", "errors", "cpu", "memory" })
         {
             Assert.Matches($"<svg[^>]* id=\"{chart}\"|<svg id=\"{chart}\"", dom);
@@ -75,13 +75,13 @@ public sealed partial class LoadReportTests : IDisposable
     {
         string file = _workplace.File(System.IO.Path.ChangeExtension(System.IO.Path.GetFileName(page), "png"));
         Tool.Run("chromium",
-            [.. Chromium(scheme), "--window-size=1200,2600", $"--screenshot={file}", $"file://{page}"]);
+            [.. Switches(scheme), "--window-size=1200,2600", $"--screenshot={file}", $"file://{page}"]);
         return Picture.Read(file);
     }
 
-    private string[] Chromium(string scheme) =>
+    private string[] Switches(string scheme) =>
     [
-        "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--no-first-run",
+        "--headless", "--hide-scrollbars", .. Chromium.Switches,
         $"--user-data-dir={_workplace.File("browser")}",
         $"--blink-settings=preferredColorScheme={(scheme == "dark" ? 0 : 1)}",
     ];

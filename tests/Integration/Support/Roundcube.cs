@@ -1,162 +1,113 @@
-using System.Diagnostics;
-using System.Net;
-using System.Text.Json;
-using System.Text.RegularExpressions;
-using Xunit;
+using PuppeteerSharp;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>
-/// Debian's Roundcube with a configuration of the test's own, asked as a browser asks it, by one user who has
-/// logged in.
-/// </summary>
-internal sealed partial class Roundcube : IDisposable
+/// <summary>Roundcube in a browser's tab, used with mouse and keyboard.</summary>
+internal sealed class Roundcube(IPage page)
 {
-    private const string Installed = "/var/lib/roundcube/public_html";
+    private const string Subjects = "#messagelist tr.message span.subject a";
+    private const string Pane = "document.querySelector('#messagecontframe').contentDocument";
 
-    private readonly Process _server;
-    private readonly HttpClient _browser;
-    private string _token = "";
+    private static readonly WaitForFunctionOptions Polling = new() { PollingInterval = 50 };
 
-    private Roundcube(Workplace workplace, IPEndPoint imaps, IPEndPoint submission)
+    /// <summary>Ends at the list of INBOX.</summary>
+    public static async Task<Roundcube> LogInAsync(IBrowser browser, Uri address, int user)
     {
-        string configuration = Directory.CreateDirectory(workplace.File("config")).FullName;
-        Directory.CreateDirectory(workplace.File("temp"));
-        foreach (string preset in (string[])["defaults.inc.php", "mimetypes.php"])
-        {
-            File.CreateSymbolicLink(Path.Combine(configuration, preset), $"/etc/roundcube/{preset}");
-        }
-
-        File.WriteAllText(Path.Combine(configuration, "config.inc.php"), $"""
-            <?php
-            $any = ['ssl' => ['verify_peer' => false, 'verify_peer_name' => false]];
-            $config = [
-                'db_dsnw' => 'sqlite:///{workplace.File("database")}?mode=0600',
-                'imap_host' => 'ssl://{imaps}', 'imap_conn_options' => $any,
-                'smtp_host' => 'tls://{submission}', 'smtp_conn_options' => $any,
-                'smtp_user' => '%u', 'smtp_pass' => '%p',
-                'des_key' => 'twenty-four octets of it', 'plugins' => [], 'enable_spellcheck' => false,
-                'log_dir' => '{workplace.File("temp")}/', 'temp_dir' => '{workplace.File("temp")}/',
-            ];
-            """ + "\n");
-        ProcessStartInfo start = new("php", ["-S", $"{IPAddress.Loopback}:0", "-t", Installed])
-        {
-            RedirectStandardError = true,
-        };
-        start.Environment["ROUNDCUBE_CONFIG_DIR"] = configuration;
-        _server = new Process { StartInfo = start };
-        // "... Development Server (http://127.0.0.1:43173) started"
-        TaskCompletionSource<string> started = new();
-        _server.ErrorDataReceived += (_, line) => started.TrySetResult(line.Data ?? "");
-        _server.Start();
-        _server.BeginErrorReadLine();
-        string said = started.Task.GetAwaiter().GetResult();
-        _browser = new HttpClient { BaseAddress = new Uri(Address().Match(said).Value) };
+        IPage page = (await browser.PagesAsync())[0];
+        page.DefaultTimeout = 60_000;
+        await page.GoToAsync(address.ToString());
+        Roundcube roundcube = new(page);
+        await roundcube.WaitUntilIdleAsync();
+        await roundcube.FillAsync("#rcmloginuser", Node.User(user));
+        await roundcube.FillAsync("#rcmloginpwd", Node.Password(user));
+        await roundcube.LoadAsync(() => page.ClickAsync("#rcmloginsubmit"));
+        return roundcube;
     }
 
-    /// <summary>After the login.</summary>
-    public static Roundcube Open(Workplace workplace, IPEndPoint imaps, IPEndPoint submission, int user)
+    /// <summary>Clicks on a folder; the subjects in its list, newest first.</summary>
+    public async Task<string[]> ListAsync(string folder)
     {
-        Tool.Require("php");
-        bool isInstalled = File.Exists($"{Installed}/index.php");
-        Assert.True(
-            isInstalled || !Environment.IsPrivilegedProcess, "roundcube-core is not installed; ./test.sh does that");
-        Assert.SkipUnless(isInstalled, "roundcube-core is not installed");
-        Roundcube roundcube = new(workplace, imaps, submission);
-        try
-        {
-            roundcube.Read(roundcube.Get(""));
-            string first = roundcube.Post(
-                "?_task=login", ("_task", "login"), ("_action", "login"), ("_user", Node.User(user)),
-                ("_pass", Node.Password(user)));
-            Assert.Equal("mail", roundcube.Read(first).GetProperty("task").GetString());
-            return roundcube;
-        }
-        catch
-        {
-            roundcube.Dispose();
-            throw;
-        }
+        await page.ClickAsync($"#mailboxlist a[rel='{folder}']");
+        return await ListedAsync();
     }
 
-    /// <summary>What the list of a folder shows, newest first.</summary>
-    public List<(string Uid, string Subject)> List(string folder) => Rows($"?_task=mail&_action=list&_mbox={folder}");
-
-    /// <param name="fields">"subject", or "text" for all of the message.</param>
-    public List<(string Uid, string Subject)> Search(string folder, string words, string fields) => Rows(
-        $"?_task=mail&_action=search&_scope=base&_mbox={folder}&_headers={fields}&_q={Uri.EscapeDataString(words)}");
-
-    /// <summary>The page that shows a message.</summary>
-    public string Show(string folder, string uid) =>
-        WebUtility.HtmlDecode(Get($"?_task=mail&_action=show&_mbox={folder}&_uid={uid}"));
-
-    public void Move(string from, string uid, string to)
+    /// <summary>Searches headers and texts of the folder that is listed; the subjects found.</summary>
+    public async Task<string[]> SearchAsync(string words)
     {
-        string answer = Post(
-            "?_task=mail&_action=move", ("_mbox", from), ("_uid", uid), ("_target_mbox", to), ("_remote", "1"));
-        Assert.Contains("moved successfully", answer, StringComparison.Ordinal);
+        await FillAsync("#mailsearchform", words);
+        await page.Keyboard.PressAsync("Enter");
+        return await ListedAsync();
     }
 
-    /// <summary>By submission, with a copy in Sent.</summary>
-    public void Send(string to, string subject, string text)
+    /// <summary>Clicks on a message while none is open; the text in the reading pane, empty after an error.</summary>
+    public async Task<string> ReadAsync(string subject)
     {
-        string page = Get("?_task=mail&_action=compose");
-        string answer = Post(
-            "?_task=mail&_action=send", ("_id", Read(page).GetProperty("compose_id").GetString()!),
-            ("_from", Identity().Match(page).Groups[1].Value), ("_to", to), ("_subject", subject), ("_message", text),
-            ("_store_target", "Sent"), ("_framed", "1"));
-        Assert.Contains("sent successfully", answer, StringComparison.Ordinal);
+        await page.WaitForFunctionAsync($"() => !{Pane}.URL.includes('_uid=')", Polling);
+        await (await FindAsync(Subjects, subject)).ClickAsync();
+        await page.WaitForFunctionAsync(
+            $"() => {Pane}.URL.includes('_uid=') && {Pane}.readyState == 'complete'", Polling);
+        return await page.EvaluateExpressionAsync<string>($"{Pane}.querySelector('#messagebody')?.innerText ?? ''");
     }
 
-    public void Dispose()
+    public async Task ReloadAsync()
     {
-        _browser.Dispose();
-        _server.Kill(entireProcessTree: true);
-        _server.WaitForExit();
-        _server.Dispose();
+        await page.ReloadAsync();
+        await WaitUntilIdleAsync();
     }
 
-    private List<(string Uid, string Subject)> Rows(string query)
+    /// <summary>Moves the open message by the menu.</summary>
+    public async Task MoveAsync(string folder)
     {
-        using JsonDocument answer = JsonDocument.Parse(Get(query + "&_remote=1"));
-        string script = answer.RootElement.GetProperty("exec").GetString()!;
-        return
-        [
-            .. Row().Matches(script).Select(row => (
-                row.Groups[1].Value, JsonSerializer.Deserialize<string>(row.Groups[2].Value)!)),
-        ];
+        await WaitUntilIdleAsync();
+        await page.ClickAsync("#messagemenulink");
+        await (await FindAsync("#message-menu a.move", "Move to...")).ClickAsync();
+        await (await FindAsync("#folder-selector a", folder)).ClickAsync();
+        await WaitUntilIdleAsync();
     }
 
-    /// <summary>What a page tells its script; every request after it has to show the token in there.</summary>
-    private JsonElement Read(string page)
+    /// <summary>Sends by submission with a copy in Sent, and ends at the list.</summary>
+    public async Task SendAsync(string to, string subject, string text)
     {
-        using JsonDocument told = JsonDocument.Parse(Told().Match(page).Groups[1].Value);
-        _token = told.RootElement.GetProperty("request_token").GetString()!;
-        return told.RootElement.Clone();
+        await LoadAsync(() => page.ClickAsync("#taskmenu a.compose"));
+        await FillAsync("#compose_to .recipient-input input", to);
+        await FillAsync("#compose-subject", subject);
+        await FillAsync("#composebody", text);
+        await LoadAsync(() => page.ClickAsync(".formbuttons button.send"));
     }
 
-    private string Get(string query) =>
-        _browser.GetStringAsync(new Uri(query, UriKind.Relative)).GetAwaiter().GetResult();
-
-    private string Post(string query, params (string Name, string Value)[] fields)
+    private async Task<string[]> ListedAsync()
     {
-        using FormUrlEncodedContent form = new(
-            fields.Append(("_token", _token)).Select(field => KeyValuePair.Create(field.Item1, field.Item2)));
-        using HttpResponseMessage answer =
-            _browser.PostAsync(new Uri(query, UriKind.Relative), form).GetAwaiter().GetResult();
-        Assert.True(answer.IsSuccessStatusCode, answer.ToString());
-        return answer.Content.ReadAsStringAsync().GetAwaiter().GetResult();
+        await WaitUntilIdleAsync();
+        return await page.EvaluateFunctionAsync<string[]>(
+            "all => [...document.querySelectorAll(all)].map(link => link.innerText)", Subjects);
     }
 
-    [GeneratedRegex(@"http://[^)]+")]
-    private static partial Regex Address();
+    /// <summary>Pastes: key by key takes seconds on a slow machine.</summary>
+    private async Task FillAsync(string field, string text)
+    {
+        await page.FocusAsync(field);
+        await page.Keyboard.SendCharacterAsync(text);
+    }
 
-    [GeneratedRegex(@"rcmail\.set_env\((\{.*?\})\);\n")]
-    private static partial Regex Told();
+    /// <summary>Waits for an element with this text that a click would hit.</summary>
+    private async Task<IElementHandle> FindAsync(string selector, string text) =>
+        (IElementHandle)await page.WaitForFunctionAsync(
+            """
+            (all, text) => [...document.querySelectorAll(all)].find(each => {
+                const box = each.getBoundingClientRect();
+                return each.innerText.trim() == text
+                    && each.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2));
+            })
+            """, selector, text);
 
-    [GeneratedRegex(@"name=""_from"".*?value=""(\d+)""", RegexOptions.Singleline)]
-    private static partial Regex Identity();
+    /// <summary>Does what leads to another page, and waits for that page.</summary>
+    private async Task LoadAsync(Func<Task> action)
+    {
+        await Task.WhenAll(page.WaitForNavigationAsync(), action());
+        await WaitUntilIdleAsync();
+    }
 
-    [GeneratedRegex(@"add_message_row\(""?(\d+)""?,\{""subject"":(""(?:[^""\\]|\\.)*"")")]
-    private static partial Regex Row();
+    /// <summary>The page's script has started and has the answers to all its requests.</summary>
+    private Task<IJSHandle> WaitUntilIdleAsync() => page.WaitForFunctionAsync(
+        "() => window.rcmail?.loaded && !rcmail.busy && jQuery.active == 0", Polling);
 }
