@@ -3,9 +3,6 @@ using System.Net;
 using MailCluster.Integration.Support;
 using MailCluster.LoadTest;
 using MailCluster.LoadTest.Scenarios;
-using MailCluster.Shared;
-using MailCluster.Shared.Cluster;
-using Npgsql;
 using Xunit;
 
 namespace MailCluster.Integration;
@@ -80,7 +77,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
         using NodeCluster cluster = NodeCluster.Start(Nodes, 1, ImapNode.Configure);
         using Workplace workplace = new();
         Directory.CreateDirectory(workplace.File("mbsync"));
-        int home = HomeOf(cluster, 1);
+        int home = cluster.HomeOf(1);
         int other = 1 + (home % Nodes);
         Mbsync mbsync = new(workplace.File("mbsync"), Imaps(cluster, other), Certificate(cluster, other), 1);
         mbsync.Run();
@@ -101,7 +98,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
             Until.True(() => mbsync.Try().ExitCode == 0, "it syncs with the next home");
             cluster.StartNode(home);
             cluster.WaitUntilBalanced(other);
-            home = HomeOf(cluster, 1);
+            home = cluster.HomeOf(1);
             other = 1 + (home % Nodes);
             mbsync.Serve(Imaps(cluster, other), Certificate(cluster, other), 1);
         }
@@ -120,7 +117,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
     /// <summary>The other nodes go, the mailbox's home first: one drains, one is killed. No BYE comes.</summary>
     private static void AssertIdleOutlivesHomes(NodeCluster cluster, int user)
     {
-        int home = HomeOf(cluster, user);
+        int home = cluster.HomeOf(user);
         int[] others = [.. Enumerable.Range(1, Nodes).Where(node => node != home)];
         using ImapObserver first = new(Imaps(cluster, others[0]), user);
         using ImapObserver second = new(Imaps(cluster, others[1]), user);
@@ -129,7 +126,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
         cluster[others[0]].Deliver(user, "Subject: after a move\r\n\r\nhello\r\n");
         Assert.Equal(("1 EXISTS", "1 EXISTS"), (first.Next(), second.Next()));
 
-        home = HomeOf(cluster, user);
+        home = cluster.HomeOf(user);
         cluster.Kill(home);
         int left = others.Single(node => node != home);
         cluster.WaitUntilBalanced(left);
@@ -261,19 +258,4 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
 
     private static string Certificate(NodeCluster cluster, int node) =>
         Path.Combine(cluster.Settings(node).Workplace.DataDirectory, "tls", "cert.pem");
-
-    /// <summary>The number of the node whose actor the mailbox has now, as the database knows it.</summary>
-    private static int HomeOf(NodeCluster cluster, int user)
-    {
-        string database = new NpgsqlConnectionStringBuilder(
-            (string)cluster.Settings(1).Root["Store"]!["ConnectionString"]!).Database!;
-        object? account = Ask($"SELECT id FROM account WHERE folded = '{Node.User(user).Split('@')[0]}'");
-        ShardId shard = ShardId.Of(new AccountId((long)account!).Mailbox);
-        object? name = Ask(
-            "SELECT node.name FROM shard JOIN node ON node.id = shard.owner "
-                + $"WHERE shard.cell = {shard.Cell} AND shard.number = {shard.Number}");
-        return Enumerable.Range(1, Nodes).Single(node => NodeCluster.NameOf(node) == (string)name!);
-
-        object? Ask(string question) => cluster.Database.ExecuteAsync(question, database).GetAwaiter().GetResult();
-    }
 }

@@ -26,6 +26,7 @@ internal sealed class Mbsync
             User {Node.User(user)}
             Pass {Node.Password(user)}
             SSLType IMAPS
+            Timeout 90
             CertificateFile {certificate}
 
             MaildirStore near

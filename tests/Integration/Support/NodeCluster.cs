@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
+using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
 using MailCluster.Testing;
 using Npgsql;
 using Xunit;
@@ -140,6 +142,21 @@ internal sealed class NodeCluster : IDisposable
 
     public string StateOf(int node, int via) => Status(via).GetProperty("nodes").EnumerateArray()
         .First(row => row.GetProperty("name").GetString() == NameOf(node)).GetProperty("state").GetString()!;
+
+    /// <summary>The number of the node whose actor the mailbox has now, as the database knows it.</summary>
+    public int HomeOf(int user)
+    {
+        string database = new NpgsqlConnectionStringBuilder(
+            (string)Settings(1).Root["Store"]!["ConnectionString"]!).Database!;
+        object? account = Query($"SELECT id FROM account WHERE folded = '{Node.User(user).Split('@')[0]}'");
+        ShardId shard = ShardId.Of(new AccountId((long)account!).Mailbox);
+        object? name = Query(
+            "SELECT node.name FROM shard JOIN node ON node.id = shard.owner "
+                + $"WHERE shard.cell = {shard.Cell} AND shard.number = {shard.Number}");
+        return Enumerable.Range(1, Count).Single(node => NameOf(node) == (string)name!);
+
+        object? Query(string question) => Database.ExecuteAsync(question, database).GetAwaiter().GetResult();
+    }
 
     public string Admin(int via, params string[] words) => this[via].Admin(words);
 
