@@ -346,4 +346,5 @@ def main():
         open(o.write, "w").write(head + BEGIN + "\n\n" + "\n".join(out) + "\n\n" + END + rest.split(END, 1)[1])
 
 
-main()
+if __name__ == "__main__":
+    main()
