@@ -203,6 +203,20 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
+    public async Task The_log_is_copied_into_the_database_when_writing_pauses()
+    {
+        await using var store = await _engine.OpenAsync(TimeProvider.System);
+        var body = store.Bodies.NextId();
+        for (var sequence = 1; sequence <= 32; sequence++)
+        {
+            await store.CommitAsync(new StoreOperation.StageChunk(body, sequence, new byte[BodyLayout.ChunkOctets]));
+        }
+
+        Assert.True(SpinWait.SpinUntil(
+            () => new FileInfo(DatabasePath).Length > 16 * BodyLayout.ChunkOctets, TimeSpan.FromSeconds(60)));
+    }
+
+    [Fact]
     public async Task A_full_lane_turns_units_away_and_takes_them_again_when_there_is_room()
     {
         _engine.Configure = options => options with { LaneOctetsMax = 10_000 };

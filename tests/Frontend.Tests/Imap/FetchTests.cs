@@ -336,6 +336,29 @@ public sealed class FetchTests : IAsyncDisposable
         Assert.Equal(original, (await FetchAsync(view, plan, isUtf8: true)).Text);
     }
 
+    [Fact]
+    public async Task A_download_has_each_message_once_whatever_lies_between_the_plain_ones()
+    {
+        var random = new Random(3);
+        string[] lines = ["plain\r\n", "plain\r\n", "plain\r\n", "bare\n", "a \0 b\r\n"];
+        FolderMessage[] messages =
+        [
+            .. Enumerable.Range(1, 150).Select(number => _bodies.Add($"Subject: {number}\r\n\r\n" + string.Concat(
+                Enumerable.Repeat(lines[random.Next(lines.Length)], number % 40 == 0 ? 60_000 : random.Next(4000))))),
+        ];
+        _bodies.Remove(messages[70]);
+
+        var (text, fetch) = await FetchAsync(
+            StoredMessages.View(messages), new FetchPlan(default, [new("", [], SectionText.All, [])], false));
+
+        Assert.Equal(
+            string.Concat(messages.Where(message => message != messages[70]).Select(message =>
+                $"* {message.Uid.Value} FETCH (BODY[] {{{message.WireOctets}}}\r\n"
+                + $"{_bodies.Text(message).ReplaceLineEndings("\r\n").Replace('\0', '\x80')})\r\n")),
+            text);
+        Assert.Equal((149, true), (fetch.Sent.Messages, fetch.IsAnyGone));
+    }
+
     private Task<string> FetchAsync(string message, FetchItems items, string section)
     {
         var numbers = section.Split('.').TakeWhile(static part => int.TryParse(part, out _)).Select(int.Parse)
