@@ -144,7 +144,7 @@ public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClas
     [InlineData("From: user0001@example.test,\r\n user0002@example.test", "550 5.7.1")]
     [InlineData("From: <user0001@example.test> <user0002@example.test>", "550 5.7.1")]
     [InlineData("From: user0001@example.test\r\nFrom: user0002@example.test", "550 5.7.1")]
-    [InlineData("no field\r\nFrom: user0002@example.test", "550 5.7.1")]
+    [InlineData("no field\r\nFrom: user0002@example.test", "550 5.7.1", 1000)]
     [InlineData("From: \"Boss <user0002@example.test>", "550 5.7.1")]
     [InlineData("From: Boss:;", "550 5.7.1")]
     [InlineData("From: user0001@example.test", "250", 1000)]
