@@ -12,8 +12,17 @@ internal sealed class ClusterLoad
     public ClusterLoad(NodeCluster cluster, int seed)
     {
         _cluster = cluster;
-        Senders = new Senders((client, attempt) => cluster.Any(client + attempt), _ledger, cluster.Users, seed);
-        Readers = new Readers((client, attempt) => cluster.Any(client + attempt), _ledger, cluster.Users / 2, seed);
+        Senders = new Senders((client, attempt) => cluster.Any(client + attempt), _ledger, cluster.Users, seed)
+        {
+            Pause = Pause,
+        };
+        Readers = new Readers(
+            (client, attempt) =>
+            {
+                Pause();
+                return cluster.Any(client + attempt);
+            },
+            _ledger, cluster.Users / 2, seed);
         Senders.Start();
         Readers.Start();
     }
@@ -42,5 +51,18 @@ internal sealed class ClusterLoad
         Assert.True(_ledger.Removed > 0, "Nothing was removed.");
         _cluster.WaitUntilDelivered();
         _ledger.AssertKept(_cluster.Any(0)!, _cluster.Users);
+    }
+
+    /// <summary>
+    /// While a process starts, clients go on at a slower pace: at full speed they would leave it next to nothing of the
+    /// two cores that they share with it.
+    /// </summary>
+    private void Pause()
+    {
+        if (_cluster.IsStartingNode)
+        {
+            using ManualResetEventSlim never = new(initialState: false, spinCount: 0);
+            never.Wait(TimeSpan.FromMilliseconds(500));
+        }
     }
 }

@@ -154,6 +154,9 @@ internal sealed class Senders(NodeChoice nodes, Ledger ledger, int users, int se
     /// </summary>
     public int Failed => Volatile.Read(ref _failed);
 
+    /// <summary>Called after each message; null: the next one follows at once.</summary>
+    public Action? Pause { get; init; }
+
     /// <summary>Messages that got a temporary refusal.</summary>
     public int Refused => Volatile.Read(ref _refused);
 
@@ -222,6 +225,7 @@ internal sealed class Senders(NodeChoice nodes, Ledger ledger, int users, int se
                 while (!_stopped && !dialogue.IsClosed)
                 {
                     Message(dialogue, random, $"{seed}-{sender}-{sent++}");
+                    Pause?.Invoke();
                 }
             }
             catch (Exception exception) when (exception is IOException or System.Net.Sockets.SocketException)

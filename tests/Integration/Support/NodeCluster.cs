@@ -88,10 +88,21 @@ internal sealed class NodeCluster : IDisposable
 
     public NodeSettings Settings(int node) => _settings[node - 1];
 
+    /// <summary>A process was started and is not ready yet.</summary>
+    public bool IsStartingNode { get; private set; }
+
     public void StartNode(int node)
     {
         _nodes[node - 1]?.Dispose();
-        _nodes[node - 1] = Node.Start(Settings(node));
+        IsStartingNode = true;
+        try
+        {
+            _nodes[node - 1] = Node.Start(Settings(node));
+        }
+        finally
+        {
+            IsStartingNode = false;
+        }
     }
 
     public void Kill(int node) => this[node].KillNow();
