@@ -120,6 +120,7 @@ if [ -n "$build" ]; then
       -p:StoreSynchronous=OFF -p:PublishReadyToRun=false -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false \
       --artifacts-path "$PWD/artifacts/sync-off" || { echo "The build failed."; failed=1; finish; }
     ./package.sh || { echo "The packages were not made."; failed=1; finish; }
+    tests/Integration/build-old.sh || { echo "Version 0.3.0 was not built."; failed=1; finish; }
   fi
 fi
 
@@ -136,6 +137,8 @@ run_tests() { # PROJECT SECONDS
   exe=tests/$1/bin/Release/net10.0/MailCluster.$1
   rm -f "$xml"
   [ -z "$filter" ] || args+=(-method "*$filter*")
+  # A checkout without history cannot build the old version; build-old.sh has said so.
+  [ "$1" != Integration ] || [ -x artifacts/0.3.0/mailcluster ] || args+=(-class- '*.UpgradeTests')
   timeout -k 10 "$2" "$exe" "${args[@]}" -xml "$xml" || code=$?
   if [ ! -s "$xml" ]; then
     [ $code -ne 124 ] || echo "$1 was ended after $2 seconds."
