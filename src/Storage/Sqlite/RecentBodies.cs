@@ -23,7 +23,7 @@ internal sealed class RecentBodies
     /// <summary>Octets of the ring that were used so far, over all rounds.</summary>
     private long _position;
 
-    /// <summary>Keeps mail for other hosts, which is read twice right away: to sign it and to send it.</summary>
+    /// <summary>Keeps mail for other hosts, which is read right away to be signed and sent.</summary>
     public void Committed(CommitUnit unit)
     {
         if (unit.Operations is [StoreOperation.InsertBody body, ..]
