@@ -13,7 +13,10 @@ def build_driver():
 
 
 def mload(*args):
-    return subprocess.run(["taskset", "-c", "1", MLOAD, *map(str, args)], check=True, capture_output=True, text=True).stdout
+    run = subprocess.run(["taskset", "-c", "1", MLOAD, *map(str, args)], capture_output=True, text=True)
+    if run.returncode:
+        raise RuntimeError(f"the load driver failed: {run.stderr}{run.stdout}")
+    return run.stdout
 
 
 class Node:
