@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 using System.Text;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Imap;
-using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
