@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using MailCluster.Shared.Imap;
 using MimeKit;
 
@@ -16,13 +17,16 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     /// <summary>A client that searches while its user types asks for the same field again and again.</summary>
     private DecodedField? _lastField;
 
+    /// <summary>Webmail sorts by it for each page. In a box, so that other threads see all of it or nothing.</summary>
+    private StrongBox<DateTimeOffset?>? _sentAt;
+
     public string? Body { get; } = body;
 
     public DateOnly? Sent => SentAt is { } sent ? DateOnly.FromDateTime(sent.DateTime) : null;
 
     /// <summary>In the zone of its writer; null: there is no date that can be read.</summary>
-    public DateTimeOffset? SentAt =>
-        First("Date") is { } date && MimeKit.Utils.DateUtils.TryParse(date, out var sent) ? sent : null;
+    public DateTimeOffset? SentAt => (_sentAt ??= new(
+        First("Date") is { } date && MimeKit.Utils.DateUtils.TryParse(date, out var sent) ? sent : null)).Value;
 
     public string Header => field ??= HeaderText.All(header);
 
