@@ -210,7 +210,7 @@ CASES = [
     ("login, SELECT, FETCH 1:* (FLAGS ENVELOPE) of {messages:,} messages", listing, 10, 1 / 3),
     ("the same with BODY.PEEK[HEADER.FIELDS (…)] for ENVELOPE", header_fields, 5, None),
     ("login, SELECT, BODY.PEEK[] of 1,000 messages of 30 KiB", first_sync, 10, 1 / 3),
-    ("login, SELECT with QRESYNC in {messages:,} messages, 10 of them changed", resync, 100, None),
+    ("login, SELECT with QRESYNC in {messages:,} messages, 10 of them changed", resync, 100, 1 / 3),
     ("login and LOGOUT", login, 200, None),
     ("login, SELECT, two UID SEARCH TEXT in {messages:,} messages", search, 2, None),
     ("login, SELECT, UID SORT (REVERSE DATE) of {messages:,} messages", sort, 5, None),
@@ -309,7 +309,8 @@ def main():
             first = "the first listing of 1,000 other messages"
             for target, b in servers.items():
                 for _, work, sessions, _ in CASES:
-                    for _ in range(8 if work is mix else 1):  # of its commands some are rare
+                    # A method is compiled for good after 256 calls, and many run only once in a session.
+                    for _ in range(8 if work in (mix, first_sync, resync, login) else 1):
                         cost(b, work, sessions, o.messages)
                 note(first, "CPU-ms", target, cost(b, lambda b, n: listing(b, n, 2), 1, LARGE))
             for _ in range(o.runs):
