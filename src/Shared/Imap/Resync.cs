@@ -80,10 +80,10 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
             removed =>
             {
                 TellRemoved(session, selection.View, removed, KnownUids);
-                foreach (var place in KnownUids?.Find(selection.View, isUid: true)
-                    ?? Enumerable.Range(0, selection.View.Count))
+                var known = KnownUids is null ? null : new SearchKey.InSet(KnownUids, IsUid: true);
+                foreach (var place in selection.View.ChangedSince(Since))
                 {
-                    if (selection.View[place].ModSeq.Value > Since.Value)
+                    if (known?.Matches(selection.View, place, null) ?? true)
                     {
                         ImapResponses.Changed(session.Output, selection, place, withModSeq: true);
                     }

@@ -117,6 +117,26 @@ public sealed class FolderView
         return low < Count && this[low].Number == number ? this[low] : null;
     }
 
+    /// <summary>Places of the messages with a higher MODSEQ, ascending.</summary>
+    public List<int> ChangedSince(ModSeq since)
+    {
+        var (places, place) = (new List<int>(), 0);
+        foreach (var block in _blocks)
+        {
+            foreach (ref readonly var message in block.AsSpan())
+            {
+                if (message.ModSeq.Value > since.Value)
+                {
+                    places.Add(place);
+                }
+
+                place++;
+            }
+        }
+
+        return places;
+    }
+
     /// <summary>What STATUS tells.</summary>
     /// <param name="recentFrom">As <see cref="FolderRow.RecentFrom"/>.</param>
     public FolderCounts CountAll(Uid recentFrom)
