@@ -25,7 +25,9 @@ trap 'rm -rf "$work"' EXIT
 quietly() { "$@" >"$work/log" 2>&1 || { cat "$work/log" >&2; exit 1; }; }
 
 rm -f "$out"/mailcluster-* "$out"/mailcluster_* "$out"/MailCluster.*.nupkg
-quietly dotnet pack src/Frontend -c Release -v q -nodereuse:false -o "$out"
+# A build by "pack" itself would replace the precompiled program in the build folder with the portable one.
+quietly dotnet build src/Frontend -c Release -v q -nodereuse:false
+quietly dotnet pack src/Frontend --no-build -c Release -v q -nodereuse:false -o "$out"
 quietly dotnet publish src/Frontend -c Release -v q -nodereuse:false -r "$runtime" --self-contained \
   -p:RunAnalyzers=false -p:PublishSingleFile=true -p:IncludeNativeLibrariesForSelfExtract=true -p:DebugType=none -o "$work/publish"
 program=$out/mailcluster-$version-$runtime
