@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using MailCluster.Remote.Dns;
@@ -19,9 +18,6 @@ public sealed class RouteFinder(
     private readonly RouteTable _routes = new(options.Routes);
     private readonly HostDemands _demands = new(options, dns, policies, metrics);
 
-    /// <summary>For the configured routes that name addresses only, and so need no DNS.</summary>
-    private readonly ConcurrentDictionary<Route, RouteAnswer> _fixedAnswers = new(ReferenceEqualityComparer.Instance);
-
     public async ValueTask<RouteAnswer> FindAsync(QueueKey queue, CancellationToken cancellationToken) =>
         _routes.Find(queue) is { Hosts.IsEmpty: false } route
             ? await FindRelaysAsync(route, cancellationToken)
@@ -33,11 +29,6 @@ public sealed class RouteFinder(
 
     private async ValueTask<RouteAnswer> FindRelaysAsync(Route route, CancellationToken cancellationToken)
     {
-        if (_fixedAnswers.TryGetValue(route, out var known))
-        {
-            return known;
-        }
-
         var found = await Task.WhenAll(route.Hosts.Select(async relay =>
             (Relay: relay, Host: await HostAddresses.FindAsync(
                 dns, options, relay.Name, isNamedByOperator: true, cancellationToken))));
@@ -47,11 +38,6 @@ public sealed class RouteFinder(
                 pair.Relay.Name, pair.Relay.Port, pair.Host.InOrder, DemandOf(pair.Relay), pair.Relay.Login,
                 pair.Relay.IsTlsFromStart, IsNameTrusted: true)),
         ];
-        if (route.Hosts.All(static relay => IPAddress.TryParse(relay.Name, out _)))
-        {
-            return _fixedAnswers[route] = new RouteAnswer.Hosts(hosts);
-        }
-
         // A relay that DNS does not know is a fault of ours: the mail waits until it is corrected.
         return hosts.IsEmpty ? RouteReplies.NoRelay(route.Hosts[0].Name) : new RouteAnswer.Hosts(hosts);
     }

@@ -19,8 +19,6 @@ internal sealed class BriefCache<TKey, TValue>(int entriesMax, TimeSpan lifetime
         TKey key, Func<TKey, Task<TValue>> make, CancellationToken cancellationToken) =>
         await FindOrAdd(key, make).Value.WaitAsync(cancellationToken).ConfigureAwait(false);
 
-    public void Forget(TKey key) => _made.Remove(key);
-
     private Lazy<Task<TValue>> FindOrAdd(TKey key, Func<TKey, Task<TValue>> make)
     {
         lock (_gate)

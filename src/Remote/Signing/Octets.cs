@@ -12,9 +12,6 @@ internal sealed class StoredOctets(IBodyStore bodies, BodyId body, long octets) 
 
     public long Length => octets;
 
-    /// <summary>It is small and was read whole: further reads do not go to the store.</summary>
-    public bool IsHeld => _held is not null;
-
     public ValueTask<int> ReadAsync(long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
         offset >= octets || destination.IsEmpty ? ValueTask.FromResult(0)
         : _held?.ReadAsync(offset, destination, cancellationToken)

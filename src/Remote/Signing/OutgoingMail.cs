@@ -60,12 +60,6 @@ public sealed class OutgoingMail : IOutgoingMail
         var signed = await _signed.GetAsync(
             form, _ => _signer.SignAsync(stored, source, form.ReadsBody, CancellationToken.None), cancellationToken)
             .ConfigureAwait(false);
-        if (signed.Signatures.IsEmpty && stored.IsHeld)
-        {
-            // Cheaper to read again than to keep: entries that outlive a garbage collection make it slow.
-            _signed.Forget(form);
-        }
-
         if (transfer.ForwardedBy is { } alias && signed.DeliveredTo.Contains(DomainName.FoldAddress(alias)))
         {
             return ForwardLoop.Found;
