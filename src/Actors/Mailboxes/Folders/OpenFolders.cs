@@ -66,19 +66,17 @@ public sealed class OpenFolders : IDisposable
 
     /// <inheritdoc cref="IFolderStore.CountAsync"/>
     public async ValueTask<FolderCounts> CountAsync(
-        MailboxId mailbox, FolderId folder, CancellationToken cancellationToken)
+        MailboxId mailbox, FolderRow folder, CancellationToken cancellationToken)
     {
         OpenFolder? open;
         lock (_gate)
         {
-            open = _open.GetValueOrDefault(mailbox)?.Find(other => other.Folder == folder);
+            open = _open.GetValueOrDefault(mailbox)?.Find(other => other.Folder == folder.Id);
         }
 
         // A folder that is open is counted in memory, once its view has all that the store's row tells of.
-        return open is not null && await _store.ListAsync(mailbox, withCounts: false, cancellationToken) is { } all
-            && all.Folders.FirstOrDefault(other => other.Id == folder) is { } row
-            && await open.RefreshAsync(row.HighestModSeq) is { } view
-                ? view.CountAll(row.RecentFrom) : await _store.CountAsync(mailbox, folder, cancellationToken);
+        return open is not null && await open.RefreshAsync(folder.HighestModSeq) is { } view
+            ? view.CountAll(folder.RecentFrom) : await _store.CountAsync(mailbox, folder.Id, cancellationToken);
     }
 
     /// <inheritdoc cref="IFolderStore.FindRemovedAsync"/>

@@ -364,7 +364,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     private async ValueTask<FolderCounts?> CountAsync(MailboxId mailbox, FolderRow folder) => services.Recent.Correct(
         mailbox, folder,
-        await services.Folders.CountAsync(mailbox, folder.Id, CancellationToken.None).ConfigureAwait(false));
+        await services.Folders.CountAsync(mailbox, folder, CancellationToken.None).ConfigureAwait(false));
 
     private async ValueTask<OpenedFolder?> ReadFolderAsync(MailboxId mailbox, FolderId id)
     {
