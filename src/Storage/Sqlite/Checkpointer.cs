@@ -50,6 +50,8 @@ internal sealed class Checkpointer : IDisposable
 
     private void Run()
     {
+        // A copy that fails or gets nowhere is tried again after the next write, not every second.
+        var tried = 0L;
         while (true)
         {
             var before = _wal.UncopiedOctets;
@@ -60,7 +62,8 @@ internal sealed class Checkpointer : IDisposable
             }
 
             var uncopied = _wal.UncopiedOctets;
-            if (uncopied < _options.CheckpointFromOctets && (uncopied != before || uncopied < PauseFromOctets))
+            var isPause = uncopied == before && uncopied >= PauseFromOctets;
+            if (uncopied == tried || (uncopied < _options.CheckpointFromOctets && !isPause))
             {
                 continue;
             }
@@ -73,6 +76,8 @@ internal sealed class Checkpointer : IDisposable
             {
                 StorageLog.CheckpointFailed(_log, fault.Message);
             }
+
+            tried = _wal.UncopiedOctets == uncopied ? uncopied : 0;
         }
     }
 
