@@ -26,7 +26,7 @@ public sealed class ImapFailoverTests(ITestOutputHelper output) : IDisposable
         using Workplace workplace = new();
         await using IBrowser browser = await Chromium.StartAsync(workplace);
 
-        // Of so many users one node is home to enough for all clients.
+        // With this many users, some node is home to a mailbox for each client.
         using NodeCluster cluster = NodeCluster.Start(Nodes, Nodes * clients, Configure, isLoopback: true);
         IGrouping<int, int> users =
             Enumerable.Range(1, cluster.Users).GroupBy(cluster.HomeOf).MaxBy(home => home.Count())!;

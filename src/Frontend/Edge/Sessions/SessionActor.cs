@@ -109,7 +109,7 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
         }
         else
         {
-            Become(SessionPhase.Serving);
+            _phase = SessionPhase.Serving;
             Greet();
         }
     }
@@ -157,8 +157,6 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
                 break;
         }
     }
-
-    private void Become(SessionPhase phase) => _phase = phase;
 
     private void Greet()
     {
@@ -361,7 +359,7 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
 
     private void Handshake(Action then)
     {
-        Become(SessionPhase.Handshaking);
+        _phase = SessionPhase.Handshaking;
         var hurry = _hurry = new();
         if (_connection.Expired is not null)
         {
@@ -370,7 +368,7 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
 
         _awaited.For(Waiting.ForHandshake, _connection.HandshakeAsync(_services.Certificates, hurry.Token), tls =>
         {
-            Become(SessionPhase.Serving);
+            _phase = SessionPhase.Serving;
             hurry.Dispose();
             _hurry = null;
             _services.Metrics.Handshake(tls is not null);
@@ -492,7 +490,7 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
     {
         _ended ??= reason;
         _awaited.End();
-        Become(SessionPhase.Closed);
+        _phase = SessionPhase.Closed;
         Context.Stop(Self);
     }
 }
