@@ -72,7 +72,7 @@ clients=(curl:curl swaks:swaks mpop:mpop fetchmail:fetchmail getmail:getmail6 mu
          /usr/lib/dovecot/imap:dovecot-imapd /usr/sbin/opendkim:opendkim go:golang-go
          rspamd:rspamd clamd:clamav-daemon clamav-milter:clamav-milter
          mbsync:isync offlineimap:offlineimap3 php:php-cli /usr/share/roundcube/bin/gc.sh:roundcube-core
-         /usr/share/roundcube/bin/gc.sh:roundcube-sqlite3 node:nodejs)
+         /usr/share/roundcube/bin/gc.sh:roundcube-sqlite3 node:nodejs eatmydata:eatmydata)
 missing_packages() {
   local pair
   for pair in "${clients[@]}"; do command -v "${pair%%:*}" >/dev/null || echo "${pair##*:}"; done
@@ -115,10 +115,6 @@ if wanted Integration || wanted Frontend.Tests || wanted Actors.Tests || wanted 
 if [ -n "$build" ]; then
   dotnet build MailCluster.sln -c Release -v q -nodereuse:false || { echo "The build failed."; failed=1; finish; }
   if wanted Integration; then
-    # The counter-check of the power-loss test: the same program with durability switched off.
-    dotnet build src/Frontend/MailCluster.Frontend.csproj -c Release -v q -nodereuse:false \
-      -p:StoreSynchronous=OFF -p:PublishReadyToRun=false -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false \
-      --artifacts-path "$PWD/artifacts/sync-off" || { echo "The build failed."; failed=1; finish; }
     ./package.sh || { echo "The packages were not made."; failed=1; finish; }
     tests/Integration/build-old.sh || { echo "Version 0.3.0 was not built."; failed=1; finish; }
   fi

@@ -31,8 +31,4 @@ internal static partial class StorageLog
 
     [LoggerMessage(2208, LogLevel.Warning, "A sweep failed: {Reason}")]
     public static partial void SweepFailed(ILogger logger, string reason);
-
-    [LoggerMessage(2209, LogLevel.Critical,
-        "This build does not sync its commits: for tests only, mail is lost with the power")]
-    public static partial void NotSynchronous(ILogger logger);
 }

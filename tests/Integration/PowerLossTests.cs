@@ -12,33 +12,35 @@ public sealed partial class PowerLossTests
     [Fact]
     public void The_write_ahead_log_is_synced_between_the_last_octet_of_a_message_and_its_250()
     {
-        string[] between = BetweenMessageAndReply(Programs.MailCluster);
+        string[] between = BetweenMessageAndReply();
         Assert.Contains(between, IsCompletedSyncOf("-wal"));
     }
 
     [Fact]
     public void The_same_check_fails_for_a_build_that_does_not_sync()
     {
-        string[] between = BetweenMessageAndReply(Programs.WithoutDurability);
+        // It makes every fsync and fdatasync of the program return without a system call.
+        Tool.Require("eatmydata");
+        string[] between = BetweenMessageAndReply("eatmydata");
         Assert.DoesNotContain(between, IsCompletedSyncOf("-wal"));
     }
 
     /// <summary>
     /// The system calls that returned after the message had been read and before its reply was written.
     /// </summary>
-    private static string[] BetweenMessageAndReply(string program)
+    private static string[] BetweenMessageAndReply(params string[] wrapper)
     {
         Tool.Require("strace");
         using Workplace workplace = new();
         string trace = workplace.File("trace");
         NodeSettings settings = new(workplace)
         {
-            Program = program,
             SeedUsers = 1,
             Wrapper =
             [
                 "strace", "-f", "-y", "--seccomp-bpf", "-s", "600", "-o", trace,
                 "-e", "trace=fsync,fdatasync,sync_file_range,read,readv,recvfrom,recvmsg,write,writev,sendto,sendmsg",
+                .. wrapper,
             ],
         };
         using Node node = Node.Start(settings);

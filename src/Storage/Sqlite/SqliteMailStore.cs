@@ -202,9 +202,6 @@ public sealed class SqliteMailStore : IMailStore
             database.Execute("COMMIT");
             var store = new SqliteMailStore(directory, database, options, time, log, meters, first, (file, history));
             StorageLog.Opened(log, options.DataDirectory, raw.sqlite3_libversion().utf8_to_string(), applied);
-#if STORE_SYNCHRONOUS_OFF
-            StorageLog.NotSynchronous(log);
-#endif
             return store;
         }
         catch (Exception thrown)

@@ -23,11 +23,8 @@ internal static class StoreFile
                 throw new StoreOpenException(
                     $"The database {path} cannot use a write-ahead log on this file system.");
             }
-#if STORE_SYNCHRONOUS_OFF
-            database.Execute("PRAGMA synchronous=OFF");
-#else
+
             database.Execute("PRAGMA synchronous=FULL");
-#endif
             database.Execute("PRAGMA wal_autocheckpoint=0");
 
             // What was deleted is not to be read in the file; the library's own default is to leave it there.
