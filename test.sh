@@ -17,6 +17,7 @@
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+export DOTNET_TieredPGO=0 # the compiler ends too soon to gain from profiling itself
 
 only=() filter="" fuzz_seconds=3 build=1 seeds=()
 usage() { sed -n '2,16s/^# \{0,1\}//p' "$0"; }
@@ -112,15 +113,24 @@ mkdir -p "$results"
 if wanted Integration || wanted Frontend.Tests || wanted Actors.Tests || wanted Deployment || wanted Remote.Tests; then install_clients; fi
 
 # ---- build
+packaging= # process id
 if [ -n "$build" ]; then
   dotnet build MailCluster.sln -c Release -v q -nodereuse:false || { echo "The build failed."; failed=1; finish; }
   if wanted Integration; then
-    ./package.sh || { echo "The packages were not made."; failed=1; finish; }
-    tests/Integration/build-old.sh || { echo "Version 0.3.0 was not built."; failed=1; finish; }
+    # Only the last project needs these, so they use the processor time that the others leave.
+    { nice -n 19 ./package.sh && nice -n 19 tests/Integration/build-old.sh; } >"$results/packages.log" 2>&1 &
+    packaging=$!
   fi
 fi
 
 # ---- run
+wait_for_packages() {
+  [ -n "$packaging" ] || return 0
+  local code=0
+  wait "$packaging" || code=$?
+  cat "$results/packages.log"
+  [ $code -eq 0 ] || { echo "The packages or version 0.3.0 were not built."; failed=$((failed + 1)); finish; }
+}
 count() { # FILE ATTRIBUTE: the sum over the assemblies of a result file
   grep -o "<assembly [^>]*" "$1" | grep -o " $2=\"[0-9]*\"" | tr -dc '0-9\n' | awk '{ n += $1 } END { print n + 0 }'
 }
@@ -176,7 +186,8 @@ run_fuzz() { # one result per target; a target that hangs ends the run and is co
 for pair in "${projects[@]}"; do
   name=${pair%%:*}
   wanted "$name" || continue
-  echo "== $name"
+  [ "$name" != Integration ] || wait_for_packages
+  echo "== $name, $SECONDS s after the start"
   if [ "$name" = Shared.Fuzz ]; then
     [ -n "$filter" ] || run_fuzz
   elif [ "$name" = ActorKit.Tests ]; then
