@@ -1,4 +1,4 @@
 using Xunit;
 
-// Each test starts programs of its own and some measure memory or load a node: one at a time.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+// Two classes at a time: most tests wait for one program after another, which leaves a core idle. See Alone.
+[assembly: CollectionBehavior(MaxParallelThreads = 2)]

@@ -7,6 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Mail of another server comes to any node, whichever the home of its mailbox is.</summary>
+[Collection(nameof(Alone))]
 public sealed class ClusterImportTests : IDisposable
 {
     private const int Nodes = 3;

@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 /// Three nodes as processes of their own, each in its own network namespace where there is root, on a real PostgreSQL:
 /// what is acknowledged is there exactly once whatever happens to a node, under load (I1, I2, I4, I5, I7).
 /// </summary>
+[Collection(nameof(Alone))]
 public sealed class ClusterTests(ITestOutputHelper output)
 {
     private const int Nodes = 3;

@@ -10,6 +10,7 @@ namespace MailCluster.Integration;
 /// The database's primary dies under load and its synchronous standby takes over: nothing acknowledged is missing or
 /// doubled, and the nodes go on by themselves (I1, I2, I3, I5).
 /// </summary>
+[Collection(nameof(Alone))]
 public sealed class DatabaseFailoverTests(ITestOutputHelper output)
 {
     private const int Nodes = 2;

@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>I7: a stop that is planned cuts off nobody in the middle of a message.</summary>
+[Collection(nameof(Alone))]
 public sealed class DrainTests
 {
     [Fact]

@@ -7,6 +7,7 @@ namespace MailCluster.Integration;
 /// <summary>
 /// I8 and I10: whatever a client sends or refuses to read, memory stays bounded and the others are served.
 /// </summary>
+[Collection(nameof(Alone))]
 public sealed class HostileTests(ITestOutputHelper output)
 {
     private const int Connections = 100;

@@ -11,6 +11,7 @@ namespace MailCluster.Integration;
 /// One mailbox at three nodes on PostgreSQL: whatever node a client asks, it sees the same folders, and hears of each
 /// change once.
 /// </summary>
+[Collection(nameof(Alone))]
 public sealed class ImapClusterTests(ITestOutputHelper output)
 {
     private const int Nodes = 3;

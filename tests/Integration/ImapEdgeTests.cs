@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>What IMAP shares with the other protocols, through real sockets: PROXY, limits and timers.</summary>
+[Collection(nameof(Alone))]
 public sealed class ImapEdgeTests
 {
     [Fact]

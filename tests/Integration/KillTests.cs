@@ -4,6 +4,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>I1 and I2: what was acknowledged is there after the process died, once.</summary>
+[Collection(nameof(Alone))]
 public sealed class KillTests(ITestOutputHelper output)
 {
     private const int Users = 25;

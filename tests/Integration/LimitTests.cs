@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 /// <summary>
 /// What a binding lets a source do: each limit at the limit and one beyond. The PROXY header plays the sources.
 /// </summary>
+[Collection(nameof(Alone))]
 public sealed class LimitTests
 {
     [Fact]

@@ -6,6 +6,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>The load test's own chaos against a cluster of real nodes, each in a network of its own.</summary>
+[Collection(nameof(Alone))]
 public sealed class LoadChaosTests(ITestOutputHelper output) : IDisposable
 {
     private const int Nodes = 3;

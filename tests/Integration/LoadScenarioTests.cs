@@ -12,6 +12,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>What "mailcluster load" can do beside its smoke scenario, each against the real program.</summary>
+[Collection(nameof(Alone))]
 public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDisposable
 {
     private readonly Workplace _workplace = new();

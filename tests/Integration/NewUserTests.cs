@@ -16,7 +16,7 @@ public sealed partial class NewUserTests
         {
             Command = ["bash", Checkout(workplace)],
             SeedUsers = 0,
-            LongestStart = TimeSpan.FromMinutes(6), // it builds
+            LongestStart = TimeSpan.FromMinutes(12), // it builds, beside another test
         };
         settings.Root["Node"]!.AsObject().Remove("DataDirectory");
         settings.Pop3.Remove("LoginType");

@@ -8,6 +8,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>What a cluster has accepted for other hosts is there in the end, whatever happened to its nodes.</summary>
+[Collection(nameof(Alone))]
 public sealed class OutboundLedgerTests(ITestOutputHelper output)
 {
     private const int Nodes = 3;

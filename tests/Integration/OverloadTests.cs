@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>More comes than the store can commit: the real program on a disk that is really slow.</summary>
+[Collection(nameof(Alone))]
 public sealed class OverloadTests
 {
     [Fact]

@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 /// <summary>
 /// POP3's limits of connections and logins: each at the limit and one beyond, over bindings and protocols.
 /// </summary>
+[Collection(nameof(Alone))]
 public sealed class Pop3LimitTests
 {
     [Fact]

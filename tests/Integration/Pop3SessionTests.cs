@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Sessions of the real program side by side, and what a client may do to one.</summary>
+[Collection(nameof(Alone))]
 public sealed class Pop3SessionTests(ITestOutputHelper output)
 {
     [Fact]

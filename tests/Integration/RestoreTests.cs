@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 /// A backup is put back under nodes that had gone on since: they refuse to start until that is accepted, and no
 /// unique-id is given twice (I4).
 /// </summary>
+[Collection(nameof(Alone))]
 public sealed class RestoreTests
 {
     private const int Users = 3;

@@ -11,6 +11,7 @@ namespace MailCluster.Integration;
 /// for it is acknowledged, kept and delivered later.
 /// </summary>
 [Trait("Requirement", "OXSMTP-EV-18")]
+[Collection(nameof(Alone))]
 public sealed class SpoolTests
 {
     [Fact]

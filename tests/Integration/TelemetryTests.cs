@@ -7,6 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>What a collector of OpenTelemetry gets of a message that two nodes have to do with.</summary>
+[Collection(nameof(Alone))]
 public sealed class TelemetryTests
 {
     [Fact]

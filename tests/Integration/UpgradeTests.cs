@@ -7,6 +7,7 @@ namespace MailCluster.Integration;
 /// The upgrade of docs/deployment.md, from the real program of 0.3.0. It needs the history of the repository;
 /// <see cref="StoredDataTests"/> opens stores of that version everywhere.
 /// </summary>
+[Collection(nameof(Alone))]
 public sealed class UpgradeTests
 {
     private const int Users = 4;

@@ -9,6 +9,7 @@ namespace MailCluster.Integration.Failover;
 /// Eight real clients at three nodes. The node that has their connections and their mailboxes is killed while each of
 /// them is in the middle of a message.
 /// </summary>
+[Collection(nameof(Alone))]
 public sealed class ImapFailoverTests(ITestOutputHelper output) : IDisposable
 {
     private const int Nodes = 3;
