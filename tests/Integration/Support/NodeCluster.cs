@@ -71,11 +71,9 @@ internal sealed class NodeCluster : IDisposable
                 configure?.Invoke(settings);
             }
 
-            for (int node = 1; node <= nodes; node++)
-            {
-                cluster.StartNode(node);
-            }
-
+            // The first makes the users and is the oldest member. The others join at once, as pods do.
+            cluster.StartNode(1);
+            Parallel.For(2, nodes + 1, cluster.StartNode);
             cluster.WaitUntilBalanced();
             return cluster;
         }
@@ -212,6 +210,9 @@ internal sealed class NodeCluster : IDisposable
         {
             SeedUsers = node == 1 ? Users : 0,
             Wrapper = Network.WrapperOf(node),
+            // These nodes live for a minute and share two cores: optimizing as early as the program does would take a
+            // quarter of both. Hexadecimal: 100 ms, 8,192 calls.
+            Environment = { ["DOTNET_TC_CallCountingDelayMs"] = "64", ["DOTNET_TC_CallCountThreshold"] = "2000" },
         };
         settings.Root["Node"]!["Name"] = NameOf(node);
         settings.Root["Node"]!["AdvertisedAddress"] = $"{address}:{port}";
