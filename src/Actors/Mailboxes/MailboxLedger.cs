@@ -158,8 +158,15 @@ internal sealed class MailboxLedger(
                 return false;
             }
 
-            asker.Answer(new MailboxProtocol.Changed(decision.Reply));
-            return true;
+            if (decision.Reply.Outcome != ChangeOutcome.Conflict || !state.IsAnyLeaving)
+            {
+                asker.Answer(new MailboxProtocol.Changed(decision.Reply));
+                return true;
+            }
+
+            // The asker cannot see a removal before its commit, and would ask the same again. An empty unit delays
+            // the answer until then.
+            decision = decision with { Operations = [] };
         }
 
         _mayHaveFreedKeywords |= change.Value is MailboxChange.Remove or MailboxChange.DeleteFolder

@@ -117,6 +117,31 @@ public sealed class MailboxActorTests
         });
     }
 
+    /// <summary>Otherwise EXPUNGE finds the message again and uses up its attempts during one commit.</summary>
+    [Fact]
+    public void The_second_expunge_of_a_message_hears_of_the_conflict_when_the_message_is_gone()
+    {
+        using var run = new MailboxRun();
+        run.Scheduler.Run(async () =>
+        {
+            await run.DeliverAsync(Alice);
+            var number = (await run.OpenAsync(Alice))!.Messages[0].Number;
+            run.Store.IsHeld = true;
+            var first = ExpungeAsync(number);
+            var second = ExpungeAsync(number);
+            await run.WaitAsync(TimeSpan.FromSeconds(1));
+            Assert.False(second.IsCompleted);
+
+            run.Store.Resume();
+            Assert.Equal(ChangeOutcome.Conflict, (await second).Outcome);
+            Assert.Empty(run.Store.Rows(Alice));
+            Assert.Equal(ChangeOutcome.Done, (await first).Outcome);
+        });
+
+        Task<MailboxChanged> ExpungeAsync(MessageNumber number) => run.Region.ChangeAsync(
+            Alice, new MailboxChange.Remove(FolderId.Inbox, [number], 100), [], TimeSpan.FromSeconds(5)).AsTask();
+    }
+
     [Fact]
     public void A_removal_that_did_not_commit_is_not_reported_as_done_by_anybody()
     {
