@@ -27,7 +27,12 @@ internal sealed class CertificateShelf : IDisposable
     private readonly LoadedFiles<Entry>[] _entries;
     private readonly string[] _files;
 
-    private sealed record Entry(IReadOnlyList<string> Names, SslServerAuthenticationOptions Options);
+    /// <param name="Options">
+    /// Made for the first handshake, on the thread pool: .NET reads all root certificates of the system for the first
+    /// of them, which would be a fifth of a node's start.
+    /// </param>
+    private sealed record Entry(
+        IReadOnlyList<string> Names, X509Certificate2 Leaf, Lazy<Task<SslServerAuthenticationOptions>> Options);
 
     /// <param name="fallback">Where the self-signed pair lives or is made; null: none is wanted.</param>
     public CertificateShelf(
@@ -48,7 +53,7 @@ internal sealed class CertificateShelf : IDisposable
                 () => EdgeLog.CertificateReloaded(log, pair.CertificateFile),
                 problem => EdgeLog.CertificateBroken(log, problem))),
         ];
-        Handshake = (_, hello, _, _) => ValueTask.FromResult(Pick(hello.ServerName));
+        Handshake = (_, hello, _, _) => new(Pick(hello.ServerName).Options.Value);
     }
 
     /// <summary>False: TLS cannot be offered at all.</summary>
@@ -58,21 +63,21 @@ internal sealed class CertificateShelf : IDisposable
 
     /// <summary>What new connections are shown now.</summary>
     public IEnumerable<CertificateInUse> InUse => _files.Zip(_entries, static (file, entry) =>
-        CertificateInUse.Of(file, entry.Value.Options.ServerCertificateContext!.TargetCertificate));
+        CertificateInUse.Of(file, entry.Value.Leaf));
 
     public void Dispose() => Array.ForEach(_entries, static entry => entry.Dispose());
 
-    private SslServerAuthenticationOptions Pick(string name)
+    private Entry Pick(string name)
     {
         foreach (var entry in _entries)
         {
             if (entry.Value is var pair && pair.Names.Any(pattern => Covers(pattern, name)))
             {
-                return pair.Options;
+                return pair;
             }
         }
 
-        return _entries[0].Value.Options;
+        return _entries[0].Value;
     }
 
     private static bool Covers(string pattern, string name) =>
@@ -85,22 +90,15 @@ internal sealed class CertificateShelf : IDisposable
     {
         try
         {
-            using var pair = X509Certificate2.CreateFromPemFile(files.CertificateFile, files.KeyFile);
+            var leaf = X509Certificate2.CreateFromPemFile(files.CertificateFile, files.KeyFile);
             var chain = new X509Certificate2Collection();
             chain.ImportFromPemFile(files.CertificateFile);
-            // A copy with its key in memory: what CreateFromPemFile gives cannot be used by every TLS back end.
-            var leaf = X509CertificateLoader.LoadPkcs12(pair.Export(X509ContentType.Pkcs12), null);
-            var context = SslStreamCertificateContext.Create(leaf, chain.Count > 1 ? chain : null, offline: true);
+            using var key = (AsymmetricAlgorithm?)leaf.GetRSAPrivateKey() ?? leaf.GetECDsaPrivateKey()
+                ?? throw new CryptographicException("Its key is neither RSA nor ECDSA.");
             // Clients ask for A-labels (RFC 6066 §3).
             IReadOnlyList<string> names =
                 [.. (files.Names.Count > 0 ? files.Names : NamesIn(leaf)).Select(DomainName.ToAscii)];
-            return new Entry(names, new SslServerAuthenticationOptions
-            {
-                ServerCertificateContext = context,
-                EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
-                ClientCertificateRequired = false,
-                AllowRenegotiation = false,
-            });
+            return new Entry(names, leaf, new(() => Task.Run(() => OptionsFor(leaf, chain))));
         }
         catch (Exception e) when (
             e is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)
@@ -108,6 +106,20 @@ internal sealed class CertificateShelf : IDisposable
             throw new CertificateException(
                 $"The certificate {files.CertificateFile} with the key {files.KeyFile} cannot be used: {e.Message}", e);
         }
+    }
+
+    private static SslServerAuthenticationOptions OptionsFor(X509Certificate2 leaf, X509Certificate2Collection chain)
+    {
+        // A copy with its key in memory: what CreateFromPemFile gives cannot be used by every TLS back end.
+        var copy = X509CertificateLoader.LoadPkcs12(leaf.Export(X509ContentType.Pkcs12), null);
+        return new()
+        {
+            ServerCertificateContext =
+                SslStreamCertificateContext.Create(copy, chain.Count > 1 ? chain : null, offline: true),
+            EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+            ClientCertificateRequired = false,
+            AllowRenegotiation = false,
+        };
     }
 
     private static IEnumerable<string> NamesIn(X509Certificate2 certificate) =>
