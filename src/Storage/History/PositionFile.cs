@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 
@@ -22,11 +23,10 @@ internal sealed class PositionFile(string directory, ILogger log)
     {
         try
         {
-            return File.Exists(Path)
-                ? JsonSerializer.Deserialize<StorePosition>(File.ReadAllText(Path))
-                : null;
+            return File.Exists(Path) ? Parse(File.ReadAllText(Path)) : null;
         }
-        catch (Exception fault) when (fault is JsonException or IOException or UnauthorizedAccessException)
+        catch (Exception fault) when (fault is JsonException or IOException or UnauthorizedAccessException
+            or KeyNotFoundException or InvalidOperationException or FormatException)
         {
             HistoryLog.Unreadable(log, Path, fault.Message);
             return null;
@@ -41,7 +41,7 @@ internal sealed class PositionFile(string directory, ILogger log)
         {
             var beside = $"{Path}.new";
             _ = System.IO.Directory.CreateDirectory(directory);
-            File.WriteAllText(beside, JsonSerializer.Serialize(position) + "\n");
+            File.WriteAllBytes(beside, Format(position));
             File.Move(beside, Path, overwrite: true);
             _isFailing = false;
             return true;
@@ -56,5 +56,34 @@ internal sealed class PositionFile(string directory, ILogger log)
 
             return false;
         }
+    }
+
+    // Without JsonSerializer, whose first use would be a twentieth of a node's start.
+    private static StorePosition Parse(string text)
+    {
+        using var document = JsonDocument.Parse(text);
+        var json = document.RootElement;
+        return new(
+            json.GetProperty("History").ToString(), json.GetProperty("Node").ToString(),
+            json.GetProperty("NodeId").GetInt32(), json.GetProperty("Position").GetInt64(),
+            json.GetProperty("At").GetDateTimeOffset());
+    }
+
+    private static ReadOnlySpan<byte> Format(StorePosition position)
+    {
+        var octets = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(octets))
+        {
+            json.WriteStartObject();
+            json.WriteString("History", position.History);
+            json.WriteString("Node", position.Node);
+            json.WriteNumber("NodeId", position.NodeId);
+            json.WriteNumber("Position", position.Position);
+            json.WriteString("At", position.At);
+            json.WriteEndObject();
+        }
+
+        octets.Write("\n"u8);
+        return octets.WrittenSpan;
     }
 }
