@@ -3,13 +3,20 @@
 
 With OTHER, a built tree of another version, both are started in turns. They may use all cores.
 """
-import argparse, os, statistics, subprocess, tempfile, time
+import argparse, contextlib, http.client, json, os, smtplib, statistics, subprocess, tempfile, time
 
 TREE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
+IDLE = 3  # seconds without a client before memory is read
+
+
+def memory(node):
+    """MiB of process memory."""
+    with open(f"/proc/{node.pid}/smaps_rollup") as sums:
+        return next(int(line.split()[1]) for line in sums if line.startswith("Pss:")) / 1024
 
 
 def start(tree, directory):
-    """Seconds until it is ready, and MiB of process memory then."""
+    """The figures of one start, by their titles."""
     ready, began = directory + ".ready", time.time()
     node = subprocess.Popen(
         [os.path.join(tree, "src/Frontend/bin/Release/net10.0/mailcluster"), "serve", "--data", directory,
@@ -19,9 +26,24 @@ def start(tree, directory):
             if node.poll() is not None or time.time() > began + 60:
                 raise SystemExit(f"the node of {tree} did not start")
             time.sleep(0.005)
-        took = time.time() - began
-        with open(f"/proc/{node.pid}/smaps_rollup") as memory:
-            return took, next(int(line.split()[1]) for line in memory if line.startswith("Pss:")) / 1024
+        with open(ready) as report:
+            listeners = json.load(report)["listeners"]
+        with smtplib.SMTP(listeners["gateway"][0], local_hostname="client.test"):
+            figures = {"s until an SMTP client is greeted": time.time() - began}
+        time.sleep(IDLE)
+        figures["MiB idle"] = memory(node)
+        began = time.time()
+        with contextlib.closing(http.client.HTTPConnection(listeners["http"][0])) as probe:
+            probe.request("GET", "/health/ready")
+            assert probe.getresponse().status == 200
+        figures["s for the first health probe"] = time.time() - began
+        began = time.time()
+        with smtplib.SMTP(*listeners["gateway"][0].split(":"), local_hostname="client.test") as client:
+            client.starttls()
+        figures["s for the first session under TLS"] = time.time() - began
+        time.sleep(IDLE)
+        figures["MiB idle after both"] = memory(node)
+        return figures
     finally:
         node.terminate()
         node.wait(60)
@@ -37,9 +59,9 @@ def main():
         runs = [{name: start(tree, os.path.join(state, name)) for name, tree in trees.items()}
                 for _ in range(given.runs + 1)][1:]  # the first makes the store
     for name in trees:
-        seconds, memory = zip(*(run[name] for run in runs))
-        print(f"{name}: {statistics.median(seconds):.2f} s ({min(seconds):.2f} to {max(seconds):.2f}), "
-              f"{statistics.median(memory):.0f} MiB")
+        for title in runs[0][name]:
+            values = [run[name][title] for run in runs]
+            print(f"{name}: {statistics.median(values):.3g} ({min(values):.3g} to {max(values):.3g}) {title}")
 
 
 main()
