@@ -1,5 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Tests.Cluster;
@@ -76,6 +78,24 @@ public sealed class CertificateShelfTests : IDisposable
         _authority.Issue("one");
         _time.Advance(CertificateShelf.LookInterval);
         Assert.NotEqual(first, await SerialAsync(shelf));
+    }
+
+    [Fact]
+    public void A_key_that_may_not_sign_is_refused_when_it_is_loaded_and_not_at_the_first_handshake()
+    {
+        var files = _authority.Issue("one");
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=one", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyAgreement, critical: true));
+        using var certificate = request.Create(
+            request.SubjectName, X509SignatureGenerator.CreateForECDsa(key), _time.GetUtcNow(),
+            _time.GetUtcNow().AddDays(1), [1]);
+        File.WriteAllText(files.CertificateFile, certificate.ExportCertificatePem());
+        File.WriteAllText(files.KeyFile, key.ExportPkcs8PrivateKeyPem());
+
+        var refused = Assert.Throws<CertificateException>(() => Shelf(files));
+
+        Assert.Contains("neither RSA nor ECDSA", refused.Message, StringComparison.Ordinal);
     }
 
     private CertificateShelf Shelf(LinkTlsFiles files) => Shelf(files.CertificateFile, files.KeyFile);

@@ -27,12 +27,23 @@ internal sealed class CertificateShelf : IDisposable
     private readonly LoadedFiles<Entry>[] _entries;
     private readonly string[] _files;
 
-    /// <param name="Options">
-    /// Made for the first handshake, on the thread pool: .NET reads all root certificates of the system for the first
-    /// of them, which would be a fifth of a node's start.
-    /// </param>
-    private sealed record Entry(
-        IReadOnlyList<string> Names, X509Certificate2 Leaf, Lazy<Task<SslServerAuthenticationOptions>> Options);
+    private sealed record Entry(IReadOnlyList<string> Names, X509Certificate2 Leaf, X509Certificate2Collection Chain)
+    {
+        private readonly Lock _gate = new();
+        private Task<SslServerAuthenticationOptions>? _options;
+
+        /// <summary>
+        /// Made for the first handshake, on the thread pool, and again after a failure. .NET reads all root
+        /// certificates of the system for it, which would be a fifth of a node's start.
+        /// </summary>
+        public Task<SslServerAuthenticationOptions> GetOptionsAsync()
+        {
+            lock (_gate)
+            {
+                return _options is { IsFaulted: false } ? _options : _options = Task.Run(() => OptionsFor(Leaf, Chain));
+            }
+        }
+    }
 
     /// <param name="fallback">Where the self-signed pair lives or is made; null: none is wanted.</param>
     public CertificateShelf(
@@ -53,7 +64,7 @@ internal sealed class CertificateShelf : IDisposable
                 () => EdgeLog.CertificateReloaded(log, pair.CertificateFile),
                 problem => EdgeLog.CertificateBroken(log, problem))),
         ];
-        Handshake = (_, hello, _, _) => new(Pick(hello.ServerName).Options.Value);
+        Handshake = (_, hello, _, _) => new(Pick(hello.ServerName).GetOptionsAsync());
     }
 
     /// <summary>False: TLS cannot be offered at all.</summary>
@@ -98,7 +109,7 @@ internal sealed class CertificateShelf : IDisposable
             // Clients ask for A-labels (RFC 6066 §3).
             IReadOnlyList<string> names =
                 [.. (files.Names.Count > 0 ? files.Names : NamesIn(leaf)).Select(DomainName.ToAscii)];
-            return new Entry(names, leaf, new(() => Task.Run(() => OptionsFor(leaf, chain))));
+            return new Entry(names, leaf, chain);
         }
         catch (Exception e) when (
             e is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)
