@@ -132,9 +132,9 @@ internal static class Composition
         var app = builder.Build();
         app.UseExceptionHandler();
         app.UseStatusCodePages();
+        AdminRoutes.AddTo(app);
+        app.UseRouting();
         app.MapObservability();
-        app.MapAdmin();
-        app.MapOpenApi();
         return app;
     }
 

@@ -174,7 +174,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
     public async Task Without_the_token_nothing_is_told_and_a_challenge_is_sent(string? authorization)
     {
         using var client = new HttpClient { BaseAddress = node.Url };
-        foreach (var endpoint in AdminRoutes())
+        foreach (var endpoint in await AdminRoutesAsync())
         {
             using var request = new HttpRequestMessage(
                 new HttpMethod(endpoint.Method), endpoint.Path.Replace("{domain}", "x.test", StringComparison.Ordinal)
@@ -209,7 +209,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
         var scheme = document.GetProperty("components").GetProperty("securitySchemes").GetProperty("adminToken");
         Assert.Equal("bearer", scheme.GetProperty("scheme").GetString());
         var names = new HashSet<string>();
-        foreach (var (method, path) in AdminRoutes())
+        foreach (var (method, path) in await AdminRoutesAsync())
         {
             var operation = document.GetProperty("paths").GetProperty(path).GetProperty(method.ToLowerInvariant());
             Assert.NotEqual("", operation.GetProperty("summary").GetString());
@@ -281,11 +281,18 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
     private static Task<HttpResponseMessage> Post(HttpClient client, string path, object body) =>
         client.PostAsJsonAsync($"{AdminEndpoints.Prefix}/{path}", body, Cancelled);
 
-    private List<(string Method, string Path)> AdminRoutes() =>
-        [.. node.Node.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
+    private async Task<List<(string Method, string Path)>> AdminRoutesAsync()
+    {
+        // They are mapped for the first request.
+        using var client = node.Client();
+        await client.GetStringAsync($"{AdminEndpoints.Prefix}/domains", Cancelled);
+        var routes = node.Node.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
             .Where(endpoint =>
                 endpoint.RoutePattern.RawText?.StartsWith(AdminEndpoints.Prefix, StringComparison.Ordinal) == true)
             .Select(endpoint => (
                 endpoint.Metadata.GetRequiredMetadata<HttpMethodMetadata>().HttpMethods[0],
-                endpoint.RoutePattern.RawText!))];
+                endpoint.RoutePattern.RawText!)).ToList();
+        Assert.NotEmpty(routes);
+        return routes;
+    }
 }

@@ -1,0 +1,60 @@
+using Microsoft.Extensions.Primitives;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>
+/// Adds the admin API and its OpenAPI document to the routes when one of them is first asked for. Most nodes of a pool
+/// are only ever asked for health and metrics, and ASP.NET Core builds every known route for the first request.
+/// </summary>
+internal sealed class AdminRoutes(IEndpointRouteBuilder app) : EndpointDataSource, IEndpointRouteBuilder
+{
+    private readonly Lock _gate = new();
+    private ConfigurationReloadToken _changed = new();
+    private volatile Endpoint[] _endpoints = [];
+
+    public override IReadOnlyList<Endpoint> Endpoints => _endpoints;
+
+    public IServiceProvider ServiceProvider => app.ServiceProvider;
+
+    public ICollection<EndpointDataSource> DataSources { get; } = [];
+
+    /// <summary>Call before UseRouting.</summary>
+    public static void AddTo(WebApplication app)
+    {
+        var routes = new AdminRoutes(app);
+        ((IEndpointRouteBuilder)app).DataSources.Add(routes);
+        app.Use((context, next) =>
+        {
+            var path = context.Request.Path;
+            if (path.StartsWithSegments(AdminEndpoints.Prefix) || path.StartsWithSegments("/openapi"))
+            {
+                routes.MapOnce();
+            }
+
+            return next(context);
+        });
+    }
+
+    public override IChangeToken GetChangeToken() => Volatile.Read(ref _changed);
+
+    public IApplicationBuilder CreateApplicationBuilder() => app.CreateApplicationBuilder();
+
+    private void MapOnce()
+    {
+        lock (_gate)
+        {
+            if (_endpoints.Length > 0)
+            {
+                return;
+            }
+
+            DataSources.Clear();
+            this.MapAdmin();
+            this.MapOpenApi();
+            _endpoints = [.. DataSources.SelectMany(static source => source.Endpoints)];
+
+            // The router has the new routes when this returns.
+            Interlocked.Exchange(ref _changed, new()).OnReload();
+        }
+    }
+}
