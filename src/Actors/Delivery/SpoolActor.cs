@@ -12,7 +12,7 @@ namespace MailCluster.Actors.Delivery;
 /// very many rows costs the others nothing. It holds names of mailboxes only; the rows stay in the store. Mailboxes
 /// whose home is another node are left to that.
 /// </summary>
-internal sealed class SpoolActor : ReceiveActor, IWithTimers
+internal sealed class SpoolActor : UntypedActor, IWithTimers
 {
     private readonly SpoolCourier _courier;
     private readonly ISpoolStore _store;
@@ -36,17 +36,6 @@ internal sealed class SpoolActor : ReceiveActor, IWithTimers
         TimeProvider time)
     {
         (_courier, _store, _options, _metrics, _homes, _time) = (courier, store, options, metrics, homes, time);
-        On<SpoolProtocol.Arrived>(arrived =>
-        {
-            foreach (var mailbox in arrived.Mailboxes)
-            {
-                Enqueue(mailbox, works: false);
-            }
-        });
-        On<SpoolProtocol.HomesArrived>(_ => OnHomesArrived());
-        On<SpoolProtocol.Tick>(_ => OnTick());
-        On<SpoolProtocol.Visited>(OnVisited);
-        On<SpoolProtocol.Swept>(OnSwept);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -54,7 +43,7 @@ internal sealed class SpoolActor : ReceiveActor, IWithTimers
     public static Props Props(
         SpoolCourier courier, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics, IShardHomes homes,
         TimeProvider time) =>
-        Akka.Actor.Props.Create(() => new SpoolActor(courier, store, options, metrics, homes, time));
+        Akka.Actor.Props.Create<SpoolActor>(courier, store, options, metrics, homes, time);
 
     protected override void PreStart()
     {
@@ -64,11 +53,36 @@ internal sealed class SpoolActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>Whatever it is told, there may be room for another visit then.</summary>
-    private void On<TMessage>(Action<TMessage> handle) => Receive<TMessage>(message =>
+    protected override void OnReceive(object message)
     {
-        handle(message);
+        switch (message)
+        {
+            case SpoolProtocol.Arrived arrived:
+                foreach (var mailbox in arrived.Mailboxes)
+                {
+                    Enqueue(mailbox, works: false);
+                }
+
+                break;
+            case SpoolProtocol.HomesArrived:
+                OnHomesArrived();
+                break;
+            case SpoolProtocol.Tick:
+                OnTick();
+                break;
+            case SpoolProtocol.Visited visited:
+                OnVisited(visited);
+                break;
+            case SpoolProtocol.Swept swept:
+                OnSwept(swept);
+                break;
+            default:
+                Unhandled(message);
+                return;
+        }
+
         VisitReady();
-    });
+    }
 
     private void OnHomesArrived()
     {

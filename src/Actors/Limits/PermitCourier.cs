@@ -72,7 +72,7 @@ internal sealed class PermitCourier : ReceiveActor, IWithTimers
     public static Props Props(
         ShardAsks asks, HeldPermits held, KnownPermits known, LimitPeers peers, SourceLimitOptions options,
         LimitsMetrics metrics) =>
-        Akka.Actor.Props.Create(() => new PermitCourier(asks, held, known, peers, options, metrics));
+        Akka.Actor.Props.Create<PermitCourier>(asks, held, known, peers, options, metrics);
 
     protected override void PreStart()
     {

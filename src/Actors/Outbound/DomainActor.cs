@@ -19,7 +19,7 @@ internal sealed record DomainParts(
 /// Sends what waits for one domain elsewhere: its tenants in turn, as many messages at once as its hosts have shown to
 /// take. When they cannot be reached, all of it rests, except mail that goes by a tenant's own route.
 /// </summary>
-internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
+internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 {
     private const int TenantsMax = 1000;
     private const int TenantsFirstRead = 8;
@@ -56,38 +56,6 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
     {
         (_domain, _parts, _restsUntil) = (domain, parts, restsUntil);
         _pace = NewPace();
-        On<OutboundProtocol.Arrived>(arrived =>
-        {
-            _heard++;
-            Rows(arrived.Queue)?.Arrived(arrived.Rows);
-        });
-        On<OutboundProtocol.Retry>(retry =>
-        {
-            _heard++;
-            (_restsUntil, _skipsRest) = (default, _isNotingRest);
-            Rows(retry.Queue)?.RouteFailure = null;
-            Rows(retry.Queue)?.Arrived([]);
-        });
-        On<OutboundProtocol.Withdrawn>(withdrawn => Rows(withdrawn.Queue)?.Reload(_parts.Time.GetUtcNow()));
-        On<OutboundProtocol.Refresh>(_ => Refresh());
-        On<OutboundProtocol.RowsRead>(read =>
-        {
-            Rows(read.Queue)?.ReadEnded(read.Rows, read.IsAll);
-            _isPaused |= read.Rows is null;
-        });
-        On<OutboundProtocol.QueuesRead>(OnQueuesRead);
-        On<OutboundProtocol.TransferEnded>(OnTransferEnded);
-        On<OutboundProtocol.TroubleRead>(trouble => _isTroubleNoted = trouble.IsNoted);
-        On<OutboundProtocol.GoOn>(_ => _isPaused = false);
-        On<OutboundProtocol.IdleOver>(_ =>
-        {
-            _isIdling = false;
-            if (!IsBusy)
-            {
-                ReadQueues();
-            }
-        });
-        On<OutboundProtocol.Rested>(OnRested);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -97,7 +65,7 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
         || _tenants.Exists(rows => !IsResting(rows) && (!rows.IsIdle || rows.HasMore || rows.IsReading));
 
     public static Props Props(string domain, DomainParts parts, DateTimeOffset restsUntil) =>
-        Akka.Actor.Props.Create(() => new DomainActor(domain, parts, restsUntil));
+        Akka.Actor.Props.Create<DomainActor>(domain, parts, restsUntil);
 
     protected override void PreStart()
     {
@@ -116,11 +84,60 @@ internal sealed class DomainActor : ReceiveActor, IWithTimers, IDisposable
 
     public void Dispose() => _leaving.Dispose();
 
-    private void On<TMessage>(Action<TMessage> handle) => Receive<TMessage>(message =>
+    protected override void OnReceive(object message)
     {
-        handle(message);
+        switch (message)
+        {
+            case OutboundProtocol.Arrived arrived:
+                _heard++;
+                Rows(arrived.Queue)?.Arrived(arrived.Rows);
+                break;
+            case OutboundProtocol.Retry retry:
+                _heard++;
+                (_restsUntil, _skipsRest) = (default, _isNotingRest);
+                Rows(retry.Queue)?.RouteFailure = null;
+                Rows(retry.Queue)?.Arrived([]);
+                break;
+            case OutboundProtocol.Withdrawn withdrawn:
+                Rows(withdrawn.Queue)?.Reload(_parts.Time.GetUtcNow());
+                break;
+            case OutboundProtocol.Refresh:
+                Refresh();
+                break;
+            case OutboundProtocol.RowsRead read:
+                Rows(read.Queue)?.ReadEnded(read.Rows, read.IsAll);
+                _isPaused |= read.Rows is null;
+                break;
+            case OutboundProtocol.QueuesRead read:
+                OnQueuesRead(read);
+                break;
+            case OutboundProtocol.TransferEnded ended:
+                OnTransferEnded(ended);
+                break;
+            case OutboundProtocol.TroubleRead trouble:
+                _isTroubleNoted = trouble.IsNoted;
+                break;
+            case OutboundProtocol.GoOn:
+                _isPaused = false;
+                break;
+            case OutboundProtocol.IdleOver:
+                _isIdling = false;
+                if (!IsBusy)
+                {
+                    ReadQueues();
+                }
+
+                break;
+            case OutboundProtocol.Rested rested:
+                OnRested(rested);
+                break;
+            default:
+                Unhandled(message);
+                return;
+        }
+
         Work();
-    });
+    }
 
     private DomainPace NewPace() => new(_parts.Options.TransfersPerDomain, _parts.Options.MessagesPerDomainAndMinute);
 

@@ -11,7 +11,7 @@ namespace MailCluster.Actors.Outbound;
 /// Knows when what waits for hosts elsewhere is due, of the domains that this node is home of, and starts an actor for
 /// each that is. It is told of what arrives and reads the store when homes come and at long intervals only.
 /// </summary>
-internal sealed class OutboundActor : ReceiveActor, IWithTimers
+internal sealed class OutboundActor : UntypedActor, IWithTimers
 {
     private const int LookPageMax = 2000;
     private static readonly TimeSpan FailedLookPause = TimeSpan.FromSeconds(5);
@@ -34,59 +34,12 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
     public OutboundActor(DomainParts parts, IShardHomes homes)
     {
         (_parts, _homes) = (parts, homes);
-        On<OutboundProtocol.Arrived>(arrived => TellOrStart(arrived.Queue, arrived));
-        On<OutboundProtocol.Retry>(retry =>
-        {
-            _planned.Remove(retry.Queue.Domain);
-            TellOrStart(retry.Queue, retry);
-        });
-        On<OutboundProtocol.Withdrawn>(withdrawn =>
-        {
-            if (_active.TryGetValue(withdrawn.Queue.Domain, out var active))
-            {
-                active.Actor.Tell(withdrawn);
-            }
-        });
-        On<OutboundProtocol.HomesArrived>(_ =>
-        {
-            _leaving = [];
-            LookSoon();
-        });
-        On<OutboundProtocol.Leaving>(leaving =>
-        {
-            _leaving = leaving.Shards;
-            StopForeign();
-        });
-        On<OutboundProtocol.HomesLeft>(_ =>
-        {
-            _leaving = [];
-            StopForeign();
-        });
-        On<OutboundProtocol.Wake>(_ =>
-        {
-            _wakes = DateTimeOffset.MaxValue;
-            if (_nextLook <= _parts.Time.GetUtcNow())
-            {
-                LookSoon();
-            }
-        });
-        On<OutboundProtocol.Looked>(OnLooked);
-        On<OutboundProtocol.Finished>(OnFinished);
-        On<Terminated>(ended =>
-        {
-            if (_domains.Remove(ended.ActorRef, out var domain))
-            {
-                // It failed: what it was told of is in the store.
-                _active.Remove(domain);
-                Plan(domain, _parts.Time.GetUtcNow() + RestartPause, restsUntil: default);
-            }
-        });
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(DomainParts parts, IShardHomes homes) =>
-        Akka.Actor.Props.Create(() => new OutboundActor(parts, homes));
+        Akka.Actor.Props.Create<OutboundActor>(parts, homes);
 
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(static _ => Directive.Stop);
@@ -99,12 +52,67 @@ internal sealed class OutboundActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>Whatever it is told, something may be due then.</summary>
-    private void On<TMessage>(Action<TMessage> handle) => Receive<TMessage>(message =>
+    protected override void OnReceive(object message)
     {
-        handle(message);
+        switch (message)
+        {
+            case OutboundProtocol.Arrived arrived:
+                TellOrStart(arrived.Queue, arrived);
+                break;
+            case OutboundProtocol.Retry retry:
+                _planned.Remove(retry.Queue.Domain);
+                TellOrStart(retry.Queue, retry);
+                break;
+            case OutboundProtocol.Withdrawn withdrawn:
+                if (_active.TryGetValue(withdrawn.Queue.Domain, out var active))
+                {
+                    active.Actor.Tell(withdrawn);
+                }
+
+                break;
+            case OutboundProtocol.HomesArrived:
+                _leaving = [];
+                LookSoon();
+                break;
+            case OutboundProtocol.Leaving leaving:
+                _leaving = leaving.Shards;
+                StopForeign();
+                break;
+            case OutboundProtocol.HomesLeft:
+                _leaving = [];
+                StopForeign();
+                break;
+            case OutboundProtocol.Wake:
+                _wakes = DateTimeOffset.MaxValue;
+                if (_nextLook <= _parts.Time.GetUtcNow())
+                {
+                    LookSoon();
+                }
+
+                break;
+            case OutboundProtocol.Looked looked:
+                OnLooked(looked);
+                break;
+            case OutboundProtocol.Finished finished:
+                OnFinished(finished);
+                break;
+            case Terminated ended:
+                if (_domains.Remove(ended.ActorRef, out var domain))
+                {
+                    // It failed: what it was told of is in the store.
+                    _active.Remove(domain);
+                    Plan(domain, _parts.Time.GetUtcNow() + RestartPause, restsUntil: default);
+                }
+
+                break;
+            default:
+                Unhandled(message);
+                return;
+        }
+
         StartDue();
         WakeInTime();
-    });
+    }
 
     private void TellOrStart(QueueKey queue, object message)
     {

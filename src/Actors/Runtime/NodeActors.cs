@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Actor.Internal;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
@@ -35,7 +36,9 @@ public static class NodeActors
         NodeSetup.Starting = node;
         try
         {
-            var system = ActorSystem.Create(name, setup);
+            // What ActorSystem.Create does, without its search for an App.config, which loads 4 MiB of XML libraries.
+            var system = new ActorSystemImpl(name, config, setup);
+            system.Start();
             system.EventStream.Subscribe(new DeadLetterWatch(system, node.Metrics), typeof(DeadLetter));
             return system;
         }

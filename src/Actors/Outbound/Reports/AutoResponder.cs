@@ -24,7 +24,7 @@ public sealed class AutoResponder
     {
         var parts = new AutoReplyParts(
             store, reports, spool, _away, NodeSetup.Of(system).Time, log.CreateLogger("MailCluster.Outbound"));
-        _actor = system.ActorOf(Props.Create(() => new AutoReplyActor(parts)), "auto-replies");
+        _actor = system.ActorOf(Props.Create<AutoReplyActor>(parts), "auto-replies");
     }
 
     /// <summary>A user has changed his reply at this node; others see it within a minute.</summary>
@@ -67,7 +67,7 @@ internal sealed record AutoReplyParts(
 /// <summary>
 /// One reply after the other; what comes while many wait gets none, and its sender may get one next time.
 /// </summary>
-internal sealed class AutoReplyActor : ReceiveActor, IWithTimers
+internal sealed class AutoReplyActor : UntypedActor, IWithTimers
 {
     private const int MailboxesMax = 100_000;
     private const int WaitingMax = 1000;
@@ -81,29 +81,7 @@ internal sealed class AutoReplyActor : ReceiveActor, IWithTimers
     private readonly Queue<Arrived> _waiting = new();
     private bool _isAnswering;
 
-    public AutoReplyActor(AutoReplyParts parts)
-    {
-        _parts = parts;
-        Receive<Load>(_ => LoadAsync().PipeTo(Self, useConfigureAwait: true, failure: failure =>
-        {
-            OutboundLog.NotRead(parts.Log, failure);
-            return Done.Instance;
-        }));
-        Receive<Arrived>(arrived =>
-        {
-            if (_waiting.Count < WaitingMax)
-            {
-                _waiting.Enqueue(arrived);
-                AnswerNext();
-            }
-        });
-        Receive<Answered>(_ =>
-        {
-            _isAnswering = false;
-            AnswerNext();
-        });
-        Receive<Done>(static _ => { });
-    }
+    public AutoReplyActor(AutoReplyParts parts) => _parts = parts;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -111,6 +89,33 @@ internal sealed class AutoReplyActor : ReceiveActor, IWithTimers
     {
         Self.Tell(Load.Instance);
         Timers.StartPeriodicTimer("load", Load.Instance, LoadInterval);
+    }
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Load:
+                LoadAsync().PipeTo(Self, useConfigureAwait: true, failure: failure =>
+                {
+                    OutboundLog.NotRead(_parts.Log, failure);
+                    return Done.Instance;
+                });
+                break;
+            case Arrived arrived when _waiting.Count < WaitingMax:
+                _waiting.Enqueue(arrived);
+                break;
+            case Answered:
+                _isAnswering = false;
+                break;
+            case Arrived or Done:
+                break;
+            default:
+                Unhandled(message);
+                return;
+        }
+
+        AnswerNext();
     }
 
     private async Task<Done> LoadAsync()

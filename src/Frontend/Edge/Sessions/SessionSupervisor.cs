@@ -14,7 +14,7 @@ internal sealed class SessionSupervisor : UntypedActor
             .WithDispatcher(NodeActors.InlineDispatcher);
 
     public static Props Props(EdgeServices services, Connections connections) =>
-        Akka.Actor.Props.Create(() => new SessionSupervisor(services, connections))
+        Akka.Actor.Props.Create<SessionSupervisor>(services, connections)
             .WithDispatcher(NodeActors.InlineDispatcher);
 
     protected override void OnReceive(object message)
