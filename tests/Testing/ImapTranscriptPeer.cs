@@ -28,6 +28,9 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
     private LineFramer _framer;
     private long _literal = -1;
     private bool _isKept;
+
+    /// <summary>Another session's removal of this message is committed just before the next change.</summary>
+    private Uid? _leaving;
     private bool _dropsInput;
 
     public ImapSession Session => _session ?? throw new InvalidOperationException("Not started.");
@@ -144,6 +147,10 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
         {
             _mailbox.Add();
             Session.Changed(_effects);
+        }
+        else if (what.Split(' ') is ["another", "session", "is", "removing", "UID", var leaving])
+        {
+            _leaving = new Uid(uint.Parse(leaving, CultureInfo.InvariantCulture));
         }
         else if (what.Split(' ') is ["another", "session", var does, "UID", var uid])
         {
@@ -309,6 +316,12 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
         {
             Session.Unavailable(_effects);
             CarryOut();
+        }
+        else if (_leaving is { } uid)
+        {
+            _leaving = null;
+            _mailbox.ChangeElsewhere("removes", uid);
+            Answer(new MailboxChanged(ChangeOutcome.Conflict));
         }
         else
         {

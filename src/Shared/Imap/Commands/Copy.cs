@@ -37,12 +37,7 @@ internal static class Copy
         {
             ImmutableArray<FolderMessage> messages =
                 [.. selection.Find(set, isUid).Select(place => selection.View[place])];
-            Folders.Find(
-                session, name,
-                folder => session.Ask(
-                    new ImapEffect.Refresh(default),
-                    opened => Put(session, messages, opened.View ?? selection.View, folder.Id, isMove)),
-                "TRYCREATE");
+            Folders.Find(session, name, folder => Put(session, messages, folder.Id, isMove, attempt: 1), "TRYCREATE");
         }
     }
 
@@ -66,7 +61,14 @@ internal static class Copy
     }
 
     private static void Put(
-        ImapSession session, ImmutableArray<FolderMessage> named, FolderView view, FolderId to, bool isMove)
+        ImapSession session, ImmutableArray<FolderMessage> named, FolderId to, bool isMove, int attempt) =>
+        session.Ask(
+            new ImapEffect.Refresh(default),
+            opened => Put(session, named, opened.View ?? session.Selection!.View, to, isMove, attempt));
+
+    private static void Put(
+        ImapSession session, ImmutableArray<FolderMessage> named, FolderView view, FolderId to, bool isMove,
+        int attempt)
     {
         ImmutableArray<FolderMessage> messages = [.. Current(named, view, isMove)];
         var verb = isMove ? "MOVE" : "COPY";
@@ -81,6 +83,12 @@ internal static class Copy
         var octets = isMove ? 0 : messages.Sum(static message => (long)message.Octets);
         session.Ask(new ImapEffect.Change(put, octets), changed =>
         {
+            if (isMove && changed.Outcome == ChangeOutcome.Conflict && attempt < Expunge.AttemptsMost)
+            {
+                Put(session, named, to, isMove, attempt + 1);
+                return;
+            }
+
             if (changed.Outcome != ChangeOutcome.Done)
             {
                 Folders.Refuse(session, changed.Outcome);

@@ -16,7 +16,7 @@ internal static class Expunge
     /// Other sessions may remove the same messages at the same time. Each attempt that fails means that one of them got
     /// further, so it is many sessions' work before a client hears of it.
     /// </summary>
-    private const int AttemptsMost = 20;
+    public const int AttemptsMost = 20;
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {
