@@ -20,9 +20,12 @@ internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metr
     private int _entries;
     private bool _signalled;
     private bool _waiting;
+    private bool _gathering;
     private bool _closed;
 
     public long Octets => Volatile.Read(ref _octets);
+
+    public int Entries => Volatile.Read(ref _entries);
 
     public bool IsClosed => Volatile.Read(ref _closed);
 
@@ -74,6 +77,17 @@ internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metr
         }
     }
 
+    /// <summary>Lets entries come for this time, or until their octets are worth a commit of their own.</summary>
+    public void Gather(TimeSpan time)
+    {
+        lock (_gate)
+        {
+            _gathering = true;
+            _ = Monitor.Wait(_gate, time);
+            _gathering = false;
+        }
+    }
+
     /// <summary>Gives back the room of entries that have ended.</summary>
     public void Release(long octets, int entries)
     {
@@ -121,7 +135,7 @@ internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metr
     private void Signal()
     {
         _signalled = true;
-        if (_waiting)
+        if (_waiting || (_gathering && (_closed || _octets >= CommitPace.FullOctets)))
         {
             Monitor.Pulse(_gate);
         }

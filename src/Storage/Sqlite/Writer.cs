@@ -20,7 +20,7 @@ internal sealed record WriterContext(
 /// <summary>
 /// The one thread that writes. It takes what is complete at the head of the lane, commits it as one transaction
 /// with one
-/// sync, and ends it; what arrives meanwhile is the next batch.
+/// sync, and ends it; what arrives meanwhile is the next batch, begun as <see cref="CommitPace"/> says.
 /// </summary>
 internal sealed class Writer
 {
@@ -37,6 +37,7 @@ internal sealed class Writer
     private readonly Queue<LaneEntry> _waiting = [];
     private readonly List<CommitUnit> _batch = [];
     private readonly List<(CommitUnit Unit, string Reason)> _refused = [];
+    private readonly CommitPace _pace;
     private readonly Thread _thread;
     private string? _fault;
     private long _spooled;
@@ -49,6 +50,7 @@ internal sealed class Writer
     {
         _context = context;
         _database = database;
+        _pace = new CommitPace(context.Time);
         _counters = new CounterBook(database, context.Options.TombstonesPerMailbox);
         _units = new UnitWriter(database, _counters, context.Options.Removed, context.Time);
         _begin = database.Get("BEGIN IMMEDIATE");
@@ -103,6 +105,11 @@ internal sealed class Writer
             {
                 break;
             }
+
+            if (_pace.Delay(_context.Lane.Entries, _context.Lane.Octets) is { TotalMilliseconds: >= 1 } pause)
+            {
+                _context.Lane.Gather(pause);
+            }
         }
 
         FailWhatIsLeft();
@@ -150,7 +157,9 @@ internal sealed class Writer
 
         if (_batch.Count > 0)
         {
+            _pace.Begin();
             CommitBatch();
+            _pace.End(_context.Lane.Entries);
             _batch.Clear();
         }
 

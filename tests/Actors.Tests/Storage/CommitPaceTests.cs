@@ -1,4 +1,4 @@
-using MailCluster.Storage.Postgres;
+using MailCluster.Storage;
 using MailCluster.Testing;
 using Xunit;
 

@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Postgres;
+namespace MailCluster.Storage;
 
 /// <summary>
 /// Decides when a node begins its next commit. A transaction costs several times as much processor time as one more
