@@ -114,11 +114,15 @@ public sealed class SqliteHistoryTests : IDisposable
         }
     }
 
-    [Fact]
-    public async Task A_torn_memory_refuses_nothing_and_a_running_node_is_not_restored_under_its_feet()
+    [Theory]
+    [InlineData("{\"Histo")]
+    [InlineData("{}")]
+    [InlineData("null")]
+    [InlineData("""{"History":"","Node":"","NodeId":1.5}""")]
+    public async Task A_torn_memory_refuses_nothing_and_a_running_node_is_not_restored_under_its_feet(string memory)
     {
         await FirstDayAsync();
-        await File.WriteAllTextAsync(PositionPath, "{\"Histo", Token);
+        await File.WriteAllTextAsync(PositionPath, memory, Token);
         await using var store = await _engine.OpenAsync(TimeProvider.System);
 
         Assert.Throws<DataDirectoryInUseException>(
