@@ -12,8 +12,10 @@ internal sealed class FetchItemWriter(ImapEffect.Fetch fetch)
 
     public void SayName(ArrayBufferWriter<byte> output, BodySection section)
     {
-        SayItem(output, section.Name.StartsWith("RFC822", StringComparison.Ordinal)
-            ? section.Name : $"BODY[{section.Name}]");
+        var isBody = !section.Name.StartsWith("RFC822", StringComparison.Ordinal);
+        SayItem(output, isBody ? "BODY["u8 : ""u8);
+        output.Say(section.Name);
+        output.Write(isBody ? "]"u8 : ""u8);
         output.Say(section.Offset is { } offset ? $"<{offset}> " : " ");
     }
 
