@@ -40,15 +40,25 @@ internal sealed class DeadNodes(MemberParts parts, Action done)
     /// <summary>Nodes that have no lease and are not down, or own shards without being alive. Ascending.</summary>
     private static ImmutableArray<NodePeer> Dead(ClusterTable table, NodePeer self)
     {
-        var living = table.Nodes.Where(node => node.State != NodeState.Down && node.LeaseLeft > TimeSpan.Zero)
-            .Select(node => node.Peer).ToHashSet();
-        return
-        [
-            .. table.Nodes.Where(node => node.State != NodeState.Down).Select(node => node.Peer)
-                .Concat(table.Shards.Where(row => row.Owner is not null).Select(row => row.Owner!.Value))
-                .Where(peer => peer != self && !living.Contains(peer)).Distinct()
-                .OrderBy(peer => peer.Id).ThenBy(peer => peer.Incarnation),
-        ];
+        var dead = new HashSet<NodePeer>();
+        foreach (var row in table.Shards)
+        {
+            if (row.Owner is { } owner)
+            {
+                dead.Add(owner);
+            }
+        }
+
+        foreach (var node in table.Nodes)
+        {
+            if (node.State != NodeState.Down)
+            {
+                _ = node.LeaseLeft > TimeSpan.Zero ? dead.Remove(node.Peer) : dead.Add(node.Peer);
+            }
+        }
+
+        dead.Remove(self);
+        return dead.Count == 0 ? [] : [.. dead.OrderBy(peer => peer.Id).ThenBy(peer => peer.Incarnation)];
     }
 
     /// <summary>It left, or was started anew: it does not come back.</summary>

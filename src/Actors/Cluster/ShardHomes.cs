@@ -236,15 +236,20 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
 
     private void Publish()
     {
-        var homes = Array.ConvertAll(_rows, HomeOf);
+        var (homes, here, moving) = (new ShardHome[_rows.Length], 0, 0);
+        for (var i = 0; i < homes.Length; i++)
+        {
+            homes[i] = HomeOf(_rows[i]);
+            here += homes[i].Kind == HomeKind.Here ? 1 : 0;
+            moving += homes[i].Kind == HomeKind.Moving ? 1 : 0;
+        }
+
         _view = _view with
         {
             Homes = homes,
             Table = _view.Table is { } table ? table with { Shards = [.. _rows] } : null,
         };
-        metrics.Holds(
-            _view.Lease is { IsGood: true } ? homes.Count(static home => home.Kind == HomeKind.Here) : 0,
-            homes.Count(static home => home.Kind == HomeKind.Moving));
+        metrics.Holds(_view.Lease is { IsGood: true } ? here : 0, moving);
     }
 
     private ShardHome HomeOf(ShardRow row)

@@ -356,10 +356,19 @@ internal sealed class KnownPermits(
     {
         lock (_gate)
         {
-            return
-            [
-                .. numbers.SelectMany(number => _shards[number]?.Awaited.Select(peer => (peer, number)) ?? []),
-            ];
+            var awaited = new List<(NodePeer, int)>();
+            foreach (var number in numbers)
+            {
+                if (_shards[number] is { } shard)
+                {
+                    foreach (var peer in shard.Awaited)
+                    {
+                        awaited.Add((peer, number));
+                    }
+                }
+            }
+
+            return awaited;
         }
     }
 

@@ -65,6 +65,11 @@ internal sealed class SimulatedSharding : IDisposable
             Remove(dead);
         }
 
+        if (Errors == 0 && IsSettled())
+        {
+            return;
+        }
+
         Place[] free = [.. _places.Where(place => place is { At: null, IsMoving: false } && place.NotBefore <= Now)];
         foreach (var place in free)
         {
@@ -88,6 +93,29 @@ internal sealed class SimulatedSharding : IDisposable
         {
             Err();
         }
+    }
+
+    /// <summary>A turn would do nothing, as most do: shares are even, and each member knows its own.</summary>
+    private bool IsSettled()
+    {
+        var (least, most, placed) = (int.MaxValue, 0, 0);
+        foreach (var member in _members)
+        {
+            var share = 0;
+            foreach (var place in _places)
+            {
+                if (member.IsDraining || member.Wants(place.Group) != (place.At == member))
+                {
+                    return false;
+                }
+
+                share += place.At == member ? 1 : 0;
+            }
+
+            (least, most, placed) = (Math.Min(least, share), Math.Max(most, share), placed + share);
+        }
+
+        return placed == _places.Length && most - least <= 1;
     }
 
     /// <summary>Messages may come in another order than they were sent, or be meant for who is gone.</summary>
