@@ -35,4 +35,7 @@ public sealed record MembershipOptions
 
     /// <summary>Between two reads that notifications ask for.</summary>
     internal TimeSpan ReadPause => LeaseDuration / 250;
+
+    /// <summary>The same where reads are slow.</summary>
+    internal TimeSpan ReadPauseMax => LeaseDuration / 40;
 }

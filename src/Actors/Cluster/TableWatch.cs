@@ -26,12 +26,17 @@ internal sealed class TableWatch(MemberParts parts, Action<ClusterTable, long> w
         while (!cancellationToken.IsCancellationRequested)
         {
             _wake.Reader.TryRead(out _);
+            var began = parts.Time.GetTimestamp();
             var pause = await ReadAsync();
+            var rest = TimeSpan.FromTicks(Math.Clamp(
+                3 * parts.Time.GetElapsedTime(began).Ticks, parts.Options.ReadPause.Ticks,
+                parts.Options.ReadPauseMax.Ticks));
             try
             {
-                // Changes come in groups: one read shows them all.
-                await Task.Delay(parts.Options.ReadPause, parts.Time, cancellationToken);
-                poll.Change(pause, Timeout.InfiniteTimeSpan);
+                // Changes come in groups: one read shows them all. Reading gets a quarter of the time, so that it does
+                // not slow down the moves that it watches.
+                await Task.Delay(rest, parts.Time, cancellationToken);
+                poll.Change(pause > rest ? pause - rest : TimeSpan.Zero, Timeout.InfiniteTimeSpan);
                 await _wake.Reader.WaitToReadAsync(cancellationToken);
             }
             catch (OperationCanceledException)

@@ -44,7 +44,7 @@ internal sealed record ClusterAddress(IPEndPoint Listens, string Advertised, boo
         : host;
 }
 
-/// <summary>All intervals of Akka follow from the lease: what has to be known when it ends is known by then.</summary>
+/// <summary>Akka's time-outs follow from the lease: what has to be known when it ends is known by then.</summary>
 internal static class ClusterSettings
 {
     private static readonly Config Common = ConfigurationFactory.FromResource(
@@ -77,7 +77,6 @@ internal static class ClusterSettings
                 sharding {
                   lease-retry-interval = {{Part(0.08)}}
                   retry-interval = {{Part(0.08)}}
-                  rebalance-interval = {{Part(0.08)}}
                   coordinator-failure-backoff = {{Part(0.2)}}
                   waiting-for-state-timeout = {{Part(0.2)}}
                   updating-state-timeout = {{Part(0.2)}}

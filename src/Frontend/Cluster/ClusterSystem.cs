@@ -14,8 +14,10 @@ namespace MailCluster.Frontend.Cluster;
 /// </summary>
 internal sealed class ClusterSystem : IClusterSystem
 {
-    /// <summary>Shards that move at the same time: what one of them is away is the time for all of these.</summary>
-    private const int MovesAtOnce = 16;
+    /// <summary>
+    /// Akka shards that move at the same time. The coordinator places them one by one, so the last waits for all.
+    /// </summary>
+    private const int MovesAtOnce = 4;
 
     private static readonly TimeSpan s_longestEnd = TimeSpan.FromSeconds(10);
 
@@ -75,6 +77,7 @@ internal sealed class ClusterSystem : IClusterSystem
         }
 
         _hasJoined = true;
+        _system.Scheduler.Advanced.ScheduleRepeatedly(_parts.Options.RetryAfter, _parts.Options.RetryAfter, Wake);
     }
 
     /// <summary>What Akka has to know of a table that was read just now.</summary>
@@ -89,7 +92,7 @@ internal sealed class ClusterSystem : IClusterSystem
         if (_lease.IsGood)
         {
             _system.EventStream.Publish(table);
-            Wake(table);
+            Wake();
         }
     }
 
@@ -195,12 +198,12 @@ internal sealed class ClusterSystem : IClusterSystem
     }
 
     /// <summary>
-    /// Every shard is wanted somewhere, whether anybody asks for it or not: one that nobody has taken for a while is
-    /// asked for. Akka itself moves those of nodes that end.
+    /// Every shard is wanted somewhere, whether anybody asks for it or not: one that nobody has is asked for, again
+    /// and again. Until Akka has removed a dead node, the region sends that wish to the dead node.
     /// </summary>
-    private void Wake(ClusterTable table)
+    private void Wake()
     {
-        if (!_hasJoined)
+        if (!_hasJoined || !_lease.IsGood || _homes.Table is not { } table)
         {
             return;
         }
@@ -210,7 +213,7 @@ internal sealed class ClusterSystem : IClusterSystem
             .Select(static row => ShardGroup.Of(row.Shard)).Distinct())
         {
             ref var last = ref _wokenAt[group.Number];
-            if (last == 0 || _parts.Time.GetElapsedTime(last) > _parts.Options.PollEvery)
+            if (last == 0 || _parts.Time.GetElapsedTime(last) > _parts.Options.RetryAfter / 2)
             {
                 last = now;
                 _region.Tell(ShardRegions.Start(group));
