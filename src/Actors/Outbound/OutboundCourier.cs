@@ -52,7 +52,7 @@ internal sealed class OutboundCourier(
         new(0, "4.3.0", "This server could not read or send the message; its log says why");
 
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<long, SpoolRow> _underWay = [];
+    private readonly Dictionary<long, SpoolRow> _underWay = [];
 
     /// <param name="rows">Copies of one message, of one queue.</param>
     public async Task<SendEnd> SendAsync(QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving)
@@ -94,7 +94,7 @@ internal sealed class OutboundCourier(
     {
         lock (_gate)
         {
-            return [.. _underWay.Values.Where(row => shards.Contains(row.Shard))];
+            return [.. _underWay.Values.Where(row => shards.Contains(row.Shard)).OrderBy(row => row.Id.Value)];
         }
     }
 
@@ -227,8 +227,8 @@ internal sealed class OutboundCourier(
         var envelope = first.Envelope;
         return new(
             queue, sender,
-            [.. rows.Select(static row => new TransferRecipient(
-                row.Envelope.Recipient, row.Envelope.Wishes.Notify, row.Envelope.Wishes.OriginalRecipient))],
+            ImmutableArray.CreateRange(rows, static row => new TransferRecipient(
+                row.Envelope.Recipient, row.Envelope.Wishes.Notify, row.Envelope.Wishes.OriginalRecipient)),
             first.Body, first.Octets, envelope.Body, envelope.SmtpUtf8,
             (first.Remote!.Marks & SpoolMarks.RequiresTls) != 0, envelope.Wishes.Return, envelope.Wishes.EnvelopeId,
             first.Traits, first.Remote!.ForwardedBy, envelope.AuthenticatedUser);
@@ -240,8 +240,9 @@ internal sealed class OutboundCourier(
         var taken = new List<ReportedCopy>();
         var refused = new List<ReportedCopy>();
         var deferred = new List<ReportedCopy>();
-        foreach (var (row, end) in rows.Zip(answered.Recipients))
+        for (var i = 0; i < rows.Length; i++)
         {
+            var (row, end) = (rows[i], answered.Recipients[i]);
             var copy = new ReportedCopy(row, answered.Host, end.Reply);
             var isOver = end.Fate == RecipientFate.Deferred && now - row.Queued >= options.Lifetime;
             (end.Fate == RecipientFate.Taken ? taken : isOver || end.Fate == RecipientFate.Refused ? refused : deferred)
@@ -255,7 +256,7 @@ internal sealed class OutboundCourier(
         if (taken.Count > 0)
         {
             // A host that knows DSN tells of success itself (RFC 3461 §5.2.1).
-            var wanted = answered.PassesReportsOn ? [] : taken.Where(static copy => copy.Wishes.WantsSuccess).ToList();
+            var wanted = answered.PassesReportsOn ? [] : taken.FindAll(static copy => copy.Wishes.WantsSuccess);
             isWritten = await WriteFactAsync([.. taken.Select(static copy => copy.Row)], wanted);
         }
 

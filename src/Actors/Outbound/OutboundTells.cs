@@ -45,6 +45,12 @@ public sealed class OutboundTells
     /// <summary>These rows are committed; those for mailboxes are passed over.</summary>
     internal void Committed(ImmutableArray<SpoolRow> rows)
     {
+        if (rows is [{ Remote: { } only, IsParked: false }])
+        {
+            Tell(only.Queue, rows);
+            return;
+        }
+
         foreach (var queue in rows.Where(static row => row is { Remote: not null, IsParked: false })
             .GroupBy(static row => row.Remote!.Queue))
         {

@@ -29,15 +29,20 @@ public sealed class RouteFinder(
 
     private async ValueTask<RouteAnswer> FindRelaysAsync(Route route, CancellationToken cancellationToken)
     {
-        var found = await Task.WhenAll(route.Hosts.Select(async relay =>
-            (Relay: relay, Host: await HostAddresses.FindAsync(
-                dns, options, relay.Name, isNamedByOperator: true, cancellationToken))));
-        ImmutableArray<RemoteHost> hosts =
-        [
-            .. found.Where(static pair => !pair.Host.InOrder.IsEmpty).Select(static pair => new RemoteHost(
-                pair.Relay.Name, pair.Relay.Port, pair.Host.InOrder, DemandOf(pair.Relay), pair.Relay.Login,
-                pair.Relay.IsTlsFromStart, IsNameTrusted: true)),
-        ];
+        var lookups = ImmutableArray.CreateRange(route.Hosts, relay =>
+            HostAddresses.FindAsync(dns, options, relay.Name, isNamedByOperator: true, cancellationToken).AsTask());
+        ImmutableArray<RemoteHost> hosts = [];
+        for (var i = 0; i < lookups.Length; i++)
+        {
+            var relay = route.Hosts[i];
+            if (await lookups[i] is { InOrder: { IsEmpty: false } addresses })
+            {
+                hosts = hosts.Add(new RemoteHost(
+                    relay.Name, relay.Port, addresses, DemandOf(relay), relay.Login, relay.IsTlsFromStart,
+                    IsNameTrusted: true));
+            }
+        }
+
         // A relay that DNS does not know is a fault of ours: the mail waits until it is corrected.
         return hosts.IsEmpty ? RouteReplies.NoRelay(route.Hosts[0].Name) : new RouteAnswer.Hosts(hosts);
     }

@@ -27,7 +27,7 @@ public static class TraceHeaders
     public static void Write(IBufferWriter<byte> output, SmtpTransaction transaction, in TraceFacts facts)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        var text = new StringBuilder();
+        var text = new StringBuilder(capacity: 4 * LineCharactersMax);
         text.Append("Return-Path: <").Append(AddressOf(transaction.From)).Append(">\r\n");
 
         var folded = new Folded(text, "Received:");
