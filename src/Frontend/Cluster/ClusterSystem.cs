@@ -14,11 +14,6 @@ namespace MailCluster.Frontend.Cluster;
 /// </summary>
 internal sealed class ClusterSystem : IClusterSystem
 {
-    /// <summary>
-    /// Akka shards that move at the same time. The coordinator places them one by one, so the last waits for all.
-    /// </summary>
-    private const int MovesAtOnce = 4;
-
     private static readonly TimeSpan s_longestEnd = TimeSpan.FromSeconds(10);
 
     private readonly MemberParts _parts;
@@ -33,6 +28,7 @@ internal sealed class ClusterSystem : IClusterSystem
     private IActorRef _region = ActorRefs.Nobody;
     private volatile ImmutableHashSet<Address> _draining = [];
     private long _saidMissing;
+    private int _memberCount;
     private volatile bool _hasJoined;
 
     private ClusterSystem(
@@ -58,7 +54,7 @@ internal sealed class ClusterSystem : IClusterSystem
         made._region = await ClusterSharding.Get(made._system).StartAsync(
             ShardRegions.Name, entity => place.Entity(made._claims, homes, entity),
             ClusterShardingSettings.Create(made._system), new ShardRegions.Extractor(),
-            new ShardPlacement(MovesAtOnce, address => made._draining.Contains(address)), ShardEntity.GiveUp.Instance)
+            new ShardPlacement(address => made._draining.Contains(address)), ShardEntity.GiveUp.Instance)
             .ConfigureAwait(false);
         links.Join(place.Identity with { Self = lease.Self }, made._system);
         return made;
@@ -77,7 +73,8 @@ internal sealed class ClusterSystem : IClusterSystem
         }
 
         _hasJoined = true;
-        _system.Scheduler.Advanced.ScheduleRepeatedly(_parts.Options.RetryAfter, _parts.Options.RetryAfter, Wake);
+        _system.Scheduler.Advanced.ScheduleRepeatedly(
+            _parts.Options.RetryAfter, _parts.Options.RetryAfter, WakeAfterRemoval);
     }
 
     /// <summary>What Akka has to know of a table that was read just now.</summary>
@@ -197,9 +194,20 @@ internal sealed class ClusterSystem : IClusterSystem
         }
     }
 
+    /// <summary>Until Akka has removed a dead node, the region sends wishes for its shards there: ask again.</summary>
+    private void WakeAfterRemoval()
+    {
+        var members = _cluster.State.Members.Count;
+        if (Interlocked.Exchange(ref _memberCount, members) > members)
+        {
+            Array.Clear(_wokenAt);
+            Wake();
+        }
+    }
+
     /// <summary>
-    /// Every shard is wanted somewhere, whether anybody asks for it or not: one that nobody has is asked for, again
-    /// and again. Until Akka has removed a dead node, the region sends that wish to the dead node.
+    /// Every shard is wanted somewhere, whether anybody asks for it or not: one that nobody has taken for a while is
+    /// asked for.
     /// </summary>
     private void Wake()
     {
@@ -213,7 +221,7 @@ internal sealed class ClusterSystem : IClusterSystem
             .Select(static row => ShardGroup.Of(row.Shard)).Distinct())
         {
             ref var last = ref _wokenAt[group.Number];
-            if (last == 0 || _parts.Time.GetElapsedTime(last) > _parts.Options.RetryAfter / 2)
+            if (last == 0 || _parts.Time.GetElapsedTime(last) > _parts.Options.PollEvery)
             {
                 last = now;
                 _region.Tell(ShardRegions.Start(group));

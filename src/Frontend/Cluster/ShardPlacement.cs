@@ -10,10 +10,16 @@ namespace MailCluster.Frontend.Cluster;
 /// until the last one has gone.
 /// </summary>
 /// <param name="draining">Whether the node at that address drains, as the table was read last.</param>
-internal sealed class ShardPlacement(int atOnce, Func<Address, bool> draining) : IActorSystemDependentAllocationStrategy
+internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSystemDependentAllocationStrategy
 {
+    /// <summary>Akka shards that leave a draining node together. They are placed in turn: the last waits.</summary>
+    private const int DrainedAtOnce = 4;
+
+    /// <summary>The same for a node that has joined, which is to take its share of the load soon.</summary>
+    private const int BalancedAtOnce = 16;
+
     private readonly IShardAllocationStrategy _least =
-        ShardAllocationStrategy.LeastShardAllocationStrategy(atOnce, 1.0);
+        ShardAllocationStrategy.LeastShardAllocationStrategy(BalancedAtOnce, 1.0);
     private Address _self = Address.AllSystems;
 
     public void Start(ActorSystem system)
@@ -40,7 +46,7 @@ internal sealed class ShardPlacement(int atOnce, Func<Address, bool> draining) :
             ? ImmutableHashSet<string>.Empty
             : currentShardAllocations.Where(region => IsDraining(region.Key)).SelectMany(region => region.Value)
                 .Where(shard => !rebalanceInProgress.Contains(shard))
-                .Take(Math.Max(0, atOnce - rebalanceInProgress.Count)).ToImmutableHashSet();
+                .Take(Math.Max(0, DrainedAtOnce - rebalanceInProgress.Count)).ToImmutableHashSet();
         return leaving.Count > 0 || rebalanceInProgress.Count > 0
             ? Task.FromResult<IImmutableSet<string>>(leaving)
             : _least.Rebalance(staying, rebalanceInProgress);
