@@ -337,11 +337,16 @@ async def first_answer(port):
 
 
 async def restart(node):
-    node.end()
-    before = node.cpu()
-    ready = asyncio.create_task(asyncio.to_thread(node.start))
-    answered = await first_answer(node.port)
-    return f"{await ready:.2f} / {answered:.2f} s, {node.cpu() - before:.2f} CPU-s"
+    """Medians of five."""
+    found = []
+    for _ in range(5):
+        node.end()
+        before = node.cpu()
+        ready = asyncio.create_task(asyncio.to_thread(node.start))
+        answered = await first_answer(node.port)
+        found.append((await ready, answered, node.cpu() - before))
+    print(json.dumps({"queue": node.name, "first_250_s": [round(one[1], 2) for one in found]}), flush=True)
+    return "{:.2f} / {:.2f} s, {:.2f} CPU-s".format(*map(statistics.median, zip(*found)))
 
 
 async def waiting(o, directory, stack):

@@ -35,6 +35,9 @@ internal static class RemoteMail
 {
     private const int SecretOctets = 32;
 
+    /// <summary>A long queue does not take the processor from the rest of the start and the first clients.</summary>
+    private static readonly TimeSpan FirstLookDelay = TimeSpan.FromSeconds(1);
+
     /// <param name="tenants">Customers that routes name, by that name.</param>
     public static void Add(
         IServiceCollection services, MailClusterOptions options, ClusterNode? cluster,
@@ -93,7 +96,8 @@ internal static class RemoteMail
             provider.GetRequiredService<SenderReports>(), provider.GetRequiredService<ForwardedSenders>(),
             provider.GetRequiredService<Spool>(),
             provider.GetService<IShardHomes>() ?? LoneHomes.Instance, provider.GetRequiredService<OutboundTells>(),
-            mail.Queue, provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
+            mail.Queue with { FirstLookDelay = FirstLookDelay },
+            provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<SourceLimits>()));
         services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
         services.AddSingleton<QueueWrites>().AddSingleton<DomainRecords>();

@@ -47,7 +47,12 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         // What an earlier process left.
-        LookSoon();
+        _nextLook = _parts.Time.GetUtcNow() + _parts.Options.FirstLookDelay;
+        if (_parts.Options.FirstLookDelay == TimeSpan.Zero)
+        {
+            LookSoon();
+        }
+
         WakeInTime();
     }
 

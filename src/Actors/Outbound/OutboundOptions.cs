@@ -75,6 +75,9 @@ public sealed record OutboundOptions
     /// </summary>
     public TimeSpan LookInterval { get; init; } = TimeSpan.FromMinutes(10);
 
+    /// <summary>From the start until the queue that an earlier process left is read. Default: none.</summary>
+    public TimeSpan FirstLookDelay { get; init; }
+
     /// <summary>
     /// How long a domain's actor stays without work. Default 5 s: the next message finds its pace learned.
     /// </summary>
