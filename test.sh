@@ -39,7 +39,7 @@ case $fuzz_seconds in *[!0-9]*) echo "--fuzz-seconds needs a number, not '$fuzz_
 
 if [ ${#seeds[@]} -gt 0 ]; then
   [ -z "$build" ] || dotnet build tests/Simulation -c Release -v q -nodereuse:false || exit 1
-  exec tests/Simulation/bin/Release/net10.0/MailCluster.Simulation "${seeds[@]}"
+  DOTNET_TieredPGO=1 exec tests/Simulation/bin/Release/net10.0/MailCluster.Simulation "${seeds[@]}"
 fi
 
 # Project, and the seconds after which a run that hangs is ended and counted as failed.
@@ -192,6 +192,8 @@ for pair in "${projects[@]}"; do
     [ -n "$filter" ] || run_fuzz
   elif [ "$name" = ActorKit.Tests ]; then
     run_kit "$name" "${pair##*:}"
+  elif [ "$name" = Simulation ]; then
+    DOTNET_TieredPGO=1 run_tests "$name" "${pair##*:}"
   else
     run_tests "$name" "${pair##*:}"
   fi

@@ -37,7 +37,7 @@ def main():
             with Node(trees[tree]) as node:
                 fill()
                 for name, (units, work) in WORK.items():
-                    for is_warm in (False, True):  # the first time pays for the compiler
+                    for _ in range(4 if work[0] == "pop3" else 2):  # all but the last pay for the compiler
                         time.sleep(0.5)
                         before = node.cpu()
                         mload(work[0], "-U", USERS, *work[1:])

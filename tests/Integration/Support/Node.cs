@@ -43,6 +43,8 @@ internal sealed partial class Node : IDisposable
             RedirectStandardError = true,
             WorkingDirectory = settings.Workplace.Folder,
         };
+        // test.sh turns it off for the compiler; a node runs as it is shipped.
+        start.Environment.Remove("DOTNET_TieredPGO");
         foreach ((string name, string value) in settings.Environment)
         {
             start.Environment[name] = value;
