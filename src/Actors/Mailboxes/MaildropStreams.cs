@@ -18,6 +18,7 @@ internal sealed class MaildropStreams
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<(NodePeer Peer, ulong Stream), ISourceQueueWithComplete<int>> _credits = [];
+    private readonly IMaterializer _materializer;
     private readonly ShardAsks _asks;
     private readonly MaildropLinkOptions _options;
     private readonly MaildropMetrics _metrics;
@@ -27,6 +28,7 @@ internal sealed class MaildropStreams
         _asks = asks;
         _options = options;
         _metrics = metrics;
+        _materializer = asks.System.Materializer();
         metrics.Observe(() => Count);
         asks.Handle(Envelope.BodyOneofCase.MaildropCredit, OnCredit);
         asks.LinkDown += OnLinkDown;
@@ -64,7 +66,7 @@ internal sealed class MaildropStreams
                 .IdleTimeout(_options.StreamPatience)
                 .SelectAsync(1, part => SendAsync(peer, stream, part.Octets))
                 .ToMaterialized(Sink.Ignore<int>(), Keep.Both)
-                .Run(_asks.System.Materializer());
+                .Run(_materializer);
             _credits.Add((peer, stream), credit);
         }
 
