@@ -8,7 +8,6 @@ namespace MailCluster.Frontend.Admin;
 /// </summary>
 internal sealed class AdminRoutes(IEndpointRouteBuilder app) : EndpointDataSource, IEndpointRouteBuilder
 {
-    private readonly Lock _gate = new();
     private ConfigurationReloadToken _changed = new();
     private volatile Endpoint[] _endpoints = [];
 
@@ -23,15 +22,18 @@ internal sealed class AdminRoutes(IEndpointRouteBuilder app) : EndpointDataSourc
     {
         var routes = new AdminRoutes(app);
         ((IEndpointRouteBuilder)app).DataSources.Add(routes);
-        app.Use((context, next) =>
+
+        // Not on the thread of the request, which serves the sockets of mail clients as well.
+        var mapped = new Lazy<Task>(() => Task.Run(routes.Map));
+        app.Use(async (context, next) =>
         {
             var path = context.Request.Path;
             if (path.StartsWithSegments(AdminEndpoints.Prefix) || path.StartsWithSegments("/openapi"))
             {
-                routes.MapOnce();
+                await mapped.Value;
             }
 
-            return next(context);
+            await next(context);
         });
     }
 
@@ -39,22 +41,13 @@ internal sealed class AdminRoutes(IEndpointRouteBuilder app) : EndpointDataSourc
 
     public IApplicationBuilder CreateApplicationBuilder() => app.CreateApplicationBuilder();
 
-    private void MapOnce()
+    private void Map()
     {
-        lock (_gate)
-        {
-            if (_endpoints.Length > 0)
-            {
-                return;
-            }
+        this.MapAdmin();
+        this.MapOpenApi();
+        _endpoints = [.. DataSources.SelectMany(static source => source.Endpoints)];
 
-            DataSources.Clear();
-            this.MapAdmin();
-            this.MapOpenApi();
-            _endpoints = [.. DataSources.SelectMany(static source => source.Endpoints)];
-
-            // The router has the new routes when this returns.
-            Interlocked.Exchange(ref _changed, new()).OnReload();
-        }
+        // The router has the new routes when this returns.
+        Interlocked.Exchange(ref _changed, new()).OnReload();
     }
 }
