@@ -62,6 +62,14 @@ public interface IBodyStore
         ValueTask.FromResult(0);
 
     /// <summary>
+    /// <see cref="ReadBeginningsAsync"/> for a caller that only sends the octets and reads the next. It may continue on
+    /// the store's thread, so it must not block.
+    /// </summary>
+    ValueTask<int> ReadToSendAsync(
+        ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>
+        ReadBeginningsAsync(beginnings, destination, cancellationToken);
+
+    /// <summary>
     /// While it is the same as before <see cref="ReadMessagesAsync"/> was called, every message that was read is still
     /// in its mailbox. It may change for no reason; it has changed before a removal is acknowledged to anyone.
     /// </summary>

@@ -114,7 +114,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             else if (_isDownload && _ahead.OctetsLeft == 0 && _readAheadFrom != _next)
             {
                 _readAheadFrom = _next;
-                await _ahead.FillAsync(Wanted(_next)).ConfigureAwait(false);
+                await _ahead.FillAsync(Wanted(_next), isOnlySent: true).ConfigureAwait(false);
             }
             else
             {

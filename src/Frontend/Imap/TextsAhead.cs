@@ -64,7 +64,8 @@ internal sealed class TextsAhead(IBodyStore bodies)
     private bool IsNext(BodyId body) => _read.TryPeek(out var next) && next.Body == body;
 
     /// <summary>Reads as many of these as fit, in place of what was left.</summary>
-    public async ValueTask FillAsync(IEnumerable<BodyBeginning> wanted)
+    /// <param name="isOnlySent">As for <see cref="IBodyStore.ReadToSendAsync"/>.</param>
+    public async ValueTask FillAsync(IEnumerable<BodyBeginning> wanted, bool isOnlySent = false)
     {
         _read.Clear();
         _offset = _end = 0;
@@ -81,8 +82,9 @@ internal sealed class TextsAhead(IBodyStore bodies)
         }
 
         _buffer ??= ArrayPool<byte>.Shared.Rent(Octets);
-        var count = await bodies.ReadBeginningsAsync(some.ToArray(), _buffer, CancellationToken.None)
-            .ConfigureAwait(false);
+        var count = await (isOnlySent
+            ? bodies.ReadToSendAsync(some.ToArray(), _buffer, CancellationToken.None)
+            : bodies.ReadBeginningsAsync(some.ToArray(), _buffer, CancellationToken.None)).ConfigureAwait(false);
         foreach (var beginning in some[..count])
         {
             _read.Enqueue(beginning);

@@ -4,7 +4,7 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>One read, run on a reader thread; its continuation goes to the pool.</summary>
+/// <summary>One read, run on a reader thread; its continuation goes to the pool, unless it says otherwise.</summary>
 internal abstract class ReadWork
 {
     public abstract void Run(Database database);
@@ -30,6 +30,25 @@ internal sealed class ReadWork<TResult>(Func<Database, TResult> read, Cancellati
     }
 
     public override void Fail(Exception why) => _completion.TrySetException(Translate(why));
+}
+
+/// <summary>A read whose caller continues on the thread that <paramref name="run"/> chooses.</summary>
+internal sealed class ContinuedRead<TResult>(
+    Func<Database, TResult> read, Action<Action> run, CancellationToken cancellationToken) : ReadWork
+{
+    private readonly TaskCompletionSource<TResult> _completion = new();
+
+    public Task<TResult> Completion => _completion.Task;
+
+    public override void Run(Database database)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var result = read(database);
+        run(() => _completion.SetResult(result));
+    }
+
+    public override void Fail(Exception why) => ThreadPool.UnsafeQueueUserWorkItem(
+        fault => _completion.TrySetException(fault), Translate(why), preferLocal: false);
 }
 
 /// <summary>A piece of a body. Pooled: reading a message in pieces allocates nothing.</summary>

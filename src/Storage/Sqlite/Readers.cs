@@ -17,6 +17,9 @@ internal sealed class Readers : IDisposable
     private readonly Stack<AutoResetEvent> _idle = [];
     private bool _closed;
 
+    /// <summary>The reader that runs a caller's code just now, for <see cref="AskAndContinue"/>; null: none.</summary>
+    private Thread? _lent;
+
     public Readers(Func<Database> open, SqliteStoreOptions options, ILogger log, StorageMetrics metrics)
     {
         _waitingMax = options.ReadsWaitingMax;
@@ -51,6 +54,17 @@ internal sealed class Readers : IDisposable
         return work.Completion;
     }
 
+    /// <summary>
+    /// While nobody else reads, the caller continues on the reader's thread. A download then reads and sends in turns
+    /// without waking a thread. The caller must not block.
+    /// </summary>
+    public Task<TResult> AskAndContinue<TResult>(Func<Database, TResult> read, CancellationToken cancellationToken)
+    {
+        var work = new ContinuedRead<TResult>(read, Continue, cancellationToken);
+        Post(work);
+        return work.Completion;
+    }
+
     /// <summary>What waits is read before the threads end.</summary>
     public void Dispose()
     {
@@ -69,6 +83,43 @@ internal sealed class Readers : IDisposable
         }
     }
 
+    /// <summary>On a reader's thread, after its read.</summary>
+    private void Continue(Action continuation)
+    {
+        if (!TryLend())
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(static run => run(), continuation, preferLocal: false);
+            return;
+        }
+
+        try
+        {
+            continuation();
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _lent = null;
+            }
+        }
+    }
+
+    /// <summary>Only while no read waits and another reader is idle, so that no read waits for a caller.</summary>
+    private bool TryLend()
+    {
+        lock (_gate)
+        {
+            if (_lent is not null || _queue.Count > 0 || _idle.Count == 0)
+            {
+                return false;
+            }
+
+            _lent = Thread.CurrentThread;
+            return true;
+        }
+    }
+
     private bool TryQueue(ReadWork work, out AutoResetEvent? wake)
     {
         lock (_gate)
@@ -83,7 +134,9 @@ internal sealed class Readers : IDisposable
 
             // Waking a thread costs as much as the read: a reader that is awake, or about to be, takes a few in turn.
             // More than a few may mean that it waits for the disk. Who read last has the most in its cache.
-            if (_idle.Count == _threads.Count || _queue.Count > QueuedPerWake)
+            // A reader that is lent counts as awake only for the caller that it runs.
+            var away = _lent is null || _lent == Thread.CurrentThread ? 0 : 1;
+            if (_idle.Count + away == _threads.Count || _queue.Count > QueuedPerWake)
             {
                 _ = _idle.TryPop(out wake);
             }

@@ -59,6 +59,13 @@ internal sealed class SqliteBodyStore(Readers readers, LeasedIds ids, RemovalSta
             : new(readers.Ask(
                 database => ReadBeginnings(database, beginnings.Span, destination.Span), cancellationToken));
 
+    public ValueTask<int> ReadToSendAsync(
+        ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>
+        beginnings.Length == 1
+            ? ReadBeginningsAsync(beginnings, destination, cancellationToken)
+            : new(readers.AskAndContinue(
+                database => BodyReader.ReadBeginnings(database, beginnings.Span, destination.Span), cancellationToken));
+
     public long RemovalStamp(MailboxId mailbox) => removals.Of(mailbox.Value);
 
     private int ReadBeginnings(Database database, ReadOnlySpan<BodyBeginning> beginnings, Span<byte> destination)
