@@ -23,7 +23,12 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         IReadOnlyList<FolderImageView> places = [];
         foreach (var folder in folders)
         {
-            await folder.Messages.OpenAsync(cancellationToken);
+            if (!await TryReadAsync(folder, report, folder.Messages.OpenAsync(cancellationToken)))
+            {
+                behind += folder.Messages.Total;
+                continue;
+            }
+
             var isPlain = folder.IsInbox && !folder.Messages.HasPlaces;
             if (!isPlain && places.Count == 0)
             {
@@ -33,12 +38,14 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
             var place = isPlain ? null : Find(places, folder);
             var before = report.Imported;
             var run = new ImportRun(client, time, report, place?.Number);
-            await run.RunAsync(folder.Messages, done => progress(behind + done), cancellationToken);
+            var isWhole = await TryReadAsync(
+                folder, report, run.RunAsync(folder.Messages, done => progress(behind + done), cancellationToken));
             behind += folder.Messages.Total;
-            var isKept = place is not null && folder.Messages.UidValidity != 0
+            // One that broke off is left as an interrupted run leaves it, so that the next run can keep its UIDs.
+            var isKept = isWhole && place is not null && folder.Messages.UidValidity != 0
                 && await EndAsync(folder, place.Number, cancellationToken);
             report.Folders.Add(new ImportedFolder(
-                folder.Name, report.Imported - before, folder.Messages.HasPlaces ? isKept : null));
+                folder.Name, report.Imported - before, isWhole && folder.Messages.HasPlaces ? isKept : null));
         }
     }
 
@@ -48,12 +55,31 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
     {
         foreach (var folder in folders)
         {
-            await folder.Messages.OpenAsync(cancellationToken);
+            if (!await TryReadAsync(folder, report, folder.Messages.OpenAsync(cancellationToken)))
+            {
+                continue;
+            }
+
             var before = report.Imported;
             ImportRun.Count(folder.Messages, report);
             report.Folders.Add(new ImportedFolder(
                 folder.Name, report.Imported - before,
                 folder.Messages.HasPlaces ? folder.Messages.UidValidity != 0 : null));
+        }
+    }
+
+    /// <summary>False: the folder is skipped from here on, and the report says why.</summary>
+    private static async Task<bool> TryReadAsync(SourceFolder folder, ImportReport report, Task reading)
+    {
+        try
+        {
+            await reading;
+            return true;
+        }
+        catch (FolderFault fault)
+        {
+            report.Skip($"the folder {folder.Name}", fault.Message);
+            return false;
         }
     }
 

@@ -20,10 +20,12 @@ internal interface IMessageSource
 
     /// <summary>Before it is read.</summary>
     /// <exception cref="SourceFault">It cannot be opened.</exception>
+    /// <exception cref="FolderFault">Its server refuses it, or does not have it any more.</exception>
     Task OpenAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Before these are opened, all that are sent together; perhaps again, when they are sent again.</summary>
     /// <exception cref="SourceFault">Its server does not answer any more.</exception>
+    /// <exception cref="FolderFault">As of <see cref="OpenAsync"/>.</exception>
     Task FetchAsync(IReadOnlyList<SourceMessage> messages, CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <exception cref="SourceFault">It cannot be read, or is not what it should be.</exception>
@@ -32,3 +34,6 @@ internal interface IMessageSource
 
 /// <summary>What is wrong with a source, for the administrator.</summary>
 internal sealed class SourceFault(string message) : Exception(message);
+
+/// <summary>One folder of a source cannot be read; the others may.</summary>
+internal sealed class FolderFault(string message) : Exception(message);

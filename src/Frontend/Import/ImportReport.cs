@@ -7,7 +7,8 @@ internal sealed record SkippedMessage(string Name, string Reason);
 
 /// <param name="Imported">By this run.</param>
 /// <param name="KeepsUids">
-/// True: mail programs that know it from the old server fetch nothing again. Null: there it had no UIDs.
+/// True: mail programs that know it from the old server fetch nothing again. Null: there it had no UIDs, or
+/// it was not read to its end.
 /// </param>
 internal sealed record ImportedFolder(string Name, long Imported, bool? KeepsUids);
 

@@ -68,7 +68,7 @@ internal sealed class Conversation(Socket socket) : IDisposable
         return _start < _end ? _buffer[_start++] : null;
     }
 
-    private static X509Certificate2 MakeCertificate()
+    public static X509Certificate2 MakeCertificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256);

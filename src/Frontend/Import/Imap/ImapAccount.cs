@@ -48,12 +48,11 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                     }
                     else if ((folder.Attributes & Unreadable) == 0)
                     {
-                        await folder.StatusAsync(StatusItems.Count, cancellationToken);
                         var name = folder == client.Inbox ? FolderName.Inbox : NameOf(folder, space);
                         folders.Add(new SourceFolder(
                             name, UseOf(folder.Attributes) ?? SourceFolder.UseOf(name),
                             subscribed.Contains(folder.FullName),
-                            new ImapFolderSource(this, folder.FullName, folder.Count)));
+                            new ImapFolderSource(this, folder.FullName, await CountAsync(folder, cancellationToken))));
                     }
                 }
 
@@ -63,19 +62,44 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
 
     /// <summary>Reads in a folder; perhaps more than once.</summary>
     /// <exception cref="SourceFault">As of <see cref="ListAsync"/>.</exception>
+    /// <exception cref="FolderFault">The server refuses, or the folder is gone.</exception>
     public Task<T> ReadAsync<T>(string path, Func<ImapFolder, Task<T>> read, CancellationToken cancellationToken) =>
         AskAsync(
             async client =>
             {
-                var folder = await client.GetFolderAsync(path, cancellationToken);
-                if (!folder.IsOpen)
+                try
                 {
-                    await folder.OpenAsync(FolderAccess.ReadOnly, cancellationToken);
-                }
+                    var folder = await client.GetFolderAsync(path, cancellationToken);
+                    if (!folder.IsOpen)
+                    {
+                        await folder.OpenAsync(FolderAccess.ReadOnly, cancellationToken);
+                    }
 
-                return await read((ImapFolder)folder);
+                    return await read((ImapFolder)folder);
+                }
+                catch (Exception fault) when (IsRefusal(fault))
+                {
+                    throw new FolderFault($"Its server does not give it: {fault.Message}");
+                }
             },
             cancellationToken);
+
+    /// <summary>For the progress only. 0: the server does not say; it may open the folder all the same.</summary>
+    private static async Task<int> CountAsync(IMailFolder folder, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await folder.StatusAsync(StatusItems.Count, cancellationToken);
+            return folder.Count;
+        }
+        catch (Exception fault) when (IsRefusal(fault))
+        {
+            return 0;
+        }
+    }
+
+    private static bool IsRefusal(Exception fault) =>
+        fault is CommandException or FolderNotFoundException or FolderNotOpenException;
 
     private static string NameOf(IMailFolder folder, FolderNamespace space)
     {
@@ -128,7 +152,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                 throw new SourceFault(
                     $"The certificate of {server} cannot be checked, or it speaks no TLS there; --insecure takes any certificate.");
             }
-            catch (Exception fault) when (IsOfConnection(fault) || fault is CommandException)
+            catch (Exception fault) when (IsOfConnection(fault) || IsRefusal(fault))
             {
                 throw new SourceFault(
                     $"{server} cannot be read: {fault.Message}{(_hasLoggedIn ? " Begin the import again later: it goes on where it stopped." : "")}");

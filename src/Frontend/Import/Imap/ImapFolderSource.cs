@@ -85,7 +85,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
 
         foreach (var message in missing[false])
         {
-            _fetched[message.Uid] = await FetchLargeAsync(new UniqueId(message.Uid), cancellationToken);
+            await FetchLargeAsync(new UniqueId(message.Uid), cancellationToken);
         }
     }
 
@@ -124,7 +124,8 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         }
     }
 
-    private async Task<FetchedMessage> FetchLargeAsync(UniqueId uid, CancellationToken cancellationToken)
+    /// <summary>One that is refused or removed before its end is skipped, as a small one is.</summary>
+    private async Task FetchLargeAsync(UniqueId uid, CancellationToken cancellationToken)
     {
         var file = new FetchedMessage();
         try
@@ -133,22 +134,47 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
             {
                 octets = file.Octets;
                 var from = (int)octets;
-                await InFolderAsync(
-                    async folder =>
-                    {
-                        await using var piece = await folder.GetStreamAsync(uid, from, SmallOctets, cancellationToken);
-                        await file.WriteAsync(piece, from, cancellationToken);
-                    },
-                    cancellationToken);
+                if (!await TryFetchAsync(
+                    uid, from, SmallOctets, piece => file.WriteAsync(piece, from, cancellationToken),
+                    cancellationToken))
+                {
+                    return;
+                }
             }
 
-            return file;
+            // Some servers give an empty piece of a removed message, which looks like its end.
+            var isThere = false;
+            if (await TryFetchAsync(uid, 0, 1, piece => Task.FromResult(isThere = piece.Length > 0), cancellationToken)
+                && isThere)
+            {
+                (_fetched[uid.Id], file) = (file, null);
+            }
         }
-        catch
+        finally
         {
-            file.Dispose();
-            throw;
+            file?.Dispose();
         }
+    }
+
+    private async Task<bool> TryFetchAsync(
+        UniqueId uid, int from, int octets, Func<Stream, Task> take, CancellationToken cancellationToken)
+    {
+        var isGiven = true;
+        await InFolderAsync(
+            async folder =>
+            {
+                try
+                {
+                    await using var piece = await folder.GetStreamAsync(uid, from, octets, cancellationToken);
+                    await take(piece);
+                }
+                catch (Exception fault) when (fault is MessageNotFoundException or ImapCommandException)
+                {
+                    isGiven = false;
+                }
+            },
+            cancellationToken);
+        return isGiven;
     }
 
     private async Task InFolderAsync(Func<ImapFolder, Task> read, CancellationToken cancellationToken) =>
