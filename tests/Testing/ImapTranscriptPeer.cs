@@ -317,7 +317,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
             Session.Unavailable(_effects);
             CarryOut();
         }
-        else if (_leaving is { } uid)
+        else if (_leaving is { } uid && change.Value is not MailboxChange.CreateFolders)
         {
             _leaving = null;
             _mailbox.ChangeElsewhere("removes", uid);

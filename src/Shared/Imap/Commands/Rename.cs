@@ -50,7 +50,7 @@ internal static class Rename
             {
                 if (changed.Outcome == ChangeOutcome.Done)
                 {
-                    Folders.Find(session, to, empty => EmptyInbox(session, empty.Id));
+                    Folders.Find(session, to, empty => EmptyInbox(session, empty.Id, attempt: 1));
                 }
                 else
                 {
@@ -80,7 +80,7 @@ internal static class Rename
         }
     }
 
-    private static void EmptyInbox(ImapSession session, FolderId to) =>
+    private static void EmptyInbox(ImapSession session, FolderId to, int attempt) =>
         session.Ask(new ImapEffect.ReadFolder(FolderId.Inbox), inbox =>
         {
             if (inbox.View is not { Count: > 0 } view)
@@ -90,6 +90,21 @@ internal static class Rename
             }
 
             ImmutableArray<FolderMessage> messages = [.. Enumerable.Range(0, view.Count).Select(place => view[place])];
-            Folders.Change(session, Copy.Moving(messages, view, to), "RENAME completed");
+            session.Ask(new ImapEffect.Change(Copy.Moving(messages, view, to)), changed =>
+            {
+                if (changed.Outcome == ChangeOutcome.Done)
+                {
+                    session.Ok("RENAME completed");
+                }
+                else if (changed.Outcome == ChangeOutcome.Conflict && attempt < Expunge.AttemptsMost)
+                {
+                    // Another session has removed one of them meanwhile.
+                    EmptyInbox(session, to, attempt + 1);
+                }
+                else
+                {
+                    Folders.Refuse(session, changed.Outcome);
+                }
+            });
         });
 }
