@@ -27,8 +27,9 @@ internal static class TenantSql
     public const string Mailboxes = "SELECT id FROM account WHERE tenant = $1 AND id > $2 ORDER BY id LIMIT 100";
 
     public const string ForgetTexts =
-        // Earlier versions kept signatures as kind 6.
-        "DELETE FROM message_cache WHERE kind IN (6, $1) AND body IN (SELECT body FROM message WHERE mailbox = $2)";
+        // Nodes that are not updated yet keep signatures as kind 6 or 9.
+        "DELETE FROM message_cache WHERE kind IN (6, 9, $1) "
+        + "AND body IN (SELECT body FROM message WHERE mailbox = $2)";
 
     public const string Remove = "DELETE FROM tenant WHERE id = $1";
 

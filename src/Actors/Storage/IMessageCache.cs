@@ -5,18 +5,18 @@ namespace MailCluster.Actors.Storage;
 
 /// <summary>
 /// What is kept of a message's text. The numbers are stored: what is worked out in another way gets a new one, which
-/// none had before (1 to 6 were).
+/// none had before (1 to 9 were), and a migration removes the old rows.
 /// </summary>
 public enum CachedText
 {
     /// <summary>What lists of messages show.</summary>
-    Head = 7,
+    Head = 10,
 
     /// <summary>MIME structure.</summary>
-    Structure = 8,
+    Structure = 11,
 
     /// <summary>Which words cannot be in it: <see cref="Shared.Text.TextSignature"/>.</summary>
-    Words = 9,
+    Words = 12,
 }
 
 public readonly record struct CachedOctets(BodyId Body, CachedText Kind, byte[] Octets);

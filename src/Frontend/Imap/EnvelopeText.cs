@@ -59,9 +59,9 @@ internal static class EnvelopeText
         output.Say(")");
     }
 
-    /// <summary>In US-ASCII. Null stays null.</summary>
+    /// <summary>In US-ASCII; names too are encoded as text, since clients show any quotes. Null stays null.</summary>
     public static string? Encode(string? text) => text is null || Ascii.IsValid(text)
-        ? text : Encoding.ASCII.GetString(Rfc2047.EncodePhrase(Encoding.UTF8, text));
+        ? text : Encoding.ASCII.GetString(Rfc2047.EncodeText(Encoding.UTF8, text));
 
     /// <summary>MimeKit takes one address, but the field may be a group (RFC 6854 §2.1). Null: none.</summary>
     private static InternetAddressList? Senders(HeaderList headers) =>

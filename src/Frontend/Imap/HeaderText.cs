@@ -1,4 +1,5 @@
 using System.Text;
+using MailCluster.Shared.Imap;
 using MimeKit;
 using MimeKit.Utils;
 
@@ -10,6 +11,13 @@ namespace MailCluster.Frontend.Imap;
 /// </summary>
 internal static class HeaderText
 {
+    /// <summary>Octets of a header that lists and searches look at: as many as SMTP takes by default.</summary>
+    public const int OctetsMost = 256 * 1024;
+
+    /// <summary>Its whole lines within <see cref="OctetsMost"/>.</summary>
+    public static ReadOnlyMemory<byte> Shorten(ReadOnlyMemory<byte> header) =>
+        header.Length <= OctetsMost ? header : header[..(header.Span[..OctetsMost].LastIndexOf((byte)'\n') + 1)];
+
     /// <summary>The decoded value of each field of that name.</summary>
     public static IEnumerable<string> Values(ReadOnlyMemory<byte> header, string name) =>
         RawValues(header, name).Select(static value => Decode(value.Span));
@@ -67,6 +75,6 @@ internal static class HeaderText
         octets = octets.Trim(" \t\r\n"u8);
         return Ascii.IsValid(octets) && octets.IndexOf("=?"u8) < 0 && !octets.Contains((byte)'\n')
             ? Encoding.ASCII.GetString(octets)
-            : Header.Unfold(Rfc2047.DecodeText(octets.ToArray()));
+            : ComposedText.Of(Header.Unfold(Rfc2047.DecodeText(octets.ToArray())));
     }
 }

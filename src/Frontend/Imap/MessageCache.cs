@@ -77,7 +77,7 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
             return known;
         }
 
-        if (await text.ReadHeaderAsync().ConfigureAwait(false) is not { } header)
+        if (await text.ReadHeaderAsync(HeaderText.OctetsMost).ConfigureAwait(false) is not { } header)
         {
             return null;
         }

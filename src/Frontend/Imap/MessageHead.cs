@@ -25,7 +25,7 @@ internal sealed record MessageHead(byte[] Envelope, byte[] Fields)
 
     public static MessageHead Of(ReadOnlyMemory<byte> header)
     {
-        var fields = HeaderChoice.Of(header.Span, Names, isWanted: true);
+        var fields = HeaderChoice.Of(HeaderText.Shorten(header).Span, Names, isWanted: true);
         return new(EnvelopeText.Of(fields), fields);
     }
 }

@@ -1,6 +1,4 @@
-using System.Text;
 using MimeKit;
-using MimeKit.Text;
 
 namespace MailCluster.Frontend.Imap;
 
@@ -10,16 +8,28 @@ internal static class MessagePreview
     /// <summary>Characters of a preview (RFC 8970 §3.1).</summary>
     private const int LengthMost = 200;
 
-    /// <summary>
-    /// Octets that are read of the stored text: enough for so many characters, whatever stands between them.
-    /// </summary>
-    private const int OctetsMost = 8 * 1024;
+    /// <summary>Octets of the stored text that are read first: mostly enough for so many characters.</summary>
+    private const int OctetsFirst = 8 * 1024;
+
+    /// <summary>Styles may stand before the first word: more is read until it is enough, or so much.</summary>
+    private const int OctetsMost = 512 * 1024;
 
     public static async ValueTask<string> ReadAsync(MimeTree tree)
     {
-        var part = tree.Message.BodyParts.OfType<TextPart>().FirstOrDefault(static part => !part.IsAttachment);
-        var first = part is null ? "" : await tree.ReadTextAsync(part, OctetsMost).ConfigureAwait(false);
-        return Shorten(part is { IsHtml: true } ? WithoutTags(first) : first);
+        if (tree.Message.BodyParts.OfType<TextPart>().FirstOrDefault(static part => !part.IsAttachment) is not { } part)
+        {
+            return "";
+        }
+
+        for (var octets = OctetsFirst; ; octets *= 4)
+        {
+            var text = await tree.ReadTextAsync(part, octets).ConfigureAwait(false);
+            var preview = Shorten(part.IsHtml ? HtmlText.Of(text, withLinks: false) : text);
+            if (preview.Length == LengthMost || octets >= Math.Min(tree.OctetsOf(part), OctetsMost))
+            {
+                return preview;
+            }
+        }
     }
 
     private static string Shorten(string text)
@@ -27,25 +37,5 @@ internal static class MessagePreview
         var words = string.Join(' ', text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
         return words.Length <= LengthMost ? words
             : words[..(char.IsHighSurrogate(words[LengthMost - 1]) ? LengthMost - 1 : LengthMost)];
-    }
-
-    private static string WithoutTags(string html)
-    {
-        var text = new StringBuilder();
-        using var reader = new StringReader(html);
-        var tokens = new HtmlTokenizer(reader) { DecodeCharacterReferences = true };
-        var isShown = true;
-        while (tokens.ReadNextToken(out var token))
-        {
-            if (token is HtmlTagToken { Id: HtmlTagId.Style or HtmlTagId.Title } tag)
-            {
-                isShown = tag.IsEndTag;
-            }
-
-            text.Append(isShown && token.Kind == HtmlTokenKind.Data
-                ? ((HtmlDataToken)token).Data : " ");
-        }
-
-        return text.ToString();
     }
 }

@@ -1,7 +1,8 @@
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>A message for a parser that wants a stream: read where it stands, in pieces.</summary>
-internal sealed class MessageStream(MessageText text) : Stream
+/// <param name="beforeRead">Is told the position; it stops the parser by an exception.</param>
+internal sealed class MessageStream(MessageText text, Action<long> beforeRead) : Stream
 {
     public override bool CanRead => true;
 
@@ -16,6 +17,7 @@ internal sealed class MessageStream(MessageText text) : Stream
     /// <summary>A message that is gone reads as if it ended there.</summary>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
+        beforeRead(Position);
         var count = Math.Max(await text.ReadAsync(Position, buffer).ConfigureAwait(false), 0);
         Position += count;
         return count;

@@ -35,18 +35,18 @@ internal sealed record MessageStructure(
         }
         catch (FormatException)
         {
-            return Unreadable(text);
+            var header = await text.ReadHeaderAsync().ConfigureAwait(false);
+            return Unreadable(header?.Length ?? 0, text.Length);
         }
     }
 
     private static bool HasMessage(MessagePart part) => part.Message is not null || part.Parts.Any(HasMessage);
 
-    private static MessageStructure Unreadable(MessageText text)
+    private static MessageStructure Unreadable(long headerOctets, long length)
     {
-        var plain = Write(output =>
-            output.Say($"(\"text\" \"plain\" ({StructureWriter.DefaultCharset}) NIL NIL \"8bit\" {text.Length} 0)"));
-        return new(
-            plain, plain, new MessagePart(0, 0, text.Length, [], null));
+        var plain = Write(output => output.Say(
+            $"(\"text\" \"plain\" ({StructureWriter.DefaultCharset}) NIL NIL \"8bit\" {length - headerOctets} 0)"));
+        return new(plain, plain, new MessagePart(0, headerOctets, length, [], null));
     }
 
     private static byte[] Write(Action<ArrayBufferWriter<byte>> write)

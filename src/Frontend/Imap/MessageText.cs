@@ -93,8 +93,9 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
     }
 
     /// <summary>Up to and with its empty line. Null: the message is gone.</summary>
+    /// <param name="octetsEnough">Reading stops anywhere behind so many octets.</param>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
-    public async ValueTask<ReadOnlyMemory<byte>?> ReadHeaderAsync()
+    public async ValueTask<ReadOnlyMemory<byte>?> ReadHeaderAsync(int octetsEnough = int.MaxValue)
     {
         if (IsStoredSo && PlainHeaderOctets(_beginning.Span) is > 0 and var plain)
         {
@@ -114,7 +115,7 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
         }
 
         var octets = new ArrayBufferWriter<byte>(HeaderOctets);
-        while (!scanner.IsComplete && octets.WrittenCount < Length)
+        while (!scanner.IsComplete && octets.WrittenCount < Length && octets.WrittenCount <= octetsEnough)
         {
             var room = octets.GetMemory(HeaderOctets);
             var count = await ReadAsync(octets.WrittenCount, room).ConfigureAwait(false);

@@ -10,23 +10,47 @@ internal sealed class MimeTree
     /// <summary>Deeper parts are shown as what they are, without what is in them.</summary>
     private const int DepthMost = 64;
 
+    /// <summary>Each takes some 2 KB while the message is looked at.</summary>
+    private const int PartsMost = 20_000;
+
+    /// <summary>All but the texts of parts, which is what the parser holds in memory: headers above all.</summary>
+    private const int HeldOctetsMost = 4 * 1024 * 1024;
+
+    /// <summary>Of one header and what stands before it: the parser's time grows with the square of a field.</summary>
+    private const int HeaderOctetsMost = HeaderText.OctetsMost + (64 * 1024);
+
     private readonly MessageText _text;
     private readonly Dictionary<MimeEntity, MimeEntityEndEventArgs> _places = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<MimeEntity, int> _lines = new(ReferenceEqualityComparer.Instance);
+    private long _textOctets;
+    private bool _isInText;
+
+    /// <summary>How far the parser had read when a part last began or ended.</summary>
+    private long _lastBorder;
 
     private MimeTree(MessageText text) => _text = text;
 
     public MimeMessage Message { get; private set; } = new();
 
-    /// <exception cref="FormatException">There is nothing in it that is one.</exception>
+    /// <exception cref="FormatException">It is no message, or one beyond the limits.</exception>
     public static async ValueTask<MimeTree> ReadAsync(MessageText text)
     {
         var tree = new MimeTree(text);
         var options = ParserOptions.Default.Clone();
         options.MaxMimeDepth = DepthMost;
-        await using var stream = new MessageStream(text);
+        await using var stream = new MessageStream(text, tree.CheckLimits);
         var parser = new MimeParser(options, stream, MimeFormat.Entity, persistent: true);
-        parser.MimeEntityEnd += (_, end) => tree._places[end.Entity] = end;
+        parser.MimeEntityBegin += (_, begin) =>
+        {
+            tree.CheckLimits(stream.Position);
+            (tree._isInText, tree._lastBorder) = (begin.Entity is MimePart, stream.Position);
+        };
+        parser.MimeEntityEnd += (_, end) =>
+        {
+            tree._places[end.Entity] = end;
+            tree._textOctets += tree._isInText ? tree.OctetsOf(end.Entity) : 0;
+            (tree._isInText, tree._lastBorder) = (false, stream.Position);
+        };
         tree.Message = await parser.ParseMessageAsync().ConfigureAwait(false);
         return tree;
     }
@@ -69,5 +93,14 @@ internal sealed class MimeTree
         };
         read.ContentType.Charset = part.ContentType.Charset;
         return read.Text;
+    }
+
+    private void CheckLimits(long position)
+    {
+        if (_places.Count > PartsMost || (!_isInText
+            && (position - _textOctets > HeldOctetsMost || position - _lastBorder > HeaderOctetsMost)))
+        {
+            throw new FormatException("It has too many parts, or too much in their headers.");
+        }
     }
 }

@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Unicode;
 using MailCluster.Shared.Imap;
 using MimeKit;
 
@@ -33,13 +35,15 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     /// <summary>Null: the message is gone.</summary>
     public static async ValueTask<SearchedMessage?> ReadAsync(MessageText text, SearchDepth depth)
     {
-        if (await text.ReadHeaderAsync().ConfigureAwait(false) is not { } header)
+        if (await text.ReadHeaderAsync(HeaderText.OctetsMost).ConfigureAwait(false) is not { } header)
         {
             return null;
         }
 
         return new(
-            header.ToArray(), depth == SearchDepth.Header ? null : await ReadBodyAsync(text).ConfigureAwait(false));
+            HeaderText.Shorten(header).ToArray(),
+            depth == SearchDepth.Header ? null
+                : ComposedText.Of(await ReadBodyAsync(text, header.Length).ConfigureAwait(false)));
     }
 
     public IEnumerable<string> Field(string name) =>
@@ -66,7 +70,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     public ReadOnlyMemory<byte> FirstRaw(string name) => HeaderText.RawValues(header, name).FirstOrDefault();
 
     /// <summary>All texts in it, with the names of attached files and the headers of attached messages.</summary>
-    private static async ValueTask<string> ReadBodyAsync(MessageText text)
+    private static async ValueTask<string> ReadBodyAsync(MessageText text, int headerOctets)
     {
         try
         {
@@ -82,7 +86,8 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
 
                 if (parts.Current is MimePart part and (TextPart or MessageDeliveryStatus))
                 {
-                    texts.Add(await tree.ReadTextAsync(part, left).ConfigureAwait(false));
+                    var words = await tree.ReadTextAsync(part, left).ConfigureAwait(false);
+                    texts.Add(part is TextPart { IsHtml: true } ? HtmlText.Of(words, withLinks: true) : words);
                     left -= (int)Math.Min(tree.OctetsOf(part), left);
                 }
                 else if (parts.Current is MimeKit.MessagePart { Message: { } message })
@@ -95,7 +100,10 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
         }
         catch (FormatException)
         {
-            return "";
+            // FETCH shows such a message as one text, too.
+            var octets = await text.ReadRangeAsync(headerOctets, Math.Min(text.Length, headerOctets + OctetsMost))
+                .ConfigureAwait(false);
+            return (Utf8.IsValid(octets) ? Encoding.UTF8 : Encoding.Latin1).GetString(octets);
         }
     }
 

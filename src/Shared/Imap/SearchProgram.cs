@@ -4,7 +4,10 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>What a search has to know of a message's text, decoded. Asked for only where a key needs it.</summary>
+/// <summary>
+/// What a search has to know of a message's text, decoded and as <see cref="ComposedText"/>. Asked for only where a key
+/// needs it.
+/// </summary>
 public interface ISearchedText
 {
     /// <summary>One entry for each field of that name.</summary>
@@ -125,6 +128,8 @@ public abstract record SearchKey
     /// <param name="Text">Empty: the field is there.</param>
     public sealed record Field(string Name, string Text) : SearchKey
     {
+        public string Text { get; } = ComposedText.Of(Text);
+
         public override SearchDepth Depth => SearchDepth.Header;
 
         public override bool Matches(FolderView view, int place, ISearchedText? text) =>
@@ -146,6 +151,8 @@ public abstract record SearchKey
     /// <param name="WithHeader">TEXT, and not BODY.</param>
     public sealed record Contains(string Text, bool WithHeader) : SearchKey
     {
+        public string Text { get; } = ComposedText.Of(Text);
+
         public override SearchDepth Depth => SearchDepth.Body;
 
         public override bool Matches(FolderView view, int place, ISearchedText? text) =>

@@ -10,7 +10,7 @@ namespace MailCluster.Shared.Imap;
 public static class SortText
 {
     /// <summary>For each accent, pairs of a letter with it and the same letter without it.</summary>
-    private static readonly (char Accent, string Pairs)[] Accents =
+    internal static readonly (char Accent, string Pairs)[] Accents =
     [
         ('\u0300', "ÀAÈEÌIÒOÙUǛÜǸNЀЕЍИẦÂẰĂỀÊỒÔỜƠỪƯỲY"),
         ('\u0301', "ÁAÉEÍIÓOÚUÝYĆCĹLŃNŔRŚSŹZǗÜǴGǺÅǼÆǾØΆΑΈΕΉΗΊΙΌΟΎΥΏΩЃГЌКẤÂẮĂẾÊỐÔỚƠỨƯ"),

@@ -19,6 +19,9 @@ internal static class OldSpool
         DELETE FROM schema_version WHERE version >= (SELECT version FROM schema_version WHERE name LIKE '%outbound%');
         """;
 
+    /// <summary>A kind of cached text that nobody reads any more.</summary>
+    private const CachedText OldHead = (CachedText)7;
+
     private const string Columns =
         "tenant, shard, local, body, octets, wire_octets, sender, recipient, mailbox, body_type, smtputf8, "
         + "authenticated_user, queued, attempts, next_attempt, last_error, traits";
@@ -43,12 +46,14 @@ internal static class OldSpool
             row = store.Remote(default, body) with { Mailbox = alice, Remote = null };
             Assert.Equal(
                 CommitOutcome.Committed, await store.CommitAsync(body, new StoreOperation.InsertSpool(row)));
+            await store.MessageCache.WriteAsync([new(row.Body, OldHead, [1])], token);
         }
 
         await execute(Undo);
         await execute(Write);
 
         await using var opened = await open();
+        Assert.Empty(await opened.MessageCache.ReadAsync(OldHead, [row.Body], token));
         await execute(Write);
         var rows = await opened.Spool.ListAsync(new SpoolFilter(), default, 10, token);
         Assert.Equal(Enumerable.Range(0, 3).Select(at => row with { Id = new SpoolId(row.Id.Value + at) }), rows);

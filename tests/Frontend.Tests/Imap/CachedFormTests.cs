@@ -43,7 +43,7 @@ public sealed class CachedFormTests
         var bodies = new StoredMessages();
         var view = StoredMessages.View(bodies.Add(Header + Body));
         var text = await SearchedMessage.ReadAsync(new MessageText(bodies, view[0]), Shared.Imap.SearchDepth.Body);
-        Assert.Equal("592678B70535722C", HashOf(TextSignature.Of(text!.Header, text.Body!)));
+        Assert.Equal("6CF34D74B1C558C8", HashOf(TextSignature.Of(text!.Header, text.Body!)));
     }
 
     private static string HashOf(byte[] octets) => Convert.ToHexString(SHA256.HashData(octets))[..16];

@@ -192,6 +192,78 @@ public sealed class FetchTests : IAsyncDisposable
         Assert.Contains("innermost", await FetchAsync(deep, FetchItems.None, ""), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("--q\r\n\r\n", 1_000_000)]
+    [InlineData("--q\r\n\r\nx\r\n", 20_100)]
+    [InlineData("--q\r\nX-Field: *\r\n\r\n", 5_000)]
+    [InlineData("X-Field: *\r\n", 400)]
+    public async Task A_message_of_too_many_parts_or_fields_is_one_text(string piece, int count)
+    {
+        const string Header = "Content-Type: multipart/mixed; boundary=q\r\n\r\n";
+        piece = piece.Replace("*", new string('x', 900), StringComparison.Ordinal);
+        var body = "--q\r\n" + string.Concat(Enumerable.Repeat(piece, count)) + "\r\n--q--\r\n";
+        Assert.Equal(
+            $"* 1 FETCH (BODY (\"text\" \"plain\" (\"charset\" \"us-ascii\") NIL NIL \"8bit\" {body.Length} 0) "
+            + $"BODY[HEADER] {{{Header.Length}}}\r\n{Header})\r\n",
+            await FetchAsync(Header + body, FetchItems.Body, "HEADER"));
+    }
+
+    [Fact]
+    public async Task Long_texts_of_parts_count_against_no_limit()
+    {
+        var part = "--q\r\nContent-Type: message/rfc822\r\n\r\nSubject: long\r\n\r\n"
+            + string.Concat(Enumerable.Repeat(new string('x', 98) + "\r\n", 50_000));
+        Assert.EndsWith(
+            "\"mixed\"))\r\n",
+            await FetchAsync(
+                $"Content-Type: multipart/mixed; boundary=q\r\n\r\n{part}{part}--q--\r\n", FetchItems.Body),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Of_a_header_of_megabytes_the_envelope_has_the_beginning_and_the_section_has_all()
+    {
+        var header = "Subject: first\r\nTo: a@x.test"
+            + string.Concat(Enumerable.Repeat(",\r\n a-rather-long-name-of-somebody@example.test", 100_000))
+            + "\r\nMessage-ID: <last@x.test>\r\n\r\n";
+        var envelope = await FetchAsync(header + "text\r\n", FetchItems.Envelope);
+        Assert.StartsWith("* 1 FETCH (ENVELOPE (NIL \"first\" ", envelope, StringComparison.Ordinal);
+        Assert.InRange(envelope.Length, 1, 2 * HeaderText.OctetsMost);
+        Assert.InRange(_bodies.Reads, 1, 10);
+        Assert.Contains(
+            header, await FetchAsync(header + "text\r\n", FetchItems.None, "HEADER"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_preview_begins_behind_long_styles_and_has_whole_words() => Assert.Equal(
+        "* 1 FETCH (PREVIEW \"Hello all\")\r\n",
+        await FetchAsync(
+            $"Content-Type: text/html\r\n\r\n<style>{string.Concat(Enumerable.Repeat("p { color: red }\r\n", 4000))}"
+            + "</style><p><b>H</b>ello</p><a href=\"https://x.test/\">all</a>",
+            FetchItems.Preview));
+
+    [Fact]
+    public async Task Words_in_US_ASCII_beside_encoded_ones_get_no_quotes()
+    {
+        var response = await FetchAsync(
+            "From: =?utf-8?q?Dr=2E_J=C3=B6rg_M=C3=BCller?= <j@x.test>\r\nSubject: Re: Gr\u00C3\u00BC\u00C3\u009Fe\r\n"
+            + "Content-Type: application/pdf; name*=utf-8''%C3%9Cbersicht%202024.pdf\r\n\r\nx\r\n",
+            FetchItems.Envelope | FetchItems.BodyStructure);
+        var shown = StringsOf(response);
+        Assert.Contains("Dr. Jörg Müller", shown);
+        Assert.Contains("Re: Grüße", shown);
+        Assert.Contains("Übersicht 2024.pdf", shown);
+    }
+
+    [Theory]
+    [MemberData(nameof(OldCharsets.Samples), MemberType = typeof(OldCharsets))]
+    public async Task Names_and_subjects_in_older_charsets_are_shown_as_they_were_meant(
+        string charset, string octets, string text)
+    {
+        var shown = StringsOf(await FetchAsync(OldCharsets.Message(charset, octets), FetchItems.Envelope));
+        Assert.Equal(4, shown.Count(each => each == text)); // Subject, From, Sender and Reply-To.
+    }
+
     /// <summary>Parsers go down by recursion: a bound keeps the stack.</summary>
     [Theory]
     [InlineData("Content-Type: message/rfc822\r\n\r\n")]
@@ -357,6 +429,11 @@ public sealed class FetchTests : IAsyncDisposable
             text);
         Assert.Equal((149, true), (fetch.Sent.Messages, fetch.IsAnyGone));
     }
+
+    /// <summary>The quoted strings of a response, as a client shows them.</summary>
+    private static string[] StringsOf(string response) =>
+        [.. response.Split('"').Where(static (_, at) => at % 2 == 1).Select(
+            static text => MimeKit.Utils.Rfc2047.DecodeText(Encoding.ASCII.GetBytes(text)))];
 
     private Task<string> FetchAsync(string message, FetchItems items, string section)
     {

@@ -55,6 +55,68 @@ public sealed class SearchTests
         Assert.Equal(places, await FindAsync(new([new SearchKey.Contains(word, WithHeader: false)]), view));
     }
 
+    [Theory]
+    [InlineData("Müller", true)]
+    [InlineData("dear Mr Müller", true)]
+    [InlineData("Heizkosten", true)]
+    [InlineData("one two", true)]
+    [InlineData("shop.test/track?a=1&b=2", true)]
+    [InlineData("our logo", true)]
+    [InlineData("onetwo", false)]
+    [InlineData("uuml", false)]
+    [InlineData("span", false)]
+    [InlineData("color", false)]
+    [InlineData("hidden", false)]
+    public async Task Of_HTML_the_text_and_the_targets_of_links_are_searched_and_no_markup(string word, bool isFound) =>
+        await AssertBodyAsync(
+            "Content-Type: text/html\r\n\r\n<style>p { color: red }</style><script>hidden()</script><!-- hidden -->"
+            + "<p>Dear\r\n  Mr&nbsp;<a href=\"https://shop.test/track?a=1&amp;b=2\">M&uuml;l</a>ler, "
+            + "<span>H</span>eiz&shy;<o:p></o:p>kosten<td>one</td><td>two<img alt=\"our logo\">\r\n",
+            word, isFound);
+
+    [Theory]
+    [InlineData("café", "CAFE\u0301")]
+    [InlineData("Việt", "Vie\u0323\u0302t")]
+    [InlineData("Việt", "Viê\u0323t")]
+    [InlineData("мой", "мои\u0306")]
+    [InlineData("ガイド", "カ\u3099イト\u3099")]
+    [InlineData("한글", "\u1112\u1161\u11AB\u1100\u1173\u11AF")]
+    public async Task A_letter_with_its_accent_is_found_however_either_side_writes_it(string whole, string parts)
+    {
+        foreach (var (text, word) in new[] { (whole, parts), (parts, whole) })
+        {
+            await AssertBodyAsync(Encoded(text), word, isFound: true);
+            var view = StoredMessages.View(_bodies.Add(Encoding.UTF8.GetBytes($"Subject: {text}\r\n\r\n-\r\n")));
+            Assert.Single(await FindAsync(new([new SearchKey.Field("SUBJECT", word)]), view));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(OldCharsets.Samples), MemberType = typeof(OldCharsets))]
+    public async Task Mail_in_older_charsets_is_found(string charset, string octets, string text)
+    {
+        var view = StoredMessages.View(_bodies.Add(OldCharsets.Message(charset, octets)), _bodies.Add(Encoded("-")));
+        Assert.Equal([0], await FindAsync(new([new SearchKey.Field("FROM", text)]), view));
+        Assert.Equal([0], await FindAsync(new([new SearchKey.Field("SUBJECT", text)]), view));
+        Assert.Equal([0], await FindAsync(new([new SearchKey.Contains(text, WithHeader: false)]), view));
+    }
+
+    [Fact]
+    public async Task What_is_no_MIME_is_searched_as_one_text() =>
+        await AssertBodyAsync("\u0001 no header\r\nbut a harpsichord\r\n", "harpsichord", isFound: true);
+
+    [Theory]
+    [InlineData("SUBJECT")]
+    [InlineData("X-Odd")]
+    public async Task Of_a_header_of_megabytes_the_beginning_is_searched(string name)
+    {
+        var filler = string.Concat(Enumerable.Repeat("X-Filler: 0123456789\r\n", 200_000));
+        var view = StoredMessages.View(_bodies.Add($"{name}: first\r\n{filler}{name}: last\r\n\r\n"));
+        Assert.Single(await FindAsync(new([new SearchKey.Field(name, "first")]), view));
+        Assert.Empty(await FindAsync(new([new SearchKey.Field(name, "last")]), view));
+        Assert.InRange(_bodies.Reads, 1, 20);
+    }
+
     [Fact]
     public async Task What_need_not_be_in_a_message_rules_nothing_out()
     {
@@ -102,12 +164,25 @@ public sealed class SearchTests
             FindAsync(new([new SearchKey.Field("SUBJECT", text)]), view);
     }
 
+    /// <summary>By reading it, and then by its signature.</summary>
+    private async Task AssertBodyAsync(string message, string word, bool isFound)
+    {
+        var view = StoredMessages.View(_bodies.Add(message));
+        for (var time = 0; time < 2; time++)
+        {
+            var found = await FindAsync(new([new SearchKey.Contains(word, WithHeader: false)]), view);
+            Assert.Equal(isFound, !found.IsEmpty);
+        }
+    }
+
     /// <summary>As a node that has just started.</summary>
-    private async Task<ImmutableArray<int>> FindAsync(SearchKey.And keys, FolderView view, bool isIndexed = true)
+    private async Task<ImmutableArray<int>> FindAsync(
+        SearchKey.And keys, FolderView view, bool isIndexed = true)
     {
         await using var writer = new CacheWriter(_kept, TimeProvider.System);
         var search = new MessageSearch(_bodies, new MessageCache(_kept, writer, TimeProvider.System));
-        return await search.FindAsync(keys, view, isIndexed, static (place, _) => place);
+        return await search.FindAsync(
+            keys, view, isIndexed, static (place, _) => place);
     }
 
     private static string Encoded(string text) =>

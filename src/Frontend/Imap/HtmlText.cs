@@ -1,0 +1,71 @@
+using System.Collections.Frozen;
+using System.Text;
+using MimeKit.Text;
+
+namespace MailCluster.Frontend.Imap;
+
+/// <summary>The text of HTML as people read it: without markup, and with one blank between its words.</summary>
+internal static class HtmlText
+{
+    private const char SoftHyphen = '\u00AD';
+
+    /// <summary>Tags that end a word. All others may stand within one, unknown ones too, as in a browser.</summary>
+    private static readonly FrozenSet<string> Separating = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase,
+        "address", "article", "aside", "blockquote", "body", "br", "button", "caption", "center", "dd", "details",
+        "div", "dl", "dt", "fieldset", "figcaption", "figure", "footer", "form", "h1", "h2", "h3", "h4", "h5", "h6",
+        "header", "hr", "img", "legend", "li", "main", "nav", "ol", "option", "p", "pre", "section", "summary",
+        "table", "td", "textarea", "th", "tr", "ul");
+
+    /// <param name="withLinks">Targets of links and descriptions of images follow the text, a line each.</param>
+    public static string Of(string html, bool withLinks)
+    {
+        var (text, links) = (new StringBuilder(), new StringBuilder());
+        using var reader = new StringReader(html);
+        var tokens = new HtmlTokenizer(reader) { DecodeCharacterReferences = true, IgnoreTruncatedTags = true };
+        var isShown = true;
+        while (tokens.ReadNextToken(out var token))
+        {
+            if (token is HtmlTagToken { Id: HtmlTagId.Style or HtmlTagId.Title, IsEmptyElement: false } hiding)
+            {
+                isShown = hiding.IsEndTag;
+            }
+            else if (token is HtmlTagToken tag)
+            {
+                Append(text, Separating.Contains(tag.Name) ? " " : "");
+                if (withLinks && LinkOf(tag) is { Length: > 0 } link)
+                {
+                    links.Append('\n').Append(link);
+                }
+            }
+            else if (isShown && token.Kind == HtmlTokenKind.Data)
+            {
+                Append(text, ((HtmlDataToken)token).Data);
+            }
+        }
+
+        return text.Append(links).ToString();
+    }
+
+    private static string? LinkOf(HtmlTagToken tag) => tag.Id switch
+    {
+        HtmlTagId.A => tag.Attributes.FirstOrDefault(static each => each.Id == HtmlAttributeId.Href)?.Value,
+        HtmlTagId.Image => tag.Attributes.FirstOrDefault(static each => each.Id == HtmlAttributeId.Alt)?.Value,
+        _ => null,
+    };
+
+    private static void Append(StringBuilder text, string words)
+    {
+        foreach (var letter in words)
+        {
+            if (letter is ' ' or '\t' or '\r' or '\n' or '\f' or '\u00A0')
+            {
+                text.Append(text.Length == 0 || text[^1] == ' ' ? "" : " ");
+            }
+            else if (letter != SoftHyphen)
+            {
+                text.Append(letter);
+            }
+        }
+    }
+}

@@ -1,0 +1,28 @@
+using System.Text;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Imap;
+
+/// <summary>Mail in charsets from before Unicode.</summary>
+public static class OldCharsets
+{
+    /// <summary>Charset, octets in base64, and what they say.</summary>
+    public static TheoryData<string, string, string> Samples => new()
+    {
+        { "ISO-2022-JP", "GyRCMnE1RCROO3FOQRsoQg==", "会議の資料" },
+        { "Shift_JIS", "lVyOpoLMl1yS6A==", "表示の予定" },
+        { "GB2312", "u+HS6bzHwrw=", "会议记录" },
+        { "windows-1250", "UPjtbGmaIJ5sdZ1vdehr/Q==", "Příliš žluťoučký" },
+        { "windows-1251", "z/Do4uXyIOLx5ew=", "Привет всем" },
+        { "windows-1252", "jHV2cmUg4CA1IIA=", "Œuvre à 5 €" },
+        { "windows-1253", "yuHr5+zd8eE=", "Καλημέρα" },
+        { "windows-1255", "+ezl7Q==", "שלום" },
+        { "windows-1256", "49HNyMc=", "مرحبا" },
+    };
+
+    /// <summary>With these octets as the writer's name, as subject and as text; a character is an octet.</summary>
+    public static string Message(string charset, string octets) =>
+        $"From: =?{charset}?B?{octets}?= <a@x.test>\r\nSubject: =?{charset}?B?{octets}?=\r\n"
+        + $"Content-Type: text/plain; charset={charset}\r\nContent-Transfer-Encoding: 8bit\r\n\r\n"
+        + $"{Encoding.Latin1.GetString(Convert.FromBase64String(octets))}\r\n";
+}
