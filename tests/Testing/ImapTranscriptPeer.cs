@@ -32,6 +32,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
     /// <summary>Another session's removal of this message is committed just before the next change.</summary>
     private Uid? _leaving;
     private bool _dropsInput;
+    private bool _failsToRefresh;
 
     public ImapSession Session => _session ?? throw new InvalidOperationException("Not started.");
 
@@ -143,10 +144,15 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
         {
             Session.Drain();
         }
-        else if (what == "arrives")
+        else if (what is "arrives" or "arrives and cannot be read")
         {
+            _failsToRefresh = what != "arrives";
             _mailbox.Add();
             Session.Changed(_effects);
+        }
+        else if (what == "keep-alive")
+        {
+            Session.Changed(_effects, isKeepAlive: true);
         }
         else if (what.Split(' ') is ["another", "session", "is", "removing", "UID", var leaving])
         {
@@ -242,6 +248,11 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
                 _output.Add($"E: Watch {watch.IsOn}");
                 break;
             case ImapEffect.LeaveFolder:
+                break;
+            case ImapEffect.Refresh when _failsToRefresh:
+                _failsToRefresh = false;
+                Session.Unavailable(_effects);
+                CarryOut();
                 break;
             case ImapEffect.End end:
                 _output.Add("E: End " + end.Reason);

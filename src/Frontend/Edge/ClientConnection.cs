@@ -137,6 +137,13 @@ internal sealed class ClientConnection : ITimed
         }
     }
 
+    /// <inheritdoc cref="ConnectionClocks.KeepAlive"/>
+    public void KeepAlive(bool isOn)
+    {
+        _clocks.KeepAlive(isOn, _clock.ExactMilliseconds);
+        Wind();
+    }
+
     /// <summary>From now on its clocks and a drain speak to the session.</summary>
     public void BelongTo(IActorRef session) => Volatile.Write(ref _session, session);
 

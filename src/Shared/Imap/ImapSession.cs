@@ -175,14 +175,19 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Flush();
     }
 
-    /// <summary>The selected folder has changed while the client waits for that (RFC 2177 §3).</summary>
-    public void Changed(List<ImapEffect> effects)
+    /// <summary>The selected folder may have changed while the client waits for that (RFC 2177 §3).</summary>
+    /// <param name="isKeepAlive">It has waited for a while, and hears from us even without news.</param>
+    public void Changed(List<ImapEffect> effects, bool isKeepAlive = false)
     {
         if (State == ImapStates.Idle && Expects == ImapExpects.Line)
         {
             Begin(effects);
-            // Without an answer it is looked at again with the next change.
-            Ask(new ImapEffect.Refresh(default), opened => this.TakeNews(opened, ImapNews.All), static () => { });
+            if (isKeepAlive)
+            {
+                Output.Say("* OK Still here\r\n");
+            }
+
+            Commands.Idle.TellNews(this);
             Flush();
         }
     }

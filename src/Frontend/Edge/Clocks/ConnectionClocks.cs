@@ -18,6 +18,9 @@ internal enum DueNow
 
     /// <summary>The client pauses: buffers that are held for speed only are given back.</summary>
     Rest,
+
+    /// <summary>A client that waits in silence is sent a sign of life.</summary>
+    KeepAlive,
 }
 
 /// <summary>
@@ -37,10 +40,14 @@ internal sealed class ConnectionClocks(long started, TimeSpan? whole)
     /// </summary>
     private const long PauseMilliseconds = 1_000;
 
+    /// <summary>Well below the time after which routers and load balancers forget a silent connection.</summary>
+    private const long KeepAliveMilliseconds = 120_000;
+
     private readonly long _end = whole is { } limit ? started + (long)limit.TotalMilliseconds : TimerWheel.Never;
     private long _active = started;
     private long _inactivity;
     private long _heldUntil = TimerWheel.Never;
+    private long _keepAliveAt = TimerWheel.Never;
     private long _expiredAt;
     private ConnectionEndReason _expired;
     private bool _isExpired;
@@ -78,7 +85,7 @@ internal sealed class ConnectionClocks(long started, TimeSpan? whole)
                 return _isCommitting || _isCut ? TimerWheel.Never : _expiredAt + LastLineMilliseconds;
             }
 
-            var due = Math.Min(Math.Min(_end, _heldUntil), _active + _inactivity);
+            var due = Math.Min(Math.Min(_end, _heldUntil), Math.Min(_keepAliveAt, _active + _inactivity));
             return _wantsRest ? Math.Min(due, _active + PauseMilliseconds) : due;
         }
     }
@@ -93,6 +100,9 @@ internal sealed class ConnectionClocks(long started, TimeSpan? whole)
     public void HoldUntil(long time) => _heldUntil = time;
 
     public void EndHold() => _heldUntil = TimerWheel.Never;
+
+    /// <summary>While it is on, <see cref="DueNow.KeepAlive"/> comes at intervals. It is no activity.</summary>
+    public void KeepAlive(bool isOn, long now) => _keepAliveAt = isOn ? now + KeepAliveMilliseconds : TimerWheel.Never;
 
     /// <summary>A message is being committed: the client is not cut off before its answer (I1).</summary>
     public void BeginCommit() => _isCommitting = true;
@@ -145,6 +155,12 @@ internal sealed class ConnectionClocks(long started, TimeSpan? whole)
         {
             EndHold();
             return DueNow.Held;
+        }
+
+        if (now >= _keepAliveAt)
+        {
+            KeepAlive(isOn: true, now);
+            return DueNow.KeepAlive;
         }
 
         if (_wantsRest && Idle(now) >= PauseMilliseconds)

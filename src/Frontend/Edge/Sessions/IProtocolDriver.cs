@@ -54,6 +54,11 @@ internal interface IProtocolDriver
     {
     }
 
+    /// <summary>At each interval while <see cref="ClientConnection.KeepAlive"/> is on.</summary>
+    void KeepAlive()
+    {
+    }
+
     /// <summary>The client pauses: give back what is held for speed only.</summary>
     void Rest();
 

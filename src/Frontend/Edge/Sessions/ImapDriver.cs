@@ -28,6 +28,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     private readonly List<BodySpool> _messages = [];
     private FetchOut? _fetch;
     private bool _hasNews;
+    private bool _isKeepAliveDue;
 
     public int LineOctetsMax => session.LineOctetsMax;
 
@@ -82,6 +83,12 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     public void Woken() => _hasNews = true;
 
+    public void KeepAlive()
+    {
+        _isKeepAliveDue = true;
+        turns.Wake();
+    }
+
     public bool WriteReplies()
     {
         while (_effects.TryPeek(out var effect))
@@ -102,8 +109,8 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     {
         if (!WriteReplies() && !_effects.TryPeek(out _) && _hasNews)
         {
-            _hasNews = false;
-            session.Changed(_effects.List);
+            session.Changed(_effects.List, _isKeepAliveDue);
+            (_hasNews, _isKeepAliveDue) = (false, false);
         }
 
         if (WriteReplies() || !_effects.TryPeek(out var effect))
@@ -475,6 +482,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     {
         _folder?.Watch(isOn ? turns.Wake : null);
         _hasNews &= isOn;
+        turns.Connection.KeepAlive(isOn);
     }
 
     private void LeaveFolder()

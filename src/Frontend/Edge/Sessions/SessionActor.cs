@@ -398,6 +398,9 @@ internal sealed class SessionActor : UntypedActor, ISessionTurns
                 _connection.EndHold();
                 _awaited.Resume();
                 break;
+            case DueNow.KeepAlive:
+                _driver!.KeepAlive();
+                break;
             case DueNow.Rest when _awaited.Now == Waiting.ForInput:
                 _driver?.Rest();
                 _connection.Rest();

@@ -20,6 +20,16 @@ internal static class Idle
         }
     }
 
+    /// <summary>When the store does not answer, it is asked again at the next change or keep-alive.</summary>
+    public static void TellNews(ImapSession session)
+    {
+        if (session.Selection is not null)
+        {
+            session.Ask(
+                new ImapEffect.Refresh(default), opened => session.TakeNews(opened, ImapNews.All), static () => { });
+        }
+    }
+
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {
         if (!arguments.IsAtEnd)
@@ -31,11 +41,6 @@ internal static class Idle
         session.Output.Say("+ Waiting for changes\r\n");
         session.Emit(new ImapEffect.Watch(IsOn: true));
         session.Enter(ImapStates.Idle);
-        if (session.Selection is not null)
-        {
-            // What has changed since the last command.
-            session.Ask(
-                new ImapEffect.Refresh(default), opened => session.TakeNews(opened, ImapNews.All), static () => { });
-        }
+        TellNews(session);
     }
 }
