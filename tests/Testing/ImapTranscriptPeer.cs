@@ -13,7 +13,8 @@ namespace MailCluster.Testing;
 /// <summary>
 /// An IMAP session with a framer before it, as the edge has it, and with answers that follow from the question: the
 /// password is "secret", "away" finds no store, "silent" gets no answer. Options: messages=n login select
-/// tls=offer|active type=… auth=mechanism,… enable=extension subscribed=n exact hears gone, and limits by name.
+/// tls=offer|active type=… auth=mechanism,… enable=extension subscribed=n exact hears gone slow, and limits by
+/// name.
 /// </summary>
 public sealed class ImapTranscriptPeer : ITranscriptPeer
 {
@@ -253,6 +254,9 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
                 _failsToRefresh = false;
                 Session.Unavailable(_effects);
                 CarryOut();
+                break;
+            case ImapEffect.Search or ImapEffect.Sort or ImapEffect.Thread when _settings.ContainsKey("slow"):
+                Answer(new OutOfTime());
                 break;
             case ImapEffect.End end:
                 _output.Add("E: End " + end.Reason);

@@ -11,6 +11,9 @@ namespace MailCluster.Frontend.Imap;
 /// </summary>
 internal sealed class MessageSearch(IBodyStore bodies, MessageCache cache)
 {
+    /// <summary>Messages of which the view alone is asked, between two looks at the clock.</summary>
+    private const int PlacesPerCheck = 64;
+
     /// <param name="make">
     /// Makes a result from the place in the view and the text, as far as it was read: of a header, the fields of <see
     /// cref="MessageHead"/>.
@@ -19,14 +22,23 @@ internal sealed class MessageSearch(IBodyStore bodies, MessageCache cache)
     /// next.</param>
     /// <param name="least">What is read of each message in any case.</param>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    /// <exception cref="TimeoutException">The deadline has passed.</exception>
     public async ValueTask<ImmutableArray<T>> FindAsync<T>(
         SearchKey.And keys, FolderView view, bool isIndexed, Func<int, SearchedMessage?, T> make,
-        SearchDepth least = SearchDepth.View)
+        SearchDeadline deadline, SearchDepth least = SearchDepth.View)
     {
         var found = ImmutableArray.CreateBuilder<T>();
         var depth = (SearchDepth)Math.Max((int)keys.Depth, (int)least);
         var ofView = keys.OfView();
-        var places = Enumerable.Range(0, view.Count).Where(place => ofView.Matches(view, place, null));
+        var places = Enumerable.Range(0, view.Count).Where(place =>
+        {
+            if (place % PlacesPerCheck == 0)
+            {
+                deadline.Check();
+            }
+
+            return ofView.Matches(view, place, null);
+        });
         if (depth == SearchDepth.View)
         {
             return [.. places.Select(place => make(place, null))];
@@ -41,7 +53,7 @@ internal sealed class MessageSearch(IBodyStore bodies, MessageCache cache)
                 await foreach (var (place, text) in isKept
                     ? ReadHeadsAsync(view, some, ahead) : ReadTextsAsync(keys, view, some, depth, isIndexed, ahead))
                 {
-                    if (keys.Matches(view, place, text))
+                    if (keys.Matches(view, place, deadline.Guard(text)))
                     {
                         found.Add(make(place, text));
                     }

@@ -120,6 +120,9 @@ public sealed record Fetched(bool IsAnyGone, bool IsAnyUnknown = false, IReadOnl
 /// <summary>Places in the view; ascending, unless they were sorted.</summary>
 public sealed record Found(ImmutableArray<int> Places);
 
+/// <summary>In place of what a search was to find: it was given up.</summary>
+public sealed record OutOfTime;
+
 /// <summary>Keys of SORT (RFC 5256 §3).</summary>
 public enum SortField
 {

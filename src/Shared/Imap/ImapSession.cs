@@ -153,7 +153,15 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
             Selection?.TakeRecent(opened);
         }
 
-        then(answer);
+        if (answer is OutOfTime)
+        {
+            No("LIMIT", "The search takes too long");
+        }
+        else
+        {
+            then(answer);
+        }
+
         Flush();
     }
 

@@ -172,6 +172,9 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection)
     private const int DepthMost = 50;
     private const int KeysMost = 2000;
 
+    /// <summary>Characters of a text that is looked for: comparing may take its length times a message's.</summary>
+    private const int TextLengthMost = 2000;
+
     private int _keys;
 
     /// <summary>A MODSEQ was asked for: the response names the highest (RFC 7162 §3.1.5).</summary>
@@ -286,15 +289,19 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection)
                 return arguments.TryTakeAtom(out _) ? new SearchKey.Of(static (_, _, _) => false) : null;
             case "HEADER":
                 return arguments.TryTakeText(out var field) && arguments.TryTakeSpace()
-                    && arguments.TryTakeText(out var value) ? new SearchKey.Field(field, value) : null;
+                    && TryTakeWords(ref arguments, out var value) ? new SearchKey.Field(field, value) : null;
             case "FROM" or "TO" or "CC" or "BCC" or "SUBJECT":
-                return arguments.TryTakeText(out var text) ? new SearchKey.Field(name, text) : null;
+                return TryTakeWords(ref arguments, out var text) ? new SearchKey.Field(name, text) : null;
             case "BODY" or "TEXT":
-                return arguments.TryTakeText(out var words) ? new SearchKey.Contains(words, name == "TEXT") : null;
+                return TryTakeWords(ref arguments, out var words)
+                    ? new SearchKey.Contains(words, name == "TEXT") : null;
             default:
                 return null;
         }
     }
+
+    private static bool TryTakeWords(ref ImapArguments arguments, out string words) =>
+        arguments.TryTakeText(out words) && words.Length <= TextLengthMost;
 
     /// <summary>["/flags/…" SP ("priv" / "shared" / "all") SP] mod-sequence-value (RFC 7162 §3.1.5).</summary>
     private SearchKey.Of? ReadModSeq(ref ImapArguments arguments)

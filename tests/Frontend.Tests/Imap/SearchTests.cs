@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Imap;
+using MailCluster.Frontend.Tests.Conformance;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using Xunit;
@@ -117,6 +118,26 @@ public sealed class SearchTests
         Assert.InRange(_bodies.Reads, 1, 20);
     }
 
+    [Theory]
+    [InlineData(false, true, 121)]
+    [InlineData(true, true, 3)]
+    [InlineData(false, false, 128)]
+    public async Task A_search_ends_after_two_minutes_or_soon_after_its_client(bool isGone, bool readsText, int seconds)
+    {
+        var time = new ManualTime();
+        var view = StoredMessages.View([.. Enumerable.Range(0, 200).Select(_ => _bodies.Add(Encoded("hello")))]);
+        var slow = new SearchKey.Of((_, _, _) =>
+        {
+            time.Advance(TimeSpan.FromSeconds(1));
+            return false;
+        });
+        SearchKey key = readsText ? new SearchKey.Or(slow, new SearchKey.Contains("hello", WithHeader: false)) : slow;
+
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => FindAsync(new([key]), view, deadline: new(time, new CancellationToken(isGone))));
+        Assert.Equal(TimeSpan.FromSeconds(seconds), time.Now);
+    }
+
     [Fact]
     public async Task What_need_not_be_in_a_message_rules_nothing_out()
     {
@@ -177,12 +198,12 @@ public sealed class SearchTests
 
     /// <summary>As a node that has just started.</summary>
     private async Task<ImmutableArray<int>> FindAsync(
-        SearchKey.And keys, FolderView view, bool isIndexed = true)
+        SearchKey.And keys, FolderView view, bool isIndexed = true, SearchDeadline? deadline = null)
     {
         await using var writer = new CacheWriter(_kept, TimeProvider.System);
         var search = new MessageSearch(_bodies, new MessageCache(_kept, writer, TimeProvider.System));
         return await search.FindAsync(
-            keys, view, isIndexed, static (place, _) => place);
+            keys, view, isIndexed, static (place, _) => place, deadline ?? new(TimeProvider.System, default));
     }
 
     private static string Encoded(string text) =>

@@ -213,14 +213,10 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
             case ImapEffect.Fetch fetch:
                 Send(fetch);
                 break;
-            case ImapEffect.Search search:
-                Ask(() => SearchAsync(mailbox, search));
-                break;
-            case ImapEffect.Sort sort:
-                Ask(() => SortAsync(mailbox, sort));
-                break;
-            case ImapEffect.Thread thread:
-                Ask(() => ThreadAsync(mailbox, thread));
+            case ImapEffect.Search or ImapEffect.Sort or ImapEffect.Thread:
+                var answers = new SearchAnswers(
+                    services.Search, services.Tenants, mailbox, new(services.Time, turns.Connection.Gone));
+                Ask(() => answers.AnswerAsync(question));
                 break;
             case ImapEffect.FindRemoved find:
                 Ask(() => FindRemovedAsync(mailbox, find));
@@ -438,34 +434,6 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
             _fetch = null;
             Answer(new Fetched(responses.IsAnyGone, responses.IsAnyUnknown, responses.Downgraded));
         });
-    }
-
-    private async ValueTask<Found?> SearchAsync(MailboxId mailbox, ImapEffect.Search search) => new(
-        await services.Search.FindAsync(
-            search.Keys, search.View, await IsIndexedAsync(mailbox, search.Keys).ConfigureAwait(false),
-            static (place, _) => place)
-            .ConfigureAwait(false));
-
-    /// <summary>As its customer wants it; asked for when texts are looked at.</summary>
-    private async ValueTask<bool> IsIndexedAsync(MailboxId mailbox, SearchKey.And keys) =>
-        keys.Depth == SearchDepth.Body
-            && await services.Tenants.HasSearchIndexAsync(mailbox, CancellationToken.None).ConfigureAwait(false);
-
-    private async ValueTask<Found?> SortAsync(MailboxId mailbox, ImapEffect.Sort sort) => new(MessageOrder.Sort(
-        await services.Search.FindAsync(
-            sort.Keys, sort.View, await IsIndexedAsync(mailbox, sort.Keys).ConfigureAwait(false),
-            (place, text) => MessageOrder.Keys(sort.View[place], place, text, sort.Order),
-            MessageOrder.DepthOf(sort.Order))
-            .ConfigureAwait(false),
-        sort.Order));
-
-    private async ValueTask<Threads?> ThreadAsync(MailboxId mailbox, ImapEffect.Thread thread)
-    {
-        var found = await services.Search.FindAsync(
-            thread.Keys, thread.View, await IsIndexedAsync(mailbox, thread.Keys).ConfigureAwait(false),
-            (place, text) => MessageOrder.Summary(thread.View[place], place, text!), SearchDepth.Header)
-            .ConfigureAwait(false);
-        return new(thread.ByReferences ? Conversations.ByReferences(found) : Conversations.BySubject(found));
     }
 
     private async ValueTask<RemovedUids?> FindRemovedAsync(MailboxId mailbox, ImapEffect.FindRemoved find) =>

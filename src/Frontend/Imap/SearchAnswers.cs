@@ -1,0 +1,56 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Imap;
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Frontend.Imap;
+
+/// <summary>Answers one question of SEARCH, SORT or THREAD.</summary>
+internal sealed class SearchAnswers(
+    MessageSearch messages, ITenantStore tenants, MailboxId mailbox, SearchDeadline deadline)
+{
+    /// <summary>What the question asks for, or <see cref="OutOfTime"/>.</summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    public async ValueTask<object?> AnswerAsync(ImapEffect question)
+    {
+        try
+        {
+            return question switch
+            {
+                ImapEffect.Search search => new Found(
+                    await FindAsync(search.Keys, search.View, static (place, _) => place).ConfigureAwait(false)),
+                ImapEffect.Sort sort => await SortAsync(sort).ConfigureAwait(false),
+                _ => await ThreadAsync((ImapEffect.Thread)question).ConfigureAwait(false),
+            };
+        }
+        catch (TimeoutException)
+        {
+            return new OutOfTime();
+        }
+    }
+
+    private async ValueTask<Found> SortAsync(ImapEffect.Sort sort)
+    {
+        var found = await FindAsync(
+            sort.Keys, sort.View, (place, text) => MessageOrder.Keys(sort.View[place], place, text, sort.Order),
+            MessageOrder.DepthOf(sort.Order)).ConfigureAwait(false);
+        return new(MessageOrder.Sort(found, sort.Order));
+    }
+
+    private async ValueTask<Threads> ThreadAsync(ImapEffect.Thread thread)
+    {
+        var found = await FindAsync(
+            thread.Keys, thread.View, (place, text) => MessageOrder.Summary(thread.View[place], place, text!),
+            SearchDepth.Header).ConfigureAwait(false);
+        return new(thread.ByReferences ? Conversations.ByReferences(found) : Conversations.BySubject(found));
+    }
+
+    private async ValueTask<ImmutableArray<T>> FindAsync<T>(
+        SearchKey.And keys, FolderView view, Func<int, SearchedMessage?, T> make, SearchDepth least = SearchDepth.View)
+    {
+        var isIndexed = keys.Depth == SearchDepth.Body
+            && await tenants.HasSearchIndexAsync(mailbox, CancellationToken.None).ConfigureAwait(false);
+        return await messages.FindAsync(keys, view, isIndexed, make, deadline, least).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,44 @@
+using MailCluster.Shared.Imap;
+
+namespace MailCluster.Frontend.Imap;
+
+/// <summary>Ends one SEARCH, SORT or THREAD that takes too long, or that nobody waits for any more.</summary>
+/// <param name="gone">Cancelled when the client has closed its side of the connection.</param>
+internal sealed class SearchDeadline(TimeProvider time, CancellationToken gone)
+{
+    public static readonly TimeSpan TimeMost = TimeSpan.FromMinutes(2);
+
+    /// <summary>A script may close its side behind its last command and still read the responses.</summary>
+    private static readonly TimeSpan TimeMostWhenGone = TimeSpan.FromSeconds(2);
+
+    private readonly long _started = time.GetTimestamp();
+
+    /// <exception cref="TimeoutException">It is over.</exception>
+    public void Check()
+    {
+        if (time.GetElapsedTime(_started) > (gone.IsCancellationRequested ? TimeMostWhenGone : TimeMost))
+        {
+            throw new TimeoutException("The search takes too long.");
+        }
+    }
+
+    /// <summary>The same text, checking before each key that looks at it: there may be thousands.</summary>
+    public ISearchedText Guard(ISearchedText text) => new GuardedText(text, this);
+
+    private sealed class GuardedText(ISearchedText text, SearchDeadline deadline) : ISearchedText
+    {
+        public DateOnly? Sent => text.Sent;
+
+        public string? Body => Checked().Body;
+
+        public string Header => text.Header;
+
+        public IEnumerable<string> Field(string name) => Checked().Field(name);
+
+        private ISearchedText Checked()
+        {
+            deadline.Check();
+            return text;
+        }
+    }
+}
