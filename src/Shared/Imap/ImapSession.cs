@@ -146,22 +146,14 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     {
         Demand(ImapExpects.Answer);
         Begin(effects);
-        var then = _then!;
+        var then = answer is OutOfTime ? _ => No("LIMIT", "The search takes too long") : _then!;
         _then = null;
         if (answer is OpenedFolder opened)
         {
             Selection?.TakeRecent(opened);
         }
 
-        if (answer is OutOfTime)
-        {
-            No("LIMIT", "The search takes too long");
-        }
-        else
-        {
-            then(answer);
-        }
-
+        then(answer);
         Flush();
     }
 
@@ -187,17 +179,9 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// <param name="isKeepAlive">It has waited for a while, and hears from us even without news.</param>
     public void Changed(List<ImapEffect> effects, bool isKeepAlive = false)
     {
-        if (State == ImapStates.Idle && Expects == ImapExpects.Line)
-        {
-            Begin(effects);
-            if (isKeepAlive)
-            {
-                Output.Say("* OK Still here\r\n");
-            }
-
-            Commands.Idle.TellNews(this);
-            Flush();
-        }
+        Begin(effects);
+        Commands.Idle.Wake(this, isKeepAlive);
+        Flush();
     }
 
     /// <summary>How the last command ended: "ok", "no" or "bad". Told once.</summary>

@@ -20,8 +20,24 @@ internal static class Idle
         }
     }
 
+    /// <summary>Does nothing when IDLE has ended meanwhile.</summary>
+    public static void Wake(ImapSession session, bool isKeepAlive)
+    {
+        if (session is not { State: ImapStates.Idle, Expects: ImapExpects.Line })
+        {
+            return;
+        }
+
+        if (isKeepAlive)
+        {
+            session.Output.Say("* OK Still here\r\n");
+        }
+
+        TellNews(session);
+    }
+
     /// <summary>When the store does not answer, it is asked again at the next change or keep-alive.</summary>
-    public static void TellNews(ImapSession session)
+    private static void TellNews(ImapSession session)
     {
         if (session.Selection is not null)
         {
