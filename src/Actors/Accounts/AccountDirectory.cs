@@ -134,7 +134,7 @@ public sealed class AccountDirectory : IDisposable
         var entry = await FindRecipientAsync(name, cancellationToken);
         var verdict = entry.Alias is null
             ? entry.Verdict
-            : await ExpandAsync(name, entry.Alias, cancellationToken);
+            : await ExpandAsync(name, entry, cancellationToken);
         if (!name.IsPostmaster || verdict is RecipientVerdict.Local or RecipientVerdict.Unavailable)
         {
             return verdict;
@@ -145,10 +145,10 @@ public sealed class AccountDirectory : IDisposable
 
     /// <summary>Breadth first; every name once, so a loop ends by itself.</summary>
     private async ValueTask<RecipientVerdict> ExpandAsync(
-        AddressName origin, AliasRecord first, CancellationToken cancellationToken)
+        AddressName origin, NameEntry first, CancellationToken cancellationToken)
     {
         var expansion = new AliasExpansion(_options.AliasDepthMax, _options.AliasTargetsMax);
-        expansion.Follow(origin, first, 0);
+        expansion.Follow(origin, first.Alias!, 0, first.ActiveMailbox);
         while (expansion.TryNext(out var target))
         {
             if (await FindDomainAsync(target.Name.Domain, cancellationToken) is null)
@@ -168,7 +168,7 @@ public sealed class AccountDirectory : IDisposable
             var entry = await FindRecipientAsync(target.Name, cancellationToken);
             if (entry.Alias is not null && !target.IsItself)
             {
-                expansion.Follow(target.Name, entry.Alias, target.Depth);
+                expansion.Follow(target.Name, entry.Alias, target.Depth, entry.ActiveMailbox ?? target.Owner);
             }
             else if (!expansion.Add(entry.Account))
             {
@@ -196,15 +196,15 @@ public sealed class AccountDirectory : IDisposable
 
     /// <param name="alias">The alias that leads to them; they count for its tenant.</param>
     private async ValueTask<ImmutableArray<RemoteTarget>> TargetsAsync(
-        AddressName alias, IReadOnlyList<string> addresses, CancellationToken cancellationToken)
+        AddressName alias, IReadOnlyList<AliasExpansion.Target> targets, CancellationToken cancellationToken)
     {
         var tenant = (await FindDomainAsync(alias.Domain, cancellationToken))?.Tenant ?? default;
         var forwardedBy = TraceHeaders.AddressOf(new SmtpPath(alias.LocalPart, alias.Domain));
         return
         [
-            .. addresses.Select(address => new RemoteTarget(
-                address, new QueueKey(DomainName.ToAscii(address[(address.LastIndexOf('@') + 1)..]), tenant),
-                forwardedBy)),
+            .. targets.Select(to => new RemoteTarget(
+                to.Address, new QueueKey(DomainName.ToAscii(to.Address[(to.Address.LastIndexOf('@') + 1)..]), tenant),
+                forwardedBy, to.Owner)),
         ];
     }
 
@@ -220,7 +220,7 @@ public sealed class AccountDirectory : IDisposable
         }
 
         var entry = await FindNameAsync(name, cancellationToken);
-        var verdict = entry.Alias is null ? Unknown : await ExpandAsync(name, entry.Alias, cancellationToken);
+        var verdict = entry.Alias is null ? Unknown : await ExpandAsync(name, entry, cancellationToken);
         return verdict is RecipientVerdict.Local ? verdict : entry.Mailbox ?? Unknown;
     }
 
@@ -315,6 +315,8 @@ public sealed class AccountDirectory : IDisposable
         public static readonly NameEntry Absent = new(null, null);
 
         public bool IsAbsent => Alias is null && Account is null;
+
+        public MailboxId? ActiveMailbox => Account is { Suspended: false } ? Account.Id.Mailbox : null;
 
         /// <summary>
         /// The account's mailbox, suspended or not. Made once, so that a known recipient costs no allocation.

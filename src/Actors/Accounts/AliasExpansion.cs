@@ -11,14 +11,14 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
     private readonly HashSet<MailboxId> _seen = [];
     private readonly List<MailboxId> _mailboxes = [];
     private readonly HashSet<string> _seenElsewhere = [];
-    private readonly List<string> _elsewhere = [];
+    private readonly List<Target> _elsewhere = [];
     private int _count;
 
     /// <summary>The alias's mailboxes in the order found, each once.</summary>
     public IReadOnlyList<MailboxId> Mailboxes => _mailboxes;
 
     /// <summary>Addresses at other hosts, in the order in which they were found, each once.</summary>
-    public IReadOnlyList<string> Elsewhere => _elsewhere;
+    public IReadOnlyList<Target> Elsewhere => _elsewhere;
 
     public bool MetSuspended { get; private set; }
 
@@ -32,7 +32,8 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
     }
 
     /// <param name="depth">Aliases between the recipient and this one.</param>
-    public void Follow(AddressName name, AliasRecord alias, int depth)
+    /// <param name="owner">As in <see cref="Target"/>.</param>
+    public void Follow(AddressName name, AliasRecord alias, int depth, MailboxId? owner)
     {
         if (!_followed.Add(name))
         {
@@ -59,7 +60,7 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
                 var isSameName = target.LocalPart == AliasRecord.CatchAll;
                 target = isSameName ? target with { LocalPart = name.LocalPart } : target;
                 _targets.Enqueue(new Target(
-                    target, isSameName ? target.ToString() : address, depth + 1, target == name));
+                    target, isSameName ? target.ToString() : address, depth + 1, target == name, owner));
             }
         }
     }
@@ -85,11 +86,12 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
     {
         if (_seenElsewhere.Add(target.Address))
         {
-            _elsewhere.Add(target.Address);
+            _elsewhere.Add(target);
         }
     }
 
     /// <param name="Address">The target as written in the alias.</param>
     /// <param name="IsItself">The alias names itself: the user of that name is meant.</param>
-    public readonly record struct Target(AddressName Name, string Address, int Depth, bool IsItself);
+    /// <param name="Owner">Mailbox of the last user on the way whose address is an alias; null: there is none.</param>
+    public readonly record struct Target(AddressName Name, string Address, int Depth, bool IsItself, MailboxId? Owner);
 }

@@ -48,6 +48,19 @@ public sealed record AcceptedMessage(
         }
     }
 
+    /// <summary>The same message for the mailboxes of users instead of the addresses that they forward to.</summary>
+    public AcceptedMessage WithoutUserForwards() => this with
+    {
+        Envelope = Envelope with
+        {
+            Recipients = ImmutableArray.CreateRange(Envelope.Recipients, static to => to with
+            {
+                Mailboxes = [.. to.Mailboxes.Union(to.Elsewhere.Select(static far => far.Owner).OfType<MailboxId>())],
+                Elsewhere = to.Elsewhere.RemoveAll(static far => far.Owner is not null),
+            }),
+        },
+    };
+
     /// <summary>
     /// The mailboxes of all recipients, each once, ascending: the order in which a delivery visits them.
     /// </summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using Microsoft.Extensions.Logging;
 
@@ -16,7 +17,10 @@ public sealed class ElsewhereRows(
 {
     private readonly ILogger _log = log.CreateLogger("MailCluster.Outbound");
 
-    /// <summary>Those for one domain stand together, so that they go in one transaction.</summary>
+    /// <summary>
+    /// Those for one domain stand together, so that they go in one transaction. Junk waits for an operator: it would
+    /// leave from our address and under our signature.
+    /// </summary>
     internal ImmutableArray<SpoolRow> Of(AcceptedMessage message, DateTimeOffset now)
     {
         if (!message.GoesElsewhere)
@@ -26,7 +30,9 @@ public sealed class ElsewhereRows(
 
         var envelope = message.Envelope;
         var sender = TraceHeaders.AddressOf(envelope.From);
-        var marks = envelope.RequiresTls ? SpoolMarks.RequiresTls : SpoolMarks.None;
+        var isJunk = (message.Traits & MessageTraits.Junk) != 0;
+        var marks = (envelope.RequiresTls ? SpoolMarks.RequiresTls : SpoolMarks.None)
+            | (isJunk ? SpoolMarks.HeldByOperator : SpoolMarks.None);
         var rows = ImmutableArray.CreateBuilder<SpoolRow>();
         foreach (var (to, target) in envelope.Recipients
             .SelectMany(static recipient => recipient.Elsewhere, static (to, target) => (To: to, Target: target))
@@ -48,8 +54,8 @@ public sealed class ElsewhereRows(
                 now,
                 0,
                 // Due at once, whatever the clock of the domain's home says.
-                DateTimeOffset.UnixEpoch,
-                null,
+                isJunk ? null : DateTimeOffset.UnixEpoch,
+                isJunk ? "held: it is junk" : null,
                 message.Traits)
             {
                 Remote = new RemoteCopy(target.Queue, marks, target.ForwardedBy),

@@ -70,12 +70,12 @@ public sealed class MessageAcceptor
     {
         var since = _time.GetTimestamp();
         var patience = _options.PatienceWithin(acknowledgementDelay);
+        message = (message.Traits & MessageTraits.Junk) != 0 ? message.WithoutUserForwards() : message;
         var mailboxes = message.Mailboxes();
         var body = message.Content();
         var command = new MailboxCommand.Deliver(
             message.Body, checked((uint)message.Octets), message.WireOctets, message.Traits);
-        AcceptVerdict verdict;
-        var isSpooled = false;
+        var (verdict, isSpooled) = (AcceptVerdict.Unavailable, false);
 
         // With a copy for another host one unit spools them all.
         var isOurs = !message.GoesElsewhere;

@@ -167,7 +167,8 @@ public sealed class Spool
     {
         foreach (var row in rows)
         {
-            _trace?.Add(SpoolCourier.EventOf(row, TraceKind.Waiting, reason) with { Source = message.Source });
+            _trace?.Add(
+                SpoolCourier.EventOf(row, TraceKind.Waiting, row.LastError ?? reason) with { Source = message.Source });
         }
     }
 

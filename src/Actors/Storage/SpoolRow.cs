@@ -29,7 +29,7 @@ public enum SpoolMarks
     /// <summary>Its user has sent to more recipients than he may: it waits for an operator.</summary>
     HeldByLimit = 4,
 
-    /// <summary>An operator holds it.</summary>
+    /// <summary>An operator holds it, or it is junk and waits for one.</summary>
     HeldByOperator = 8,
 
     /// <summary>It has failed for good and only waits for its report; its last error says why.</summary>

@@ -15,7 +15,8 @@ public enum SmtpBodyKind
 /// <param name="Address">As the wire has it.</param>
 /// <param name="Queue">Where its copy waits.</param>
 /// <param name="ForwardedBy">The alias of ours that leads there; null: the client itself named it.</param>
-public sealed record RemoteTarget(string Address, QueueKey Queue, string? ForwardedBy = null);
+/// <param name="Owner">Mailbox of the user whose mail is forwarded there; null: it is no user's.</param>
+public sealed record RemoteTarget(string Address, QueueKey Queue, string? ForwardedBy = null, MailboxId? Owner = null);
 
 /// <summary>One accepted recipient and where it leads.</summary>
 public sealed record SmtpRecipient(SmtpPath Path, ImmutableArray<MailboxId> Mailboxes)

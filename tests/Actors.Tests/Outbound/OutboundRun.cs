@@ -13,6 +13,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.Accounts;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
 using MailCluster.Testing;
@@ -78,6 +79,9 @@ internal sealed class OutboundRun : IDisposable
     /// <summary>NOTIFY= of the recipients of the next messages.</summary>
     public NotifyOn Notify { get; set; }
 
+    /// <summary>Of the next messages.</summary>
+    public MessageTraits Traits { get; set; }
+
     /// <summary>So many of the next reads of a body for a report fail.</summary>
     public int BodyReadsToFail { get; set; }
 
@@ -90,6 +94,13 @@ internal sealed class OutboundRun : IDisposable
     {
         SimulatedActors.Kill(_system);
         Hosts.ProcessDied();
+        StartAnother();
+    }
+
+    /// <summary>A new process on the same store, while the one before ends what it has begun.</summary>
+    [MemberNotNull(nameof(Acceptor), nameof(Queue), nameof(Routes), nameof(Tells))]
+    public void StartAnother()
+    {
         var system = SimulatedActors.Start(Scheduler.Post, Scheduler.Time, NullLoggerFactory.Instance, _meters);
         _system = system;
         var committer = Store.NewCommitter();
@@ -140,7 +151,7 @@ internal sealed class OutboundRun : IDisposable
             "client.example.test", "ESMTPSA", from, SmtpBodyKind.SevenBit, SmtpUtf8: false, user, [.. recipients],
             1_000_000);
         return await Acceptor.AcceptAsync(
-            new AcceptedMessage(Store.NextId(), Text, Text.Length, 0, (uint)Text.Length, transaction),
+            new AcceptedMessage(Store.NextId(), Text, Text.Length, 0, (uint)Text.Length, transaction, Traits),
             TimeSpan.Zero, CancellationToken.None);
     }
 
