@@ -48,7 +48,7 @@ internal sealed class ConnectionOpener(
         {
             // A machine without IPv6, or without a free file descriptor.
             metrics.Failed(HostFailure.Refused);
-            return (null, HostFault.Refused);
+            return (null, HostFault.NoNetwork);
         }
 
         places.Watch(connection);
@@ -84,7 +84,8 @@ internal sealed class ConnectionOpener(
         }
         catch (SocketException e) when (e.SocketErrorCode != SocketError.OperationAborted)
         {
-            return HostFault.Refused;
+            return e.SocketErrorCode is SocketError.NetworkUnreachable or SocketError.AddressNotAvailable
+                ? HostFault.NoNetwork : HostFault.Refused;
         }
         catch (Exception e) when (RemoteConnection.IsBreak(e))
         {

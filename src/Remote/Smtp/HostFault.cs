@@ -16,6 +16,10 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
     public static readonly HostFault Refused =
         new(HostFailure.Refused, new HostReply(0, "4.4.1", "The host refused the connection"));
 
+    /// <summary>Known at once, as on a machine without IPv6: it says nothing of the host.</summary>
+    public static readonly HostFault NoNetwork =
+        new(HostFailure.Refused, new HostReply(0, "4.4.1", "The host's network cannot be reached from here"));
+
     public static readonly HostFault NoTls =
         new(HostFailure.Tls, new HostReply(0, "4.7.10", "The host offers no TLS, which is demanded for it"));
 
@@ -27,6 +31,9 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
 
     public static readonly HostFault Loop =
         new(HostFailure.Loop, new HostReply(0, "5.4.6", "The host that takes mail of the domain is this one"));
+
+    /// <summary>The same of a backup host: those before it may come back.</summary>
+    public static readonly HostFault BackupLoop = Loop with { Reply = new HostReply(0, "4.4.6", Loop.Reply.Text) };
 
     public static readonly HostFault NoRequireTls =
         new(HostFailure.RequireTls, new HostReply(0, "5.7.30", "REQUIRETLS support required"));

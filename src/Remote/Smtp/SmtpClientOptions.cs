@@ -55,8 +55,8 @@ public sealed record SmtpClientOptions
     public int WaitingMax { get; init; } = 10_000;
 
     /// <summary>
-    /// Addresses that one transfer tries, 1 to 50. Default 5, as Postfix has it: a domain with many dead hosts holds
-    /// nobody up for hours.
+    /// Addresses that one transfer tries, 1 to 50; after them each further host gets one try. Default 5, as Postfix has
+    /// it: a domain with many dead addresses holds nobody up for hours.
     /// </summary>
     public int AddressesMax { get; init; } = 5;
 

@@ -23,6 +23,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     private readonly ConnectionPlaces _places;
     private readonly ConnectionOpener _opener;
     private readonly MessageSender _sender;
+    private readonly DeadAddresses _dead;
 
     /// <param name="clock">For time-outs, durations and the validity of certificates.</param>
     public SmtpTransport(
@@ -35,6 +36,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         _places = new ConnectionPlaces(options, metrics, clock);
         _opener = new ConnectionOpener(options, _places, metrics, clock);
         _sender = new MessageSender(mail, options, metrics, clock);
+        _dead = new DeadAddresses(clock);
     }
 
     public async Task<TransferEnd> SendAsync(Transfer transfer, CancellationToken cancellationToken)
@@ -70,9 +72,15 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         HostFault? last = null;
         var lastHost = "";
         var isUnmet = transfer.RequiresTls;
-        for (var i = 0; i < hosts.InOrder.Length && budget.Left > 0; i++)
+        int? ourselves = null;
+        foreach (var host in _dead.InOrder(hosts.InOrder))
         {
-            var host = hosts.InOrder[i];
+            // RFC 5321 §5.1: hosts behind ourselves are farther from the mailbox.
+            if (ourselves is not null && hosts.InOrder.IndexOf(host) > ourselves)
+            {
+                continue;
+            }
+
             lastHost = host.Name;
             if (DemandOf(host, transfer) is not { } demand)
             {
@@ -82,14 +90,9 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
 
             var key = new HostKey(host, demand);
             var place = await _places.TakeAsync(key, cancellationToken).ConfigureAwait(false);
-            if (place.Grant is PlaceGrant.Busy)
+            if (place.Grant is PlaceGrant.Busy or PlaceGrant.Draining)
             {
-                return new TransferEnd.NotTried(Congested);
-            }
-
-            if (place.Grant is PlaceGrant.Draining)
-            {
-                return new TransferEnd.NotTried(Draining);
+                return new TransferEnd.NotTried(place.Grant is PlaceGrant.Busy ? Congested : Draining);
             }
 
             var used = await UseAsync(place, host, key, transfer, budget, cancellationToken).ConfigureAwait(false);
@@ -105,10 +108,11 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
                 || (last.Reason == HostFailure.Tls && host.Tls is TlsDemand.Opportunistic);
             if (last.Reason == HostFailure.Loop)
             {
-                // RFC 5321 §5.1: hosts behind ourselves are farther from the mailbox. The first one: nobody is nearer.
-                return i == 0
-                    ? new TransferEnd.Impossible(host.Name, HostFault.ReplyOf(last.Reply))
-                    : new TransferEnd.Unreachable(host.Name, new RemoteReply(0, "4.4.6", last.Reply.Text));
+                (ourselves, last) = (hosts.InOrder.IndexOf(host), HostFault.BackupLoop);
+                if (ourselves == 0)
+                {
+                    return new TransferEnd.Impossible(host.Name, HostFault.ReplyOf(HostFault.Loop.Reply));
+                }
             }
         }
 
@@ -159,19 +163,33 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
             }
 
             HostFault? fault = null;
-            for (var i = 0; i < host.Addresses.Length && connection is null && budget.Left-- > 0; i++)
+            foreach (var address in _dead.AddressesOf(host))
             {
-                (connection, fault) = await _opener.OpenAsync(host, key, host.Addresses[i], cancellationToken)
+                _dead.Trying(address, host.Port);
+                (connection, var failed) = await _opener.OpenAsync(host, key, address, cancellationToken)
                     .ConfigureAwait(false);
-                if (fault is { Reason: HostFailure.Loop or HostFailure.Login })
+                if (connection is not null)
+                {
+                    budget.Left--;
+                    var sent = await _sender.SendAsync(connection, transfer, cancellationToken).ConfigureAwait(false);
+                    _dead.Tried(address, host.Port, sent.Fault);
+                    return sent;
+                }
+
+                _dead.Tried(address, host.Port, failed);
+                if (ReferenceEquals(failed, HostFault.NoNetwork))
+                {
+                    continue;
+                }
+
+                fault = failed!;
+                if (--budget.Left <= 0 || fault.Reason is HostFailure.Loop or HostFailure.Login)
                 {
                     break;
                 }
             }
 
-            return connection is null
-                ? new SendEnd(null, fault ?? HostFault.Refused)
-                : await _sender.SendAsync(connection, transfer, cancellationToken).ConfigureAwait(false);
+            return new SendEnd(null, fault ?? HostFault.NoNetwork);
         }
         finally
         {
@@ -218,7 +236,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         string host, Transfer transfer, RecipientFate fate, RemoteReply why) =>
         new(host, [.. transfer.Recipients.Select(_ => new RecipientEnd(fate, why))], PassesReportsOn: false);
 
-    /// <summary>Addresses that the transfer may still try, over all hosts.</summary>
+    /// <summary>Addresses that the transfer may still try, over all hosts; each host gets one try anyway.</summary>
     private sealed class Attempts
     {
         public int Left { get; set; }

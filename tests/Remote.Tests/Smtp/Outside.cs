@@ -52,7 +52,9 @@ internal sealed class Outside : IRouteFinder, IBodyStore, IMeterFactory, IAsyncD
     };
 
     public SmtpTransport Transport => _transport ??= new SmtpTransport(
-        this, new StoredMail(this, Exemptions), Options, new RemoteMetrics(this), TimeProvider.System);
+        this, new StoredMail(this, Exemptions), Options, new RemoteMetrics(this), Time);
+
+    public TimeProvider Time { get; init; } = TimeProvider.System;
 
     public TlsExemptions Exemptions { get; init; }
 
