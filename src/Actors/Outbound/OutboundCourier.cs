@@ -40,6 +40,7 @@ internal sealed class OutboundCourier(
     private const int ReportAttemptsMax = 10;
 
     private const int LatePage = 100;
+    private const int CopiesMax = 1000;
     private static readonly TimeSpan FactPause = TimeSpan.FromMilliseconds(500);
 
     /// <summary>What is cancelled ends in that time.</summary>
@@ -324,6 +325,13 @@ internal sealed class OutboundCourier(
         }
 
         var late = deferred.Where(copy => IsLate(copy.Row, now)).ToList();
+        if (late.Count > 0 && HasOwnRoute(first.Row.Remote.Queue))
+        {
+            // The domain may have gone to rest while these were under way, and has told of them then.
+            var stored = await store.ListCopiesAsync(first.Row.Body, CopiesMax, CancellationToken.None);
+            late.RemoveAll(copy => stored.Any(row => row.Id == copy.Row.Id && !IsLate(row, now)));
+        }
+
         var failure = await TryPlanAsync(refused, deferred);
         if (failure is null)
         {

@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
@@ -60,6 +61,11 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
             var verdict => verdict,
         };
     }
+
+    /// <summary>The customer whose route and rate hold for mail in the name of an address; default: nobody's.</summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    public async ValueTask<TenantId> TenantOfAsync(string address, CancellationToken cancellationToken) =>
+        await directory.FindTenantAsync(address[(address.LastIndexOf('@') + 1)..], cancellationToken) ?? default;
 
     /// <summary>Whether the user may name this address in From:, by the rule for the envelope sender.</summary>
     public async ValueTask<bool> IsOwnAsync(string address, SaslIdentity user, CancellationToken cancellationToken) =>

@@ -37,10 +37,16 @@ internal sealed class SigningDomains(
             return null;
         }
 
+        if (!isForwarded && submittedBy is null && WroteItself(header))
+        {
+            // A report leaves as a customer's mail, but is from our postmaster.
+            tenant = default;
+        }
+
         // The login counts, not the reverse-path: any user may write to an alias under any.
         var userDomain = DomainOf(submittedBy ?? "");
         var from = DomainOfFrom(header);
-        var isOwn = (!isForwarded && (tenant.Value == 0 || WroteItself(header)))
+        var isOwn = (!isForwarded && tenant.Value == 0)
             || await LookUpAsync(userDomain, tenant, cancellationToken).ConfigureAwait(false) is not null;
         if (isOwn && await LookUpAsync(from, tenant, cancellationToken).ConfigureAwait(false)
             is { Keys.IsEmpty: false } author)

@@ -366,6 +366,100 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Empty(_run.Store.Spool.Rows);
     }
 
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 2)]
+    public void A_message_whose_250_is_outstanding_in_a_drain_is_left_to_the_old_home(bool dies, int transfers)
+    {
+        _run.Hosts.Time = TimeSpan.FromMinutes(2);
+        Send("bob@a.test");
+        Pass(1);
+        _run.Scheduler.Run(async () =>
+        {
+            await _run.Queue.LeaveAsync([QueueKey.ShardOf("a.test")]);
+            return true;
+        });
+        Action takeOver = dies ? _run.Start : _run.StartAnother;
+        takeOver();
+
+        Pass(9 * 60);
+        Assert.Single(_run.Hosts.Transfers);
+        Pass(10 * 60);
+
+        Assert.Equal((transfers, 1), (_run.Hosts.Transfers.Count, _run.Hosts.Taken("bob@a.test")));
+        Assert.Empty(_run.Store.Spool.Rows);
+    }
+
+    [Fact]
+    public void Recipients_are_counted_by_verdict_reason_and_destination()
+    {
+        List<string> counted = [];
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, own) =>
+        {
+            if (instrument.Name == "mailcluster.outbound.recipients" && _run.Meters.Owns(instrument.Meter))
+            {
+                own.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<long>((_, value, tags, _) =>
+            counted.Add($"{value} {string.Join(' ', tags.ToArray().Select(static tag => $"{tag.Key}={tag.Value}"))}"));
+        listener.Start();
+        _run.Hosts.Silent.Add("icloud.com");
+        _run.Hosts.Judge = static address => address switch
+        {
+            "later@outlook.com" => NotNow,
+            "full@notgoogle.com" => new(RecipientFate.Refused, new RemoteReply(552, "5.2.2", "Full")),
+            _ => null,
+        };
+
+        _run.Scheduler.Run(() => _run.SendAsync(
+            "bob@google.com", "later@outlook.com", "full@notgoogle.com", "a@icloud.com", "b@icloud.com"));
+        Pass(60);
+
+        Assert.Equal(
+            [
+                "1 verdict=deferred reason=policy destination=microsoft",
+                "1 verdict=refused reason=mailbox destination=other",
+                "1 verdict=taken reason=other destination=google",
+                "2 verdict=unreachable reason=network destination=apple",
+            ],
+            counted.Order(StringComparer.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("info@example.test", "failed")]
+    [InlineData("alice@example.test", "delivered")]
+    public void A_report_to_another_host_leaves_as_mail_of_the_recipients_tenant(string recipient, string action)
+    {
+        _run.Directory.Alias("info", "example.test", "bob@a.test");
+        _run.Hosts.Judge = static address =>
+            address == "bob@a.test" ? new(RecipientFate.Refused, new RemoteReply(550, "5.1.1", "Who")) : null;
+        _run.Notify = NotifyOn.Success | NotifyOn.Failure;
+        _run.Scheduler.Run(() => _run.SendAsync(new SmtpPath("carol", "b.test"), null, recipient));
+
+        Pass(5);
+
+        Assert.Contains($"Action: {action}", Assert.Single(_run.Reports()), StringComparison.Ordinal);
+        Assert.Equal(new QueueKey("b.test", _run.User.Tenant), _run.Hosts.Transfers[^1].Queue);
+    }
+
+    [Fact]
+    public void Mail_that_is_on_a_tenants_own_route_while_its_domain_goes_to_rest_is_called_late_once()
+    {
+        Use(new() { DelayNotice = TimeSpan.FromMinutes(1) });
+        _run.Hosts.Silent.Add("a.test");
+        _run.Hosts.WorkingRelays.Add(2);
+        (_run.Hosts.Time, _run.Hosts.Timeout) = (TimeSpan.FromMinutes(4), TimeSpan.FromMinutes(2));
+        _run.Hosts.Judge = _ => NotNow;
+        Send("bob@a.test");
+        Send("carol@a.test", tenant: 2);
+
+        Pass(3600);
+
+        Assert.Single(_run.Reports(), report => report.Contains("rfc822;carol@a.test", StringComparison.Ordinal));
+    }
+
     private void Use(OutboundOptions options)
     {
         _run.Dispose();

@@ -110,6 +110,14 @@ public sealed class SignatureTests
         Assert.Equal(Both, Verifier.Check(sent, run.Keys));
     }
 
+    [Fact]
+    public async Task A_report_that_leaves_as_mail_of_another_tenant_is_signed_for_our_postmaster()
+    {
+        var run = new SigningRun();
+        var report = run.Store(Plain, "Return-Path: <>\r\n", "", tenant: 2) with { SubmittedBy = null };
+        Assert.Equal(Both, Verifier.Check(await run.SendAsync(report, SigningRun.All), run.Keys));
+    }
+
     /// <summary>Tenant 0 is mail to an SRS address. The stored header says that its sender had logged in.</summary>
     [Theory]
     [InlineData("alice@example.test", 0, false)]

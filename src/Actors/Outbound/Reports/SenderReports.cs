@@ -60,7 +60,9 @@ public sealed class SenderReports(
             return ReportMail.None;
         }
 
-        var verdict = await routes.AnywhereAsync(first.Envelope.Sender, default, CancellationToken.None);
+        var tenant = first.Remote?.Queue.Tenant
+            ?? await routes.TenantOfAsync(first.Envelope.Recipient, CancellationToken.None);
+        var verdict = await routes.AnywhereAsync(first.Envelope.Sender, tenant, CancellationToken.None);
         if (verdict is not RecipientVerdict.Local to)
         {
             // Who cannot be told of a failure is told of nothing (RFC 5321 §6.1).
@@ -85,7 +87,8 @@ public sealed class SenderReports(
     internal async ValueTask<ReportMail> AnswerAsync(
         AutoReply reply, ReadOnlyMemory<byte> header, string sender, string address, DateTimeOffset now)
     {
-        if (await routes.AnywhereAsync(sender, default, CancellationToken.None) is not RecipientVerdict.Local to)
+        var tenant = await routes.TenantOfAsync(address, CancellationToken.None);
+        if (await routes.AnywhereAsync(sender, tenant, CancellationToken.None) is not RecipientVerdict.Local to)
         {
             return ReportMail.None;
         }

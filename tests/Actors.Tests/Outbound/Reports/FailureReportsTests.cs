@@ -79,6 +79,33 @@ public sealed class FailureReportsTests
         Assert.Empty(run.Store.Spool.Rows);
     }
 
+    [Fact]
+    public void Over_all_attempts_and_restarts_a_recipient_is_named_once_as_late_and_once_as_failed()
+    {
+        using var run = new OutboundRun(options: new() { IsOn = true, Lifetime = TimeSpan.FromHours(10) });
+        Send(run, "no@a.test", "bob@silent.test", "eve@silent.test", "later@b.test");
+        var refusing = run.Hosts.Judge;
+        run.Hosts.Judge = address => refusing(address)
+            ?? new RecipientEnd(RecipientFate.Deferred, new RemoteReply(451, "4.7.1", "Later"));
+
+        for (var hour = 0; hour < 14; hour++)
+        {
+            run.Scheduler.Advance(TimeSpan.FromHours(1));
+            run.Start();
+        }
+
+        Assert.Empty(run.Store.Spool.Rows);
+        Assert.Equal([0, 1, 1, 1], Named("delayed"));
+        Assert.Equal([1, 1, 1, 1], Named("failed"));
+        Assert.Equal(2, With("delayed").Count());
+
+        IEnumerable<string> With(string action) =>
+            run.Reports().Where(report => report.Contains($"Action: {action}", StringComparison.Ordinal));
+
+        IEnumerable<int> Named(string action) => ((string[])["no", "bob", "eve", "later"]).Select(name =>
+            With(action).Sum(report => report.AsSpan().Count($"Final-Recipient: rfc822;{name}@")));
+    }
+
     private static void Send(OutboundRun run, params string[] addresses)
     {
         run.Hosts.Silent.Add("silent.test");
