@@ -7,7 +7,11 @@ namespace MailCluster.Actors.Storage;
 /// <summary>Which rows an administrator asks for; what is null is not asked.</summary>
 /// <param name="Recipient">The whole address, letters of ASCII compared without case.</param>
 /// <param name="Domain">The recipient's domain, compared the same way.</param>
-public sealed record SpoolFilter(MailboxId? Mailbox = null, string? Recipient = null, string? Domain = null)
+/// <param name="User">Who logged in to send them.</param>
+/// <param name="IsHeld">False: held or not.</param>
+public sealed record SpoolFilter(
+    MailboxId? Mailbox = null, string? Recipient = null, string? Domain = null, string? User = null,
+    bool IsHeld = false)
 {
     /// <summary>
     /// The recipient with the other form of the domain's name, which a client may have used; null: none.

@@ -42,6 +42,7 @@ internal sealed class SqliteSpoolStore(Readers readers, LeasedIds ids, Writer wr
                     + "AND (?3 IS NULL OR lower(recipient) IN (lower(?3), lower(?6))) "
                     + "AND (?4 IS NULL OR lower(substr(recipient, -length(?4) - 1)) = '@' || lower(?4) "
                     + "OR lower(substr(recipient, -length(?7) - 1)) = '@' || lower(?7)) "
+                    + "AND (?8 IS NULL OR authenticated_user = ?8) AND (?9 = 0 OR (marks & 12) <> 0) "
                     + "ORDER BY id LIMIT ?5");
                 rows.Bind(1, after.Value);
                 rows.Bind(2, filter.Mailbox?.Value);
@@ -50,6 +51,8 @@ internal sealed class SqliteSpoolStore(Readers readers, LeasedIds ids, Writer wr
                 rows.Bind(5, limit);
                 rows.Bind(6, filter.OtherRecipient);
                 rows.Bind(7, filter.OtherDomain);
+                rows.Bind(8, filter.User);
+                rows.Bind(9, filter.IsHeld ? 1 : 0);
                 return All(rows);
             },
             cancellationToken));

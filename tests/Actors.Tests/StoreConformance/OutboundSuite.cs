@@ -372,6 +372,13 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal([held], await ListAsync(Held, "bob@example.test"));
         Assert.Equal([held, told], await ListAsync(Held | SpoolMarks.DelayTold, "bob@example.test"));
         Assert.Equal([limited], await ListAsync(SpoolMarks.RequiresTls, null));
+        Assert.Equal([limited, held, nobodys], await FilterAsync(new(IsHeld: true)));
+        Assert.Equal([held, told], await FilterAsync(new(User: "bob@example.test")));
+        Assert.Equal([held], await FilterAsync(new(User: "bob@example.test", IsHeld: true)));
+        Assert.Empty(await FilterAsync(new(Domain: "other.test", IsHeld: true)));
+
+        async Task<IEnumerable<SpoolRow>> FilterAsync(SpoolFilter filter) =>
+            await Store.Spool.ListAsync(filter, default, 10, Token);
 
         static SpoolRow By(SpoolRow row, string? user) =>
             row with { Envelope = row.Envelope with { AuthenticatedUser = user } };

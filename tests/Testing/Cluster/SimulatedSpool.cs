@@ -97,6 +97,8 @@ public sealed class SimulatedSpool : ISpoolStore, IOutboundStore
             .. Rows.Values.Where(row => row.Id.Value > after.Value
                 && (filter.Mailbox is null || row.Mailbox == filter.Mailbox)
                 && (filter.Recipient is null || Is(row.Envelope.Recipient, filter.Recipient, filter.OtherRecipient))
+                && (filter.User is null || row.Envelope.AuthenticatedUser == filter.User)
+                && (!filter.IsHeld || row.Remote is { IsHeld: true })
                 && (filter.Domain is null || Is(DomainOf(row), filter.Domain, filter.OtherDomain))).Take(limit),
         ];
     }
