@@ -100,7 +100,7 @@ internal static class RemoteMail
             provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<SourceLimits>()));
         services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
-        services.AddSingleton<QueueWrites>().AddSingleton<DomainRecords>();
+        services.AddSingleton<QueueWrites>().AddSingleton<QueueTroubles>().AddSingleton<DomainRecords>();
         services.AddSingleton(new MailHosts(
             mail.Exchangers.IsEmpty ? [hostName] : [.. mail.Exchangers.Select(DomainName.ToAscii)], [])
         {

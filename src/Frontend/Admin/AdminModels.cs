@@ -82,13 +82,13 @@ public sealed record QueuedView(
     string Recipient,
     long Octets,
     DateTimeOffset Queued,
-    int Attempts,
+    [property: Description("With those at its domain, while no host of that can be reached")] int Attempts,
     [property: Description("Null: given up or held, until somebody asks for another attempt")]
     DateTimeOffset? NextAttempt,
     string? LastError,
     [property: Description("Of other hosts, to which it goes; null: it is for a mailbox of ours")]
     string? Domain = null,
-    [property: Description("limit: its sender exceeds what one user may send; operator: somebody holds it; null: neither")]
+    [property: Description("limit: its sender exceeds what one user may send; operator: somebody holds it; junk: so a filter or DMARC says; null: not held")]
     string? Held = null);
 
 public sealed record RetriedView(long Retried);

@@ -3,6 +3,7 @@ using System.ComponentModel;
 using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
 using Microsoft.AspNetCore.Http.HttpResults;
 
 namespace MailCluster.Frontend.Admin;
@@ -13,7 +14,7 @@ internal readonly record struct QueueRequest(
     [property: Description("Only what was sent to this address, which may be an alias")] string? Recipient,
     [property: Description("Only what was sent to addresses of this domain")] string? Domain,
     [property: Description("Only what is held")] bool? Held,
-    [property: Description("With held: only what this user has sent")] string? User);
+    [property: Description("Only what this user has sent")] string? User);
 
 /// <summary>Accepted messages that are not in their mailbox, or at their host elsewhere, yet.</summary>
 internal static class QueueEndpoints
@@ -34,13 +35,14 @@ internal static class QueueEndpoints
         admin.MapPost("/queue/{id}/retry", RetryAsync).WithTags(Tag).WithName("retryQueued")
             .WithSummary("Tries to deliver one of them now").ProducesProblem(StatusCodes.Status404NotFound);
         admin.MapPost("/queue/retry", RetryAllAsync).WithTags(Tag).WithName("retryQueue")
-            .WithSummary("Tries to deliver all of them now, those that were given up too, but not those that are held");
+            .WithSummary("Tries to deliver all of them now, those that were given up too, but not those that are held")
+            .AddEndpointFilter(QueueOperations.Only());
         QueueOperations.Map(admin, Tag);
     }
 
     private static async Task<Results<Ok<Page<QueuedView>>, ProblemHttpResult>> ListAsync(
         [AsParameters] QueueRequest request, [AsParameters] PageRequest page, ISpoolStore spool,
-        IOutboundStore outbound, IDirectoryStore directory, CancellationToken cancellationToken)
+        QueueTroubles troubles, IDirectoryStore directory, CancellationToken cancellationToken)
     {
         var after = 0L;
         if (page.Fault is { } fault)
@@ -51,13 +53,6 @@ internal static class QueueEndpoints
         if (page.After is not null && !TryParse(page.After, out after))
         {
             return AdminProblem.Invalid("\"after\"", "It is the \"next\" of the page before.");
-        }
-
-        if (request.Held == true)
-        {
-            var held = await outbound.ListMarkedAsync(
-                QueueOperations.Held, request.User, new SpoolId(after), page.Asked, cancellationToken);
-            return TypedResults.Ok(page.Of(held, View, row => Text(row.Id)));
         }
 
         MailboxId? mailbox = null;
@@ -72,15 +67,16 @@ internal static class QueueEndpoints
             mailbox = account.Id.Mailbox;
         }
 
-        var filter = new SpoolFilter(mailbox, request.Recipient, request.Domain);
+        var filter = new SpoolFilter(mailbox, request.Recipient, request.Domain, request.User, request.Held == true);
         var rows = await spool.ListAsync(filter, new SpoolId(after), page.Asked, cancellationToken);
-        return TypedResults.Ok(page.Of(rows, View, row => Text(row.Id)));
+        var found = await troubles.FindAsync(rows, cancellationToken);
+        return TypedResults.Ok(page.Of(rows, row => View(row, found), row => Text(row.Id)));
     }
 
     private static async Task<Results<Ok<QueuedView>, ProblemHttpResult>> FindAsync(
-        string id, ISpoolStore spool, CancellationToken cancellationToken) =>
+        string id, ISpoolStore spool, QueueTroubles troubles, CancellationToken cancellationToken) =>
         await RowAsync(id, spool, cancellationToken) is { } row
-            ? TypedResults.Ok(View(row))
+            ? TypedResults.Ok(View(row, await troubles.FindAsync([row], cancellationToken)))
             : AdminProblem.NotFound("queued message", id);
 
     private static async Task<Results<Ok<RetriedView>, ProblemHttpResult>> RetryAsync(
@@ -130,6 +126,9 @@ internal static class QueueEndpoints
     private static bool TryParse(string text, out long number) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
 
+    private static QueuedView View(SpoolRow row, Dictionary<long, DomainTrouble> troubles) =>
+        View(QueueTroubles.Apply(row, troubles.GetValueOrDefault(row.Id.Value)));
+
     private static QueuedView View(SpoolRow row) => new(
         Text(row.Id),
         row.Body.Value.ToString("X", CultureInfo.InvariantCulture),
@@ -141,7 +140,7 @@ internal static class QueueEndpoints
         row.NextAttempt < row.Queued ? row.Queued : row.NextAttempt,
         row.LastError,
         row.Remote?.Queue.Domain,
-        row.Remote is { IsHeld: true } held
-            ? (held.Marks & SpoolMarks.HeldByOperator) != 0 ? "operator" : "limit"
-            : null);
+        row.Remote is not { IsHeld: true } held ? null
+            : row.Traits.HasFlag(MessageTraits.Junk) ? "junk"
+            : (held.Marks & SpoolMarks.HeldByOperator) != 0 ? "operator" : "limit");
 }

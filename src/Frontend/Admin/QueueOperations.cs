@@ -31,13 +31,21 @@ internal static class QueueOperations
         admin.MapPost("/queue/{id}/remove", RemoveAsync).WithTags(tag).WithName("removeQueued")
             .WithSummary("Drops one of them").ProducesProblem(StatusCodes.Status404NotFound);
         admin.MapPost("/queue/release", ReleaseAllAsync).WithTags(tag).WithName("releaseQueue")
-            .WithSummary("Lets all go that are held");
+            .WithSummary("Lets all go that are held").AddEndpointFilter(Only("user", "return"));
         admin.MapPost("/queue/remove", RemoveAllAsync).WithTags(tag).WithName("removeQueue")
-            .WithSummary("Drops all that are held");
+            .WithSummary("Drops all that are held").AddEndpointFilter(Only("user", "return"));
     }
 
+    /// <summary>A filter that is unknown or empty is refused: without it the change would be made to all.</summary>
+    public static Func<EndpointFilterInvocationContext, EndpointFilterDelegate, ValueTask<object?>> Only(
+        params string[] names) => (context, next) => context.HttpContext.Request.Query.Any(parameter =>
+            !names.Contains(parameter.Key, StringComparer.OrdinalIgnoreCase)
+            || parameter.Value is not [{ Length: > 0 }])
+        ? new(AdminProblem.Invalid("The query", "A parameter is empty, repeated, or not one that this change takes."))
+        : next(context);
+
     private static async Task<Results<Ok<QueueReasonView>, ProblemHttpResult>> WhyAsync(
-        string id, ISpoolStore spool, IOutboundStore outbound, OutboundOptions options, TimeProvider time,
+        string id, ISpoolStore spool, QueueTroubles troubles, OutboundOptions options, TimeProvider time,
         CancellationToken cancellationToken)
     {
         if (await QueueEndpoints.RowAsync(id, spool, cancellationToken) is not { } row)
@@ -45,8 +53,7 @@ internal static class QueueOperations
             return AdminProblem.NotFound("queued message", id);
         }
 
-        var trouble = row.Remote is { } remote
-            ? await outbound.FindTroubleAsync(remote.Queue.Domain, cancellationToken) : null;
+        var trouble = (await troubles.FindAsync([row], cancellationToken)).GetValueOrDefault(row.Id.Value);
         return TypedResults.Ok(new QueueReasonView(QueueReason.Of(row, trouble, options.IsOn, time.GetUtcNow())));
     }
 

@@ -1,12 +1,13 @@
 using System.Globalization;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>Why a message is still here, for people.</summary>
 internal static class QueueReason
 {
-    /// <param name="trouble">Of its domain; null: none is noted.</param>
+    /// <param name="trouble">What it waits for at its domain; null: nothing.</param>
     /// <param name="isOn">Mail is sent to other hosts.</param>
     public static string Of(SpoolRow row, DomainTrouble? trouble, bool isOn, DateTimeOffset now)
     {
@@ -15,6 +16,12 @@ internal static class QueueReason
             return row.LastError is { } error
                 ? $"It is not in its mailbox yet: {error}. {Attempts(row, now)}"
                 : "It is on its way into its mailbox.";
+        }
+
+        if (remote.IsHeld && row.Traits.HasFlag(MessageTraits.Junk))
+        {
+            return "It is held as junk: a filter has quarantined it, or it fails the DMARC policy of its author. "
+                + "'mailcluster queue release' lets it go, 'mailcluster queue remove' drops it.";
         }
 
         if ((remote.Marks & SpoolMarks.HeldByOperator) != 0)
@@ -39,16 +46,17 @@ internal static class QueueReason
             return $"It has failed ({row.LastError}). Its report waits briefly for the message's other recipients.";
         }
 
-        if (trouble is not null && trouble.NextAttempt > now)
+        if (trouble is not null)
         {
+            var next = QueueTroubles.Apply(row, trouble).NextAttempt!.Value;
             var host = trouble.Host.Length > 0 ? $"{trouble.Host} was tried last: " : "";
             return $"No host of {trouble.Domain} takes mail since {Time(trouble.Since)} ({Count(trouble.Failures)}). "
-                + $"{host}{trouble.Answer}. Next attempt {In(trouble.NextAttempt, now)}.";
+                + $"{host}{trouble.Answer}. Next attempt {In(next, now)}.";
         }
 
         return row.LastError is { } last
             ? $"{last}. {Attempts(row, now)}"
-            : $"It is its turn soon: nothing has been said by a host of {remote.Queue.Domain} yet.";
+            : $"It is its turn soon: nothing has been said by a host for {remote.Queue.Domain} yet.";
     }
 
     private static string Attempts(SpoolRow row, DateTimeOffset now) => row.NextAttempt is { } next

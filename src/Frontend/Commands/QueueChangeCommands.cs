@@ -92,8 +92,7 @@ internal static class QueueChangeCommands
     /// <summary>One by its id, or those of a user or of everybody that are held.</summary>
     private sealed class HeldOptions
     {
-        private readonly Argument<string?> _id =
-            new("id") { Description = "As the list shows it", Arity = ArgumentArity.ZeroOrOne };
+        private readonly Argument<string?> _id = QueueCommand.OptionalId();
         private readonly Option<string?> _user = new("--user") { Description = "All that are held of this sender" };
         private readonly Option<bool> _all = new("--all") { Description = "All that are held" };
 

@@ -20,6 +20,21 @@ internal static class QueueCommand
         return command;
     }
 
+    /// <summary>The id of a command that can also be for all rows.</summary>
+    public static Argument<string?> OptionalId()
+    {
+        var id = new Argument<string?>("id") { Description = "As the list shows it", Arity = ArgumentArity.ZeroOrOne };
+        id.Validators.Add(static result =>
+        {
+            // A URL drops such a step, and what is left is the route for all rows.
+            if (result.Tokens is [{ Value: "" or "." or ".." }])
+            {
+                result.AddError("An id is a number.");
+            }
+        });
+        return id;
+    }
+
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var mailbox = new Option<string?>("--mailbox") { Description = "Only for the mailbox of this user" };
@@ -27,7 +42,7 @@ internal static class QueueCommand
             new Option<string?>("--recipient") { Description = "Only for this address, which may be an alias" };
         var domain = new Option<string?>("--domain") { Description = "Only for addresses of this domain" };
         var held = new Option<bool>("--held") { Description = "Only what is held" };
-        var user = new Option<string?>("--user") { Description = "With --held: only what this user has sent" };
+        var user = new Option<string?>("--user") { Description = "Only what this user has sent" };
         var limit = new Option<int?>("--limit") { Description = "At most so many rows; without it: all" };
         limit.Validators.Add(result =>
         {
@@ -103,7 +118,7 @@ internal static class QueueCommand
 
     private static Command Retry(Terminal terminal, AdminTarget target)
     {
-        var id = new Argument<string?>("id") { Description = "As the list shows it", Arity = ArgumentArity.ZeroOrOne };
+        var id = OptionalId();
         var all = new Option<bool>("--all") { Description = "All of them, those that were given up too" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Says how many, does nothing" };
         var command = new Command("retry", "Tries to deliver now") { id, all, dryRun };
@@ -123,8 +138,9 @@ internal static class QueueCommand
                     ? [await client.GetAsync(
                         $"queue/{AdminClient.Escape(named)}", AdminJson.Default.QueuedView, cancellationToken)]
                     : await ReadAsync(client, "", null, null, cancellationToken);
+                var count = waiting.Count(static row => row.Held is null);
                 terminal.Line(string.Create(
-                    CultureInfo.InvariantCulture, $"{waiting.Count} queued messages would be tried again."));
+                    CultureInfo.InvariantCulture, $"{count} queued messages would be tried again."));
                 return;
             }
 
