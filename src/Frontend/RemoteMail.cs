@@ -66,6 +66,7 @@ internal static class RemoteMail
             OwnNames = ownNames,
             OwnAddresses = [.. OwnAddresses(options)],
             AllowedNetworks = mail.AllowedNetworks,
+            Families = mail.Families,
             ExchangerPort = mail.Port,
             UsesDane = mail.UsesDane,
             UsesMtaSts = mail.UsesMtaSts,
@@ -100,12 +101,24 @@ internal static class RemoteMail
             provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<SourceLimits>()));
         services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
-        services.AddSingleton<QueueWrites>().AddSingleton<QueueTroubles>().AddSingleton<DomainRecords>();
+        services.AddSingleton<QueueWrites>().AddSingleton<QueueTroubles>().AddSingleton(RecordsOf);
         services.AddSingleton(new MailHosts(
             mail.Exchangers.IsEmpty ? [hostName] : [.. mail.Exchangers.Select(DomainName.ToAscii)], [])
         {
             Services = [.. ServicesOf(options)],
         });
+    }
+
+    /// <summary>Keeps no answer of DNS: an operator asks again as soon as a missing record is published.</summary>
+    private static DomainRecords RecordsOf(IServiceProvider provider)
+    {
+        var time = provider.GetRequiredService<TimeProvider>();
+        var options = provider.GetRequiredService<DnsOptions>() with
+        {
+            LifetimeMin = default, LifetimeMax = default, NegativeLifetimeMax = default, FailureLifetime = default,
+            AnswersMax = 2,
+        };
+        return new(new DnsLookup(options, provider.GetRequiredService<DnsMetrics>(), time), time);
     }
 
     /// <summary>

@@ -27,6 +27,9 @@ public sealed class RunningNode : IAsyncLifetime
     /// <summary>Whom the node asks about other hosts; null: the system's, which no test does.</summary>
     public IPEndPoint? Resolver { get; init; }
 
+    /// <summary>More of the configuration, by the keys below "MailCluster".</summary>
+    public Dictionary<string, string> Settings { get; } = [];
+
     public Uri Url => new($"http://{Node.Listeners.First(listener => listener.Binding == "http").Endpoint}");
 
     public async ValueTask InitializeAsync()
@@ -44,6 +47,11 @@ public sealed class RunningNode : IAsyncLifetime
         if (Resolver is not null)
         {
             settings["MailCluster:Outbound:Resolvers:0"] = Resolver.ToString();
+        }
+
+        foreach (var (key, value) in Settings)
+        {
+            settings[$"MailCluster:{key}"] = value;
         }
 
         var configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();

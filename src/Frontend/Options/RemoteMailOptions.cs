@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using MailCluster.Actors.Outbound;
 using MailCluster.Remote.Dns;
+using MailCluster.Remote.Routing;
 
 namespace MailCluster.Frontend.Options;
 
@@ -31,6 +32,8 @@ public sealed record RemoteMailOptions
 
     public ImmutableArray<IPNetwork> AllowedNetworks { get; init; } = [];
 
+    public FamilyOrder Families { get; init; }
+
     public int Port { get; init; } = 25;
 
     /// <summary>PEM; null: the system's authorities alone.</summary>
@@ -57,6 +60,9 @@ public sealed record RemoteMailOptions
         AllowedNetworks = reader.Networks("AllowedNetworks", [],
             "Networks to which mail goes although no host of the internet is there, such as \"10.0.0.0/8\". None by default: whoever has "
                 + "a domain could have the node speak to its neighbours. Routes may name any host."),
+        Families = reader.Choice("AddressFamilies", FamilyOrder.V6First,
+            "Which addresses of a host are tried: those of IPv6 and IPv4 in turn (V6First, V4First), or one kind alone (V4Only, V6Only), "
+                + "as where the other has no PTR record."),
         Port = reader.Number("Port", 25, 1, 65535,
             "Where hosts that DNS names are spoken to; another one in closed networks and tests only."),
         AuthorityFile = reader.OptionalText("AuthorityFile",

@@ -58,19 +58,19 @@ public sealed record DnsOptions
     public TimeSpan LifetimeMin { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The longest time that records are kept. 1 s to 7 days. Default 1 day: a TTL of years, wrong or a lie, would keep
+    /// The longest time that records are kept. 0 to 7 days. Default 1 day: a TTL of years, wrong or a lie, would keep
     /// mail from a host's new address until a restart.
     /// </summary>
     public TimeSpan LifetimeMax { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>
-    /// The longest time that "there is none" is kept. 1 s to 3 h (RFC 2308 §5). Default 15 min: whoever corrects his
+    /// The longest time that "there is none" is kept. 0 to 3 h (RFC 2308 §5). Default 15 min: whoever corrects his
     /// zone wants mail soon.
     /// </summary>
     public TimeSpan NegativeLifetimeMax { get; init; } = TimeSpan.FromMinutes(15);
 
     /// <summary>
-    /// How long a failure is kept. 1 s to 5 min (RFC 9520 §3.2). Default 5 s: many messages for one domain do not ask a
+    /// How long a failure is kept. Up to 5 min (RFC 9520 §3.2). Default 5 s: many messages for one domain do not ask a
     /// server in trouble one by one.
     /// </summary>
     public TimeSpan FailureLifetime { get; init; } = TimeSpan.FromSeconds(5);

@@ -318,6 +318,44 @@ public sealed class DnsLookupTests : IAsyncDisposable
         Assert.Equal(DnsStatus.Found, answer.Status);
     }
 
+    [Fact]
+    public async Task An_answer_that_comes_late_counts_and_holds_no_other_lookup_up()
+    {
+        var answerable = new TaskCompletionSource();
+        _dns.Add("slow.test", "192.0.2.1");
+        _dns.Add("quick.test", "192.0.2.2");
+        _dns.HoldUntil("slow.test", answerable.Task);
+        var lookup = Lookup();
+
+        var slow = lookup.AddressesAsync("slow.test", AddressFamily.InterNetwork, Stop).AsTask();
+        var quick = await lookup.AddressesAsync("quick.test", AddressFamily.InterNetwork, Stop);
+        Assert.False(slow.IsCompleted);
+        answerable.SetResult();
+
+        Assert.Equal([IPAddress.Parse("192.0.2.2")], quick.Records);
+        Assert.Equal([IPAddress.Parse("192.0.2.1")], (await slow).Records);
+    }
+
+    [Fact]
+    public async Task An_answer_that_comes_too_late_is_a_failure_for_now_and_is_taken_for_no_other_question()
+    {
+        var answerable = new TaskCompletionSource();
+        _dns.Add("slow.test", "192.0.2.1");
+        _dns.Add("next.test", "192.0.2.2");
+        _dns.HoldUntil("slow.test", answerable.Task);
+        var lookup = Lookup(new DnsOptions { Timeout = TimeSpan.FromSeconds(0.5) });
+
+        var late = await lookup.AddressesAsync("slow.test", AddressFamily.InterNetwork, Stop);
+        answerable.SetResult();
+        _time.Move(TimeSpan.FromSeconds(5));
+        var next = await lookup.AddressesAsync("next.test", AddressFamily.InterNetwork, Stop);
+        var again = await lookup.AddressesAsync("slow.test", AddressFamily.InterNetwork, Stop);
+
+        Assert.Equal(DnsStatus.Unavailable, late.Status);
+        Assert.Equal([IPAddress.Parse("192.0.2.2")], next.Records);
+        Assert.Equal([IPAddress.Parse("192.0.2.1")], again.Records);
+    }
+
     /// <summary>Reads the list only: none of them is asked.</summary>
     [Fact]
     public void The_systems_servers_are_those_of_its_file_and_no_others()
