@@ -67,7 +67,7 @@ internal sealed record MessageHead(ImmutableArray<HeaderField> Fields, long Body
         ReadOnlyMemory<byte> rest = WithCrLf(header);
         while (!rest.IsEmpty)
         {
-            var length = FieldLength(rest.Span);
+            var length = FoldedField.Length(rest.Span);
             var field = rest[..length];
             rest = rest[length..];
             var colon = field.Span.IndexOf((byte)':');
@@ -79,19 +79,6 @@ internal sealed record MessageHead(ImmutableArray<HeaderField> Fields, long Body
         }
 
         return fields.ToImmutable();
-    }
-
-    /// <summary>Up to a line that does not begin with white space.</summary>
-    private static int FieldLength(ReadOnlySpan<byte> header)
-    {
-        var end = 0;
-        do
-        {
-            end += header[end..].IndexOf((byte)'\n') + 1;
-        }
-        while (end < header.Length && header[end] is (byte)' ' or (byte)'\t');
-
-        return end;
     }
 
     /// <summary>Signers see CRLF only (RFC 6376 §5.3); the last line gets one too.</summary>

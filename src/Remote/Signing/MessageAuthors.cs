@@ -1,4 +1,5 @@
 using System.Text;
+using MailCluster.Shared.Mime;
 using MimeKit;
 
 namespace MailCluster.Remote.Signing;
@@ -37,7 +38,7 @@ public static class MessageAuthors
         var isValid = true;
         while (rest is not ([] or [(byte)'\n', ..] or [(byte)'\r', (byte)'\n', ..]))
         {
-            var field = rest[..FieldLength(rest)];
+            var field = rest[..FoldedField.Length(rest)];
             rest = rest[field.Length..];
             if (isValid && Ascii.EqualsIgnoreCase(MessageHeader.NameOf(field), "From"u8))
             {
@@ -47,20 +48,6 @@ public static class MessageAuthors
 
         hasEnded = !rest.IsEmpty;
         return isValid ? authors : null;
-    }
-
-    /// <summary>Length of the first line together with its folded lines.</summary>
-    private static int FieldLength(ReadOnlySpan<byte> octets)
-    {
-        var length = 0;
-        do
-        {
-            var lineFeed = octets[length..].IndexOf((byte)'\n');
-            length = lineFeed < 0 ? octets.Length : length + lineFeed + 1;
-        }
-        while (octets[length..] is [(byte)' ' or (byte)'\t', ..]);
-
-        return length;
     }
 
     private static bool TryAdd(ReadOnlySpan<byte> value, List<string> authors)
