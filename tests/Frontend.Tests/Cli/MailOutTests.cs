@@ -74,8 +74,7 @@ public sealed class MailOutTests(TwoNodes nodes) : IClassFixture<TwoNodes>
         missing.ForEach(record => nodes.Dns.AddText(
             record.Name, [.. record.Wanted.Chunk(255).Select(static part => new string(part))]));
         Assert.Equal(missing, await KeyRecordsAsync("right"));
-        await RunAsync("domain", "key", "add", "signed.test");
-        Assert.Equal((2, 2), (await CountKeysAsync("yes"), await CountKeysAsync("not yet")));
+        Assert.Equal(2, await CountKeysAsync("yes"));
         await SendAsync("ann@signed.test", "reader@far.test", isSubmitted: true);
 
         var message = await FirstMessageAsync("reader@far.test");
@@ -83,6 +82,16 @@ public sealed class MailOutTests(TwoNodes nodes) : IClassFixture<TwoNodes>
 
         await RunAsync("domain", "key", "remove", "signed.test", missing[0].Name.Split('.')[0]);
         Assert.Equal(1, await CountKeysAsync("yes"));
+    }
+
+    [Fact]
+    public async Task Keys_that_are_added_do_not_sign_yet()
+    {
+        await AddUsersAsync(nodes.Near, "added.test", "ann");
+
+        var added = await RunAsync("domain", "key", "add", "added.test");
+
+        Assert.Equal(2, added.AsSpan().Count("\tnot yet\n"));
     }
 
     [Fact]
