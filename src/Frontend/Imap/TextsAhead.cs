@@ -82,9 +82,9 @@ internal sealed class TextsAhead(IBodyStore bodies)
         }
 
         _buffer ??= ArrayPool<byte>.Shared.Rent(Octets);
-        var count = await (isOnlySent
-            ? bodies.ReadToSendAsync(some.ToArray(), _buffer, CancellationToken.None)
-            : bodies.ReadBeginningsAsync(some.ToArray(), _buffer, CancellationToken.None)).ConfigureAwait(false);
+        var count = isOnlySent
+            ? await bodies.ReadToSendAsync(some.ToArray(), _buffer, CancellationToken.None).ConfigureAwait(false)
+            : await bodies.ReadBeginningsAsync(some.ToArray(), _buffer, CancellationToken.None).ConfigureAwait(false);
         foreach (var beginning in some[..count])
         {
             _read.Enqueue(beginning);
