@@ -41,10 +41,13 @@ class Client:
         self.socket.recv(4096)
         self.ask(f'LOGIN "{bench_.addr(user)}" "{bench_.t["pass"] % user}"')
 
+    def send(self, command):
+        self.socket.sendall(TAG + b" " + command.encode() + b"\r\n")
+
     def ask(self, command, number=1):
         """Commands that were sent at once are `number`, and all have the same tag."""
         if command:
-            self.socket.sendall(TAG + b" " + command.encode() + b"\r\n")
+            self.send(command)
         at = done = seen = 0
         while done < number:
             count = self.socket.recv_into(memoryview(self.room)[at:])
@@ -178,45 +181,61 @@ def sort(b, number):
 
 MIXED = range(4, 8)  # users, each of whom has MIXED_SESSIONS
 MIXED_SESSIONS, MIXED_MESSAGES, MIXED_COMMANDS = 5, 200, 1000
+MIXED_LETTER = message(1, 3072, random.Random(1))
 
 
-def mix(b, _):
-    """The same commands in the same order, whoever answers them; UIDs that are gone are part of it."""
+def mixed_commands(chance):
+    """The next step of a session: one command, or APPEND and the EXPUNGE that removes its message."""
+    uid = chance.randrange(1, MIXED_MESSAGES)
+    command = chance.choices(
+        [f"UID FETCH {uid} BODY.PEEK[]", f"UID FETCH {uid}:{uid + 20} (FLAGS ENVELOPE INTERNALDATE RFC822.SIZE)",
+         f"UID FETCH {uid} BODY.PEEK[HEADER]", f"UID FETCH {uid} BODYSTRUCTURE", f"UID STORE {uid} +FLAGS (\\Seen)",
+         f"UID STORE {uid} -FLAGS (\\Seen)", "UID SEARCH UNSEEN", f"UID SEARCH SUBJECT {uid}", "NOOP",
+         "STATUS INBOX (MESSAGES UIDNEXT UNSEEN)", 'LIST "" "*"', "APPEND"],
+        [20, 15, 8, 8, 10, 10, 5, 3, 8, 4, 3, 6])[0]
+    if command == "APPEND":
+        return [f"APPEND INBOX (\\Deleted) {{{len(MIXED_LETTER)}+}}\r\n{MIXED_LETTER}", "EXPUNGE"]
+    return [command]
+
+
+def mix(b, _, at_once=1):
+    """The same commands in the same order, whoever answers them; so many sessions have one under way at a time."""
     chance = random.Random(7)
     clients = [Client(b, user) for user in MIXED for _ in range(MIXED_SESSIONS)]
     for client in clients:
         client.ask("SELECT INBOX")
-    letter = message(1, 3072, random.Random(1)).encode()
-    for _ in range(MIXED_COMMANDS):
-        client, uid = chance.choice(clients), chance.randrange(1, MIXED_MESSAGES)
-        command = chance.choices(
-            [f"UID FETCH {uid} BODY.PEEK[]", f"UID FETCH {uid}:{uid + 20} (FLAGS ENVELOPE INTERNALDATE RFC822.SIZE)",
-             f"UID FETCH {uid} BODY.PEEK[HEADER]", f"UID FETCH {uid} BODYSTRUCTURE", f"UID STORE {uid} +FLAGS (\\Seen)",
-             f"UID STORE {uid} -FLAGS (\\Seen)", "UID SEARCH UNSEEN", f"UID SEARCH SUBJECT {uid}", "NOOP",
-             "STATUS INBOX (MESSAGES UIDNEXT UNSEEN)", 'LIST "" "*"', "APPEND"],
-            [20, 15, 8, 8, 10, 10, 5, 3, 8, 4, 3, 6])[0]
-        if command == "APPEND":
-            client.socket.sendall(TAG + b" APPEND INBOX (\\Deleted) {%d+}\r\n" % len(letter) + letter + b"\r\n")
-            client.ask("")
-            client.ask("EXPUNGE")
-        else:
-            client.ask(command)
+    for _ in range(MIXED_COMMANDS // at_once):
+        steps = [(client, mixed_commands(chance)) for client in chance.sample(clients, at_once)]
+        while steps:
+            for client, commands in steps:
+                client.send(commands[0])
+            for client, _ in steps:
+                client.ask("")
+            steps = [(client, commands[1:]) for client, commands in steps if commands[1:]]
     for client in clients:
         client.leave()
+
+
+def mix_at_once(b, number):
+    mix(b, number, at_once=len(MIXED) * MIXED_SESSIONS)
 
 
 # title, dialogue, sessions of a run, share of Dovecot's that is to be reached
 CASES = [
     ("login, SELECT, FETCH 1:* (FLAGS ENVELOPE) of {messages:,} messages", listing, 10, 1 / 3),
     ("the same with BODY.PEEK[HEADER.FIELDS (…)] for ENVELOPE", header_fields, 5, None),
-    ("login, SELECT, BODY.PEEK[] of 1,000 messages of 30 KiB", first_sync, 10, 1 / 3),
+    ("login, SELECT, BODY.PEEK[] of 1,000 messages of 30 KiB", first_sync, 20, 1 / 3),
     ("login, SELECT with QRESYNC in {messages:,} messages, 10 of them changed", resync, 100, 1 / 3),
     ("login and LOGOUT", login, 200, None),
     ("login, SELECT, two UID SEARCH TEXT in {messages:,} messages", search, 2, None),
     ("login, SELECT, UID SORT (REVERSE DATE) of {messages:,} messages", sort, 5, None),
-    (f"a mix of {MIXED_COMMANDS:,} commands by {len(MIXED) * MIXED_SESSIONS} sessions on {len(MIXED)} mailboxes", mix, 2,
-     1 / 4),
+    (f"a mix of {MIXED_COMMANDS:,} commands by {len(MIXED) * MIXED_SESSIONS} sessions on {len(MIXED)} mailboxes, "
+     "one at a time", mix, 5, 1 / 4),
+    ("the same with a command of each session under way", mix_at_once, 5, 1 / 4),
 ]
+# Dialogues before anything is counted. A method is compiled for good after 256 calls and 256 more that are profiled,
+# and many run only once in a session.
+WARM_UP = {first_sync: 600, resync: 800, login: 1600, mix: 30, mix_at_once: 30}
 
 
 def cost(b, work, sessions, number):
@@ -309,9 +328,8 @@ def main():
             first = "the first listing of 1,000 other messages"
             for target, b in servers.items():
                 for _, work, sessions, _ in CASES:
-                    # A method is compiled for good after 256 calls, and many run only once in a session.
-                    for _ in range(8 if work in (mix, first_sync, resync, login) else 1):
-                        cost(b, work, sessions, o.messages)
+                    for _ in range(WARM_UP.get(work, sessions)):
+                        work(b, o.messages)
                 note(first, "CPU-ms", target, cost(b, lambda b, n: listing(b, n, 2), 1, LARGE))
             for _ in range(o.runs):
                 for title, work, sessions, _ in CASES:

@@ -19,7 +19,7 @@ RARE = ["The harpsichord is tuned.", "Ihre Heizkostenabrechnung liegt bei.", "Un
 SEARCHES = {"no message has it": "xylophonist", "rare word": "harpsichord", "frequent word": "password",
             "part of a word": "kostenabrech", "accents, other case": "BRÛLÉE", "accents left out": "brulee",
             "CJK, four characters": "東京都庁", "CJK, two": "都庁"}
-WORDS_KIND = 6  # CachedText.Words
+WORDS_KIND = 12  # CachedText.Words
 CPU_SECONDS_LEAST = 0.5  # of a measurement: the kernel counts in hundredths
 
 
