@@ -4,7 +4,7 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>One read, run on a reader thread; its continuation goes to the pool, unless it says otherwise.</summary>
+/// <summary>One read, run on a reader thread; its continuation goes to the pool, but for a ContinuedRead.</summary>
 internal abstract class ReadWork
 {
     public abstract void Run(Database database);

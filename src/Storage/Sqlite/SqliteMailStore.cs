@@ -175,7 +175,9 @@ public sealed class SqliteMailStore : IMailStore
         _writer.Join();
         await _keeper.DisposeAsync().ConfigureAwait(false);
         _checkpointer.Dispose();
-        _readers.Dispose();
+
+        // On the pool: this may be a reader's thread, on which the last download has ended.
+        await Task.Run(_readers.Dispose).ConfigureAwait(false);
         _wal.Dispose();
 
         // The last connection to close copies the log and removes it.
