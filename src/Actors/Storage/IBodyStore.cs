@@ -77,4 +77,8 @@ public interface IBodyStore
 }
 
 /// <param name="Octets">How many are wanted; at most what the body has.</param>
-public readonly record struct BodyBeginning(BodyId Body, int Octets);
+public readonly record struct BodyBeginning(BodyId Body, int Octets)
+{
+    /// <summary>Octets of the destination that are left as they are before this body.</summary>
+    public int Gap { get; init; }
+}

@@ -60,6 +60,7 @@ internal sealed class Connections(
         ClientConnection connection, BindingEdge binding, ConnectionEndReason reason, IProtocolDriver? driver = null)
     {
         connection.Ended = reason;
+        await (driver?.WritingOutput ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
             await connection.LeaveSessionAsync().ConfigureAwait(false);

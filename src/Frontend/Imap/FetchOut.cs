@@ -34,9 +34,8 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
     private readonly bool _isAllOfHead = fetch.Plan.Sections.All(IsOfHead);
 
-    /// <summary>BODY[] and nothing else of the text, as clients ask when they download a folder.</summary>
-    private readonly bool _isDownload = (fetch.Plan.Items & (FetchItems.Envelope | FetchItems.OfBody)) == 0
-        && fetch.Plan.Sections is [{ Part: [], Text: SectionText.All, Offset: null, Form: SectionForm.AsItIs }];
+    /// <summary>Null: more or less than whole messages is asked for.</summary>
+    private readonly Download? _download = Download.IsAskedBy(fetch.Plan) ? new(fetch, bodies) : null;
 
     // The message whose response is being written.
     private MessageText? _text;
@@ -47,9 +46,6 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
     /// <summary>Up to this place it is in memory what the store keeps of the messages.</summary>
     private int _lookedUp;
-
-    /// <summary>The place from which a download has read ahead last.</summary>
-    private int _readAheadFrom = -1;
 
     private bool NeedsStructure { get; } = (fetch.Plan.Items & FetchItems.OfBody) != 0
         || fetch.Plan.Sections.Any(static section => !IsOfHeader(section)
@@ -66,8 +62,24 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     /// <summary>UIDs of the messages whose header was turned into US-ASCII; null: none.</summary>
     public List<uint>? Downgraded { get; private set; }
 
+    /// <inheritdoc cref="Download.Reading"/>
+    public Task Reading => _download?.Reading ?? Task.CompletedTask;
+
     public bool Write(PipeWriter output)
     {
+        if (_download is { IsBegun: true })
+        {
+            var (messages, octets) = _download.End(output);
+            if (messages == 0)
+            {
+                // Read by itself it turns out to be gone, or comes all the same.
+                return false;
+            }
+
+            _next += messages;
+            Sent = (Sent.Messages + messages, Sent.Octets + octets);
+        }
+
         while (output.UnflushedBytes < IOutgoing.UnflushedMax)
         {
             if (!_pieces.IsEmpty)
@@ -85,7 +97,14 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             {
                 return true;
             }
-            else if (!(_isDownload ? TryWriteReadAhead(output) : TryWriteKnown(output)))
+            else if (_download is not null && _download.Takes(fetch.View[fetch.Places[_next]]))
+            {
+                // A client that does not read must not hold two buffers (I8).
+                _ahead.Release();
+                _download.Begin(output, _next);
+                return false;
+            }
+            else if (!TryWriteKnown(output))
             {
                 return false;
             }
@@ -103,18 +122,17 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
                 return await _pieces.ReadAsync(_text!).ConfigureAwait(false);
             }
 
-            if (_sectionsLeft > 0)
+            if (_download is { IsBegun: true })
+            {
+                await _download.ReadAsync().ConfigureAwait(false);
+            }
+            else if (_sectionsLeft > 0)
             {
                 await AddSectionsAsync(new(64)).ConfigureAwait(false);
             }
             else if (_next >= _lookedUp && (_needsHead || NeedsStructureOf(fetch.View[fetch.Places[_next]])))
             {
                 await LookUpAsync().ConfigureAwait(false);
-            }
-            else if (_isDownload && _ahead.OctetsLeft == 0 && _readAheadFrom != _next)
-            {
-                _readAheadFrom = _next;
-                await _ahead.FillAsync(Wanted(_next), isOnlySent: true).ConfigureAwait(false);
             }
             else
             {
@@ -134,48 +152,6 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     {
         _ahead.Release();
         _pieces.Release();
-    }
-
-    /// <summary>
-    /// Writes all messages that were read ahead and go out as they are stored, so that they leave in one send. False:
-    /// the next one is not such a message.
-    /// </summary>
-    private bool TryWriteReadAhead(PipeWriter output)
-    {
-        var first = _next;
-        for (; _next < fetch.Places.Length; _next++)
-        {
-            var place = fetch.Places[_next];
-            var message = fetch.View[place];
-            if (message.Octets != message.WireOctets || SurrogateReasons(message) != MessageTraits.None
-                || !_ahead.TryTakeWhole(message, out var octets))
-            {
-                break;
-            }
-
-            if (_next == first)
-            {
-                // One large buffer instead of many of 4 KiB.
-                _ = output.GetSpan(octets.Length + _ahead.OctetsLeft);
-            }
-
-            _line.ResetWrittenCount();
-            _items.WriteBeginning(_line, place, message);
-            _items.SayName(_line, fetch.Plan.Sections[0]);
-            _line.Say($"{{{octets.Length}}}\r\n");
-            output.Write(_line.WrittenSpan);
-            output.SayWithoutNul(octets);
-            output.Write(")\r\n"u8);
-            Sent = (Sent.Messages + 1, Sent.Octets + octets.Length);
-        }
-
-        if (_ahead.OctetsLeft == 0)
-        {
-            // A client that does not read must not hold the same octets twice (I8).
-            _ahead.Release();
-        }
-
-        return _next > first;
     }
 
     /// <summary>A message of whose text nothing has to be read. False: something has.</summary>
@@ -256,9 +232,14 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     /// <summary>What will be read of the messages from this one on.</summary>
     private IEnumerable<BodyBeginning> Wanted(int next)
     {
-        for (; next < fetch.Places.Length; next++)
+        for (var first = next; next < fetch.Places.Length; next++)
         {
             var message = fetch.View[fetch.Places[next]];
+            if (next > first && _download?.Takes(message) == true)
+            {
+                yield break;
+            }
+
             if (!IsKnown(message, out _, out _))
             {
                 var isWhole = _needsWhole || (NeedsStructure && cache.FindStructure(message.Body) is null);

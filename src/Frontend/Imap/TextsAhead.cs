@@ -17,7 +17,6 @@ internal sealed class TextsAhead(IBodyStore bodies)
     private readonly Queue<BodyBeginning> _read = new();
     private byte[]? _buffer;
     private int _offset;
-    private int _end;
 
     /// <summary>What the text has read ahead is valid until the next call.</summary>
     /// <param name="wanted">What to read of this message and of those after it; looked at when nothing is left.</param>
@@ -39,18 +38,6 @@ internal sealed class TextsAhead(IBodyStore bodies)
         return new(bodies, message, _buffer.AsMemory(_offset - octets, octets));
     }
 
-    /// <summary>Octets that were read and not taken yet.</summary>
-    public int OctetsLeft => _read.Count == 0 ? 0 : _end - _offset;
-
-    /// <summary>False: not all of it was read ahead. The octets are valid until the next call.</summary>
-    public bool TryTakeWhole(in FolderMessage message, out ReadOnlySpan<byte> octets)
-    {
-        var isWhole = IsNext(message.Body) && _read.Peek().Octets == message.Octets;
-        octets = isWhole ? _buffer.AsSpan(_offset, _read.Dequeue().Octets) : default;
-        _offset += octets.Length;
-        return isWhole;
-    }
-
     public void Release()
     {
         _read.Clear();
@@ -64,11 +51,10 @@ internal sealed class TextsAhead(IBodyStore bodies)
     private bool IsNext(BodyId body) => _read.TryPeek(out var next) && next.Body == body;
 
     /// <summary>Reads as many of these as fit, in place of what was left.</summary>
-    /// <param name="isOnlySent">As for <see cref="IBodyStore.ReadToSendAsync"/>.</param>
-    public async ValueTask FillAsync(IEnumerable<BodyBeginning> wanted, bool isOnlySent = false)
+    private async ValueTask FillAsync(IEnumerable<BodyBeginning> wanted)
     {
         _read.Clear();
-        _offset = _end = 0;
+        _offset = 0;
         var (some, room) = (new List<BodyBeginning>(), Octets);
         foreach (var (body, octets) in wanted)
         {
@@ -82,13 +68,11 @@ internal sealed class TextsAhead(IBodyStore bodies)
         }
 
         _buffer ??= ArrayPool<byte>.Shared.Rent(Octets);
-        var count = isOnlySent
-            ? await bodies.ReadToSendAsync(some.ToArray(), _buffer, CancellationToken.None).ConfigureAwait(false)
-            : await bodies.ReadBeginningsAsync(some.ToArray(), _buffer, CancellationToken.None).ConfigureAwait(false);
+        var count = await bodies.ReadBeginningsAsync(some.ToArray(), _buffer, CancellationToken.None)
+            .ConfigureAwait(false);
         foreach (var beginning in some[..count])
         {
             _read.Enqueue(beginning);
-            _end += beginning.Octets;
         }
     }
 }

@@ -7,6 +7,9 @@ namespace MailCluster.Shared.Imap;
 /// <summary>Writes what responses are made of (RFC 9051 §9).</summary>
 public static class ImapText
 {
+    /// <summary>Sent for a NUL, which no literal may have (RFC 9051 §9, CHAR8).</summary>
+    public const byte InPlaceOfNul = 0x80;
+
     /// <summary>A longer text goes as a literal, which no client has to search for its end.</summary>
     private const int QuotedMost = 1000;
 
@@ -76,7 +79,7 @@ public static class ImapText
             for (var at = octets.IndexOf((byte)0); at >= 0; at = octets.IndexOf((byte)0))
             {
                 output.Write(octets[..at]);
-                output.Write<byte>([0x80]);
+                output.Write<byte>([InPlaceOfNul]);
                 octets = octets[(at + 1)..];
             }
 

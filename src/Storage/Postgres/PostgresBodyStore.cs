@@ -88,6 +88,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
             for (; await rows.ReadAsync(cancellationToken).ConfigureAwait(false) && !rows.IsDBNull(0); count++)
             {
                 var (body, octets) = wanted.Span[count];
+                destination = destination[wanted.Span[count].Gap..];
                 var head = rows.GetInt32(0);
                 var taken = await TakeAsync(rows, 1, destination[..octets], cancellationToken).ConfigureAwait(false);
                 if (taken < octets)

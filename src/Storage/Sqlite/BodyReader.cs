@@ -62,8 +62,10 @@ internal static class BodyReader
     {
         using var heads = database.Blobs("body", "head");
         var count = 0;
-        foreach (var (body, octets) in beginnings)
+        foreach (var beginning in beginnings)
         {
+            var (body, octets) = beginning;
+            destination = destination[beginning.Gap..];
             var taken = heads.Read(body.Value, 0, destination[..octets]);
             if (taken < 0
                 || (taken < octets && taken + Read(database, body.Value, taken, destination[taken..octets]) != octets))

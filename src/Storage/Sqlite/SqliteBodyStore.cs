@@ -54,7 +54,7 @@ internal sealed class SqliteBodyStore(Readers readers, LeasedIds ids, RemovalSta
 
     public ValueTask<int> ReadBeginningsAsync(
         ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>
-        beginnings.Span is [var one] && recent.TryRead(one.Body, 0, destination.Span[..one.Octets], out _)
+        beginnings.Span is [var one] && recent.TryRead(one.Body, 0, destination.Span.Slice(one.Gap, one.Octets), out _)
             ? new(1)
             : new(readers.Ask(
                 database => ReadBeginnings(database, beginnings.Span, destination.Span), cancellationToken));
@@ -74,7 +74,7 @@ internal sealed class SqliteBodyStore(Readers readers, LeasedIds ids, RemovalSta
         if (count == 1 && beginnings is [var one])
         {
             // A client that opens one message asks for its header and its parts one after the other.
-            recent.Keep(one.Body, destination[..one.Octets], isWhole: false);
+            recent.Keep(one.Body, destination.Slice(one.Gap, one.Octets), isWhole: false);
         }
 
         return count;

@@ -111,6 +111,33 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(2, await Store.Bodies.ReadBeginningsAsync(wanted.ToArray(), read, CancellationToken.None));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Bodies_that_are_read_to_be_sent_leave_their_gaps_alone(int count)
+    {
+        var alice = await Store.AddUserAsync();
+        var wanted = new List<BodyBeginning>();
+        var expected = new List<byte>();
+        foreach (var (octets, gap) in new[] { (700, 30), (150_000, 0), (5, 1) }.Take(count))
+        {
+            var written = new byte[octets];
+            new Random(octets).NextBytes(written);
+            var body = await StageAsync(written, Math.Min(octets, 700));
+            await Store.CommitAsync(body, StoreSteps.Message(alice, 1 + wanted.Count, body));
+            wanted.Add(new(body.Body, octets) { Gap = gap });
+            expected.AddRange([.. Enumerable.Repeat((byte)'-', gap), .. written]);
+        }
+
+        // The second time a store may have them in memory.
+        for (var round = 0; round < 2; round++)
+        {
+            var read = Enumerable.Repeat((byte)'-', expected.Count).ToArray();
+            Assert.Equal(count, await Store.Bodies.ReadToSendAsync(wanted.ToArray(), read, CancellationToken.None));
+            Assert.Equal(expected, read);
+        }
+    }
+
     [Fact]
     public async Task A_body_whose_chunks_are_not_all_there_is_refused()
     {

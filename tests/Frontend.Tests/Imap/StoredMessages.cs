@@ -53,8 +53,10 @@ internal sealed class StoredMessages : IBodyStore
     {
         Reads++;
         var count = 0;
-        foreach (var (body, octets) in beginnings.Span)
+        foreach (var beginning in beginnings.Span)
         {
+            var (body, octets) = beginning;
+            destination = destination[beginning.Gap..];
             var stored = _bodies[(int)body.Value - 1];
             if (stored.Length < octets)
             {

@@ -24,6 +24,12 @@ internal interface IProtocolDriver
 
     long ProtocolErrors { get; }
 
+    /// <summary>
+    /// A read of the store into the connection's output buffer. That buffer must not go back to its pool, and on to
+    /// another client, before this completes.
+    /// </summary>
+    Task WritingOutput => Task.CompletedTask;
+
     /// <summary>The greeting, or why there is none.</summary>
     void Start(ConnectionPlace place, DateTimeOffset now);
 

@@ -41,6 +41,8 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     public long ProtocolErrors => session.ProtocolErrors;
 
+    public Task WritingOutput => _fetch?.Reading ?? Task.CompletedTask;
+
     public void Start(ConnectionPlace place, DateTimeOffset now)
     {
         if (place.Refusal is { } why)
@@ -132,8 +134,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         _logons.LeaveContext();
         LeaveFolder();
         DropMessages(isKept: false);
-        // A read may still be under way into its buffers: they are not given back.
-        _fetch = null;
+        // The buffers of a FETCH are not given back: a read into them may still be under way.
         if (_account is { } account && binding.MaxConnectionsPerUser is not null)
         {
             services.Limits.Release(binding.Edge.Scope, account, turns.Connection.Id);
