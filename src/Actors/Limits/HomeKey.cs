@@ -1,6 +1,7 @@
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
+using Kind = MailCluster.Actors.Cluster.Wire.LimitSubject.Types.Kind;
 
 namespace MailCluster.Actors.Limits;
 
@@ -16,17 +17,7 @@ internal readonly record struct HomeKey
 
     private HomeKey(Kind kind, ulong value, string? binding) => (_kind, _value, _binding) = (kind, value, binding);
 
-    /// <summary>The numbers are sent between nodes.</summary>
-    private enum Kind : byte
-    {
-        IPv4 = LimitSubject.Types.Kind.Ipv4,
-        IPv6 = LimitSubject.Types.Kind.Ipv6,
-        User = LimitSubject.Types.Kind.User,
-        Name = LimitSubject.Types.Kind.Name,
-        Binding = LimitSubject.Types.Kind.Binding,
-    }
-
-    public bool IsSource => _kind is Kind.IPv4 or Kind.IPv6;
+    public bool IsSource => _kind is Kind.Ipv4 or Kind.Ipv6;
 
     public bool HoldsPermits => IsSource || _kind == Kind.User;
 
@@ -49,7 +40,7 @@ internal readonly record struct HomeKey
         }
     }
 
-    public static HomeKey Of(SourceKey source) => new(source.IsIPv6 ? Kind.IPv6 : Kind.IPv4, source.Value, null);
+    public static HomeKey Of(SourceKey source) => new(source.IsIPv6 ? Kind.Ipv6 : Kind.Ipv4, source.Value, null);
 
     public static HomeKey Of(AccountId user) => new(Kind.User, (ulong)user.Value, null);
 
@@ -67,17 +58,14 @@ internal readonly record struct HomeKey
 
     /// <summary>Null: of a kind that this version does not know.</summary>
     public static HomeKey? Of(LimitSubject? subject) =>
-        subject is { Kind: > LimitSubject.Types.Kind.Unknown and <= LimitSubject.Types.Kind.Binding }
-            ? new(
-                (Kind)subject.Kind, subject.Value,
-                subject.Kind == LimitSubject.Types.Kind.Binding ? subject.Binding : null)
+        subject is { Kind: > Kind.Unknown and <= Kind.Binding }
+            ? new(subject.Kind, subject.Value, subject.Kind == Kind.Binding ? subject.Binding : null)
             : null;
 
-    public LimitSubject ToWire() =>
-        new() { Kind = (LimitSubject.Types.Kind)_kind, Value = _value, Binding = _binding ?? "" };
+    public LimitSubject ToWire() => new() { Kind = _kind, Value = _value, Binding = _binding ?? "" };
 
     /// <summary>Null: it is no source.</summary>
-    public SourceKey? ToSource() => IsSource ? new SourceKey(_kind == Kind.IPv6, _value) : null;
+    public SourceKey? ToSource() => IsSource ? new SourceKey(_kind == Kind.Ipv6, _value) : null;
 
     /// <summary>For logs.</summary>
     public override string ToString() => _kind == Kind.Binding ? $"{_kind} {_binding}" : $"{_kind} {_value:x}";

@@ -10,13 +10,13 @@ namespace MailCluster.Actors.Storage;
 public enum DmarcAction
 {
     /// <summary>Its result stands in Authentication-Results: only.</summary>
-    None,
+    None = 0,
 
     /// <summary>It is delivered as junk.</summary>
-    Junk,
+    Junk = 1,
 
     /// <summary>What is to be rejected is refused, what is to be quarantined is delivered as junk.</summary>
-    Refuse,
+    Refuse = 2,
 }
 
 /// <summary>What a customer may have, all mailboxes together, and wants done.</summary>

@@ -68,27 +68,28 @@ public sealed record PutMessage(
     MessageAttributes Flags,
     ImmutableArray<string> Keywords);
 
+/// <summary>The numbers are sent between nodes.</summary>
 public enum ChangeOutcome
 {
-    Done,
+    Done = 0,
 
     /// <summary>Something named is not there any more; nothing was changed.</summary>
-    Conflict,
+    Conflict = 1,
 
     /// <summary>No more folders, keywords or UIDs can be had; nothing was changed.</summary>
-    LimitReached,
+    LimitReached = 2,
 
     /// <summary>What was to be added does not fit into the quota.</summary>
-    OverQuota,
+    OverQuota = 3,
 
     /// <summary>Nothing was changed; later perhaps.</summary>
-    Unavailable,
+    Unavailable = 4,
 
     /// <summary>Its home was lost in the middle: nobody knows whether it was made.</summary>
-    Unknown,
+    Unknown = 5,
 
     /// <summary>Another message has, or had, the POP3 unique-id of the one that was to be imported.</summary>
-    UniqueIdTaken,
+    UniqueIdTaken = 6,
 }
 
 /// <param name="ModSeq">MODSEQ that the change has got.</param>

@@ -1,0 +1,27 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Cluster;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Tracing;
+using Xunit;
+
+namespace MailCluster.Actors.Tests.Cluster;
+
+/// <summary>Enums that are sent between nodes or stored by number: members are added, never renumbered.</summary>
+public sealed class FrozenEnumTests
+{
+    [Theory]
+    [InlineData(
+        typeof(ChangeOutcome), "Done=0 Conflict=1 LimitReached=2 OverQuota=3 Unavailable=4 Unknown=5 UniqueIdTaken=6")]
+    [InlineData(typeof(MessageTraits), "None=0 Binary=1 Utf8Header=2 Junk=4")]
+    [InlineData(typeof(MessageAttributes), "None=0 Seen=1 Answered=2 Flagged=4 Deleted=8 Draft=16")]
+    [InlineData(typeof(NodeState), "Joining=0 Up=1 Draining=2 Down=3")]
+    [InlineData(typeof(DmarcAction), "None=0 Junk=1 Refuse=2")]
+    [InlineData(typeof(SpoolMarks), "None=0 DelayTold=1 RequiresTls=2 HeldByLimit=4 HeldByOperator=8 Failed=16")]
+    [InlineData(typeof(CachedText), "Head=10 Structure=11 Words=12")]
+    [InlineData(
+        typeof(TraceKind),
+        "Delivered=1 Waiting=2 Refused=3 Fetched=4 Removed=5 LoginFailed=6 Erased=7 Sent=8 Returned=9")]
+    public void An_enum_that_is_sent_or_stored_keeps_its_numbers(Type type, string members) =>
+        Assert.Equal(members, string.Join(' ', Enum.GetValues(type).Cast<Enum>().Select(one => $"{one}={one:D}")));
+}
