@@ -22,14 +22,13 @@ internal static class PostgresDirectoryRows
     public static ValueTask<TenantRecord?> FindTenantAsync(
         NpgsqlConnection connection, TenantId tenant, CancellationToken cancellationToken) =>
         Sql.FindAsync(
-            connection, "SELECT name FROM tenant WHERE id = $1", row => new TenantRecord(tenant, row.GetString(0)),
+            connection, DirectorySql.TenantName, row => new TenantRecord(tenant, row.GetString(0)),
             cancellationToken, tenant.Value);
 
     public static ValueTask<DomainRecord?> FindDomainAsync(
         NpgsqlConnection connection, string foldedDomain, CancellationToken cancellationToken) =>
         Sql.FindAsync(
-            connection, "SELECT id, tenant, name FROM domain WHERE folded = $1", Domain, cancellationToken,
-            foldedDomain);
+            connection, DirectorySql.FindDomain, Domain, cancellationToken, foldedDomain);
 
     public static ValueTask<AccountRecord?> FindAccountAsync(
         NpgsqlConnection connection, (string LocalPart, string Domain) folded, CancellationToken cancellationToken) =>
@@ -46,8 +45,7 @@ internal static class PostgresDirectoryRows
     public static ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
         NpgsqlConnection connection, (string FoldedAfter, int Limit) page, CancellationToken cancellationToken) =>
         Sql.ListAsync(
-            connection, "SELECT id, tenant, name FROM domain WHERE folded > $1 ORDER BY folded LIMIT $2", Domain,
-            cancellationToken, page.FoldedAfter, page.Limit);
+            connection, DirectorySql.ListDomains, Domain, cancellationToken, page.FoldedAfter, page.Limit);
 
     public static ValueTask<ImmutableArray<AccountRecord>> ListAccountsAsync(
         NpgsqlConnection connection, (string FoldedDomain, string FoldedAfter, int Limit) page,

@@ -25,19 +25,17 @@ internal static class PostgresDirectoryWrites
 
         var foldedTenant = Folded.Tenant(tenant);
         var tenantId = await Sql.ScalarAsync<long>(
-            connection, "SELECT id FROM tenant WHERE folded = $1", stop, foldedTenant).ConfigureAwait(false);
+            connection, DirectorySql.FindTenant, stop, foldedTenant).ConfigureAwait(false);
         if (tenantId == 0)
         {
             tenantId = await NextIdAsync(connection, "tenant", stop).ConfigureAwait(false);
             _ = await Sql.RunAsync(
-                connection, "INSERT INTO tenant (id, name, folded) VALUES ($1, $2, $3)", stop, tenantId, tenant,
-                foldedTenant).ConfigureAwait(false);
+                connection, DirectorySql.InsertTenant, stop, tenantId, tenant, foldedTenant).ConfigureAwait(false);
         }
 
         var id = await NextIdAsync(connection, "domain", stop).ConfigureAwait(false);
         _ = await Sql.RunAsync(
-            connection, "INSERT INTO domain (id, tenant, name, folded) VALUES ($1, $2, $3, $4)", stop, id, tenantId,
-            domain, folded).ConfigureAwait(false);
+            connection, DirectorySql.InsertDomain, stop, id, tenantId, domain, folded).ConfigureAwait(false);
         _ = await AddAccountsAsync(connection, tenantId, id, [(Postmaster, null)], 1, stop).ConfigureAwait(false);
         return DirectoryChange.Done;
     }
@@ -112,9 +110,7 @@ internal static class PostgresDirectoryWrites
         }
 
         return Changed(await Sql.RunAsync(
-            connection,
-            "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = NULL, "
-            + "credential_version = credential_version + 1 WHERE id = $5",
+            connection, PasswordSql.SetKeys,
             stop, keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray(),
             found.Id.Value).ConfigureAwait(false));
     }
@@ -122,18 +118,14 @@ internal static class PostgresDirectoryWrites
     public static async ValueTask<DirectoryChange> CompleteKeysAsync(
         NpgsqlConnection connection, AccountRecord account, ScramKeys keys, CancellationToken stop) =>
         Changed(await Sql.RunAsync(
-            connection,
-            "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = NULL "
-            + "WHERE id = $5 AND credential_version = $6",
+            connection, PasswordSql.CompleteKeys,
             stop, keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray(),
             account.Id.Value, account.CredentialVersion).ConfigureAwait(false));
 
     public static async ValueTask<DirectoryChange> SetSuspendedAsync(
         NpgsqlConnection connection, string localPart, string domain, bool suspended, CancellationToken stop) =>
         Changed(await Sql.RunAsync(
-            connection,
-            "UPDATE account SET suspended = $1, credential_version = credential_version + 1 "
-            + "WHERE folded = $2 AND domain = (SELECT id FROM domain WHERE folded = $3)",
+            connection, DirectorySql.SetSuspended,
             stop, suspended, Folded.LocalPart(localPart), Folded.Domain(domain)).ConfigureAwait(false));
 
     public static async ValueTask<DirectoryChange> RemoveAccountAsync(
@@ -182,7 +174,7 @@ internal static class PostgresDirectoryWrites
         }
 
         _ = await Sql.RunAsync(
-            connection, "INSERT INTO alias (domain, folded, local_part) VALUES ($1, $2, $3)", stop, found.Id.Value,
+            connection, DirectorySql.InsertAlias, stop, found.Id.Value,
             folded.LocalPart, localPart).ConfigureAwait(false);
         _ = await Sql.RunAsync(
             connection,
@@ -305,5 +297,5 @@ internal static class PostgresDirectoryWrites
 
     private static ValueTask<long> NextIdAsync(NpgsqlConnection connection, string kind, CancellationToken stop) =>
         Sql.ScalarAsync<long>(
-            connection, "UPDATE id_block SET next = next + 1 WHERE kind = $1 RETURNING next - 1", stop, kind);
+            connection, DirectorySql.TakeId, stop, kind);
 }

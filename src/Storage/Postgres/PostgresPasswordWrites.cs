@@ -13,11 +13,7 @@ internal static class PostgresPasswordWrites
     public static async ValueTask<DirectoryChange> SetForeignHashAsync(
         NpgsqlConnection connection, AccountId account, string hash, CancellationToken stop) =>
         Changed(await Sql.RunAsync(
-            connection,
-            "UPDATE account SET foreign_hash = $1, stored_key = NULL, server_key = NULL, "
-            + "salt = CASE WHEN app_passwords IS NULL THEN NULL ELSE salt END, "
-            + "credential_version = credential_version + 1 WHERE id = $2",
-            stop, hash, account.Value).ConfigureAwait(false));
+            connection, PasswordSql.SetForeignHash, stop, hash, account.Value).ConfigureAwait(false));
 
     public static async ValueTask<DirectoryChange> AddAppPasswordAsync(
         NpgsqlConnection connection, AccountRecord known, AppPassword password, CancellationToken stop)
@@ -32,9 +28,7 @@ internal static class PostgresPasswordWrites
         if (change == DirectoryChange.Done)
         {
             _ = await Sql.RunAsync(
-                connection,
-                "UPDATE account SET app_passwords = $1, salt = $2, iterations = $3, "
-                + "credential_version = credential_version + 1 WHERE id = $4",
+                connection, PasswordSql.AddAppPassword,
                 stop, SavedAppPasswords.Write(all)!, password.Keys.Salt.ToArray(), password.Keys.Iterations,
                 account.Id.Value).ConfigureAwait(false);
         }
@@ -54,8 +48,7 @@ internal static class PostgresPasswordWrites
         if (change == DirectoryChange.Done)
         {
             _ = await Sql.RunAsync(
-                connection,
-                "UPDATE account SET app_passwords = $1, credential_version = credential_version + 1 WHERE id = $2",
+                connection, PasswordSql.RemoveAppPassword,
                 stop, Sql.Null(SavedAppPasswords.Write(left), NpgsqlDbType.Text), account.Id.Value)
                 .ConfigureAwait(false);
         }
@@ -72,7 +65,7 @@ internal static class PostgresPasswordWrites
             .ConfigureAwait(false);
         return json is not null && SavedAppPasswords.WithUse(json, number, now) is { } noted
             && await Sql.RunAsync(
-                connection, "UPDATE account SET app_passwords = $1 WHERE id = $2", stop, noted, account.Value)
+                connection, PasswordSql.NoteAppPasswordUse, stop, noted, account.Value)
                 .ConfigureAwait(false) > 0;
     }
 

@@ -10,22 +10,11 @@ namespace MailCluster.Storage.Postgres;
 internal sealed class PostgresRemovedStore(ReadPool pool, PostgresDirectoryStore directory, TimeProvider time)
     : IRemovedStore
 {
-    private const string Find =
-        "SELECT a.id, d.id, d.tenant FROM account a JOIN domain d ON d.folded = a.removed_from AND d.tenant = -a.tenant "
-        + "WHERE a.removed IS NOT NULL AND a.removed_from = $1 AND a.folded = $2 || '/' || a.id "
-        + "ORDER BY a.removed DESC, a.id DESC LIMIT 1";
-
-    private const string Show =
-        "UPDATE account SET domain = $1, tenant = -tenant, folded = $2, removed = NULL, removed_from = NULL, "
-        + "credential_version = credential_version + 1 WHERE id = $3";
-
     public ValueTask<ImmutableArray<RemovedMessage>> ListMessagesAsync(
         MailboxId mailbox, MessageNumber after, int limit, CancellationToken cancellationToken) =>
         pool.ReadAsync(
             static (connection, page, stop) => Sql.ListAsync(
-                connection,
-                "SELECT number, body, octets, wire_octets, traits, internal_date, removed FROM message "
-                + "WHERE mailbox = $1 AND number > $2 ORDER BY number LIMIT $3",
+                connection, RemovedSql.ListMessages,
                 row => new RemovedMessage(
                     new(row.GetInt64(0)), new(row.GetInt64(1)), (uint)row.GetInt64(2), (uint)row.GetInt64(3),
                     (MessageTraits)row.GetInt32(4), DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(5)),
@@ -45,9 +34,7 @@ internal sealed class PostgresRemovedStore(ReadPool pool, PostgresDirectoryStore
         string domain, int limit, CancellationToken cancellationToken) =>
         pool.ReadAsync(
             static (connection, page, stop) => Sql.ListAsync(
-                connection,
-                "SELECT id, local_part || '@' || removed_from, removed FROM account "
-                + "WHERE removed IS NOT NULL AND removed_from = $1 ORDER BY removed DESC, id DESC LIMIT $2",
+                connection, RemovedSql.ListAccounts,
                 row => new RemovedAccount(
                     new(row.GetInt64(0)), row.GetString(1), DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(2))),
                 stop, page.Domain, page.Limit),
@@ -79,7 +66,8 @@ internal sealed class PostgresRemovedStore(ReadPool pool, PostgresDirectoryStore
     {
         var folded = (LocalPart: Folded.LocalPart(localPart), Domain: Folded.Domain(domain));
         var found = await Sql.ListAsync(
-            connection, Find, row => (Account: row.GetInt64(0), Domain: row.GetInt64(1), Tenant: row.GetInt64(2)), stop,
+            connection, RemovedSql.FindAccount,
+            row => (Account: row.GetInt64(0), Domain: row.GetInt64(1), Tenant: row.GetInt64(2)), stop,
             folded.Domain, folded.LocalPart).ConfigureAwait(false);
         if (found.IsEmpty)
         {
@@ -98,7 +86,8 @@ internal sealed class PostgresRemovedStore(ReadPool pool, PostgresDirectoryStore
             return DirectoryChange.Conflict;
         }
 
-        _ = await Sql.RunAsync(connection, Show, stop, found[0].Domain, folded.LocalPart, found[0].Account)
+        _ = await Sql.RunAsync(
+            connection, RemovedSql.RestoreAccount, stop, found[0].Domain, folded.LocalPart, found[0].Account)
             .ConfigureAwait(false);
         return DirectoryChange.Done;
     }

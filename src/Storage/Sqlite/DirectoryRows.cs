@@ -17,7 +17,7 @@ internal static class DirectoryRows
 
     public static TenantRecord? FindTenant(Database database, TenantId tenant)
     {
-        var rows = database.Get("SELECT name FROM tenant WHERE id = ?");
+        var rows = database.GetShared(DirectorySql.TenantName);
         rows.Bind(1, tenant.Value);
         var found = rows.Step() ? new TenantRecord(tenant, rows.Text(0)) : null;
         rows.Reset();
@@ -26,7 +26,7 @@ internal static class DirectoryRows
 
     public static DomainRecord? FindDomain(Database database, string foldedDomain)
     {
-        var rows = database.Get("SELECT id, tenant, name FROM domain WHERE folded = ?");
+        var rows = database.GetShared(DirectorySql.FindDomain);
         rows.Bind(1, foldedDomain);
         var found = rows.Step() ? Domain(rows) : null;
         rows.Reset();
@@ -57,7 +57,7 @@ internal static class DirectoryRows
 
     public static ImmutableArray<DomainRecord> ListDomains(Database database, string foldedAfter, int limit)
     {
-        var rows = database.Get("SELECT id, tenant, name FROM domain WHERE folded > ? ORDER BY folded LIMIT ?");
+        var rows = database.GetShared(DirectorySql.ListDomains);
         rows.Bind(1, foldedAfter);
         rows.Bind(2, limit);
         return List(rows, Domain);

@@ -21,7 +21,7 @@ internal static class DirectoryWrites
 
         var tenantId = FindOrAddTenant(database, tenant);
         var id = NextId(database, "domain");
-        var insert = database.Get("INSERT INTO domain (id, tenant, name, folded) VALUES (?, ?, ?, ?)");
+        var insert = database.GetShared(DirectorySql.InsertDomain);
         insert.Bind(1, id);
         insert.Bind(2, tenantId);
         insert.Bind(3, domain);
@@ -117,9 +117,7 @@ internal static class DirectoryWrites
             return DirectoryChange.Conflict;
         }
 
-        var update = database.Get(
-            "UPDATE account SET salt = ?, iterations = ?, stored_key = ?, server_key = ?, foreign_hash = NULL, "
-            + "credential_version = credential_version + 1 WHERE id = ?");
+        var update = database.GetShared(PasswordSql.SetKeys);
         BindKeys(update, 1, keys);
         update.Bind(5, found.Id.Value);
         update.Run();
@@ -128,9 +126,7 @@ internal static class DirectoryWrites
 
     public static DirectoryChange CompleteKeys(Database database, AccountRecord account, ScramKeys keys)
     {
-        var update = database.Get(
-            "UPDATE account SET salt = ?, iterations = ?, stored_key = ?, server_key = ?, foreign_hash = NULL "
-            + "WHERE id = ? AND credential_version = ?");
+        var update = database.GetShared(PasswordSql.CompleteKeys);
         BindKeys(update, 1, keys);
         update.Bind(5, account.Id.Value);
         update.Bind(6, account.CredentialVersion);
@@ -140,9 +136,7 @@ internal static class DirectoryWrites
 
     public static DirectoryChange SetSuspended(Database database, string localPart, string domain, bool suspended)
     {
-        var update = database.Get(
-            "UPDATE account SET suspended = ?, credential_version = credential_version + 1 "
-            + "WHERE folded = ? AND domain = (SELECT id FROM domain WHERE folded = ?)");
+        var update = database.GetShared(DirectorySql.SetSuspended);
         update.Bind(1, suspended ? 1 : 0);
         update.Bind(2, Folded.LocalPart(localPart));
         update.Bind(3, Folded.Domain(domain));
@@ -199,7 +193,7 @@ internal static class DirectoryWrites
         Database database, DomainId domain, string localPart, ImmutableArray<string> targets)
     {
         var folded = Folded.LocalPart(localPart);
-        var insert = database.Get("INSERT INTO alias (domain, folded, local_part) VALUES (?, ?, ?)");
+        var insert = database.GetShared(DirectorySql.InsertAlias);
         insert.Bind(1, domain.Value);
         insert.Bind(2, folded);
         insert.Bind(3, localPart);
@@ -247,14 +241,14 @@ internal static class DirectoryWrites
     private static long FindOrAddTenant(Database database, string tenant)
     {
         var folded = Folded.Tenant(tenant);
-        var find = database.Get("SELECT id FROM tenant WHERE folded = ?");
+        var find = database.GetShared(DirectorySql.FindTenant);
         find.Bind(1, folded);
         var id = find.Step() ? find.Long(0) : 0;
         find.Reset();
         if (id == 0)
         {
             id = NextId(database, "tenant");
-            var insert = database.Get("INSERT INTO tenant (id, name, folded) VALUES (?, ?, ?)");
+            var insert = database.GetShared(DirectorySql.InsertTenant);
             insert.Bind(1, id);
             insert.Bind(2, tenant);
             insert.Bind(3, folded);
@@ -338,7 +332,7 @@ internal static class DirectoryWrites
     /// <summary>That the tenant may still get.</summary>
     public static long UsersLeft(Database database, long tenant)
     {
-        var limit = database.Get(TenantSql.UsersLeft.Replace('$', '?'));
+        var limit = database.GetShared(TenantSql.UsersLeft);
         limit.Bind(1, tenant);
         var left = limit.Step() ? limit.Long(0) : long.MaxValue;
         limit.Reset();
@@ -389,7 +383,7 @@ internal static class DirectoryWrites
 
     private static long NextId(Database database, string kind)
     {
-        var take = database.Get("UPDATE id_block SET next = next + 1 WHERE kind = ? RETURNING next - 1");
+        var take = database.GetShared(DirectorySql.TakeId);
         take.Bind(1, kind);
         _ = take.Step();
         var id = take.Long(0);

@@ -19,7 +19,7 @@ internal static class ImportWrites
             }
         }
 
-        var limit = database.Get(TenantSql.UsersLeftOfName.Replace('$', '?'));
+        var limit = database.GetShared(TenantSql.UsersLeftOfName);
         limit.Bind(1, Folded.Tenant(plan.Tenant));
         plan.UsersLeft = limit.Step() ? limit.Long(0) : long.MaxValue;
         limit.Reset();

@@ -6,9 +6,9 @@ namespace MailCluster.Storage.Sqlite;
 internal sealed class OutboundWriter(Database database)
 {
     private readonly Statement _mark = database.Get("UPDATE spool SET marks = (marks & ~?) | ? WHERE id = ?");
-    private readonly Statement _note = database.Get(OutboundSql.NoteTrouble.Replace('$', '?'));
-    private readonly Statement _clear = database.Get(OutboundSql.ClearTrouble.Replace('$', '?'));
-    private readonly Statement _sent = database.Get(OutboundSql.Sent.Replace('$', '?'));
+    private readonly Statement _note = database.GetShared(OutboundSql.NoteTrouble);
+    private readonly Statement _clear = database.GetShared(OutboundSql.ClearTrouble);
+    private readonly Statement _sent = database.GetShared(OutboundSql.Sent);
     private readonly Statement _count = database.Get(
         "INSERT INTO sent_recipients (account, hour, recipients) VALUES (?, ?, ?) "
         + "ON CONFLICT (account, hour) DO UPDATE SET recipients = recipients + excluded.recipients");

@@ -27,10 +27,7 @@ internal static class PasswordWrites
 
     public static DirectoryChange SetForeignHash(Database database, AccountId account, string hash)
     {
-        var update = database.Get(
-            "UPDATE account SET foreign_hash = ?, stored_key = NULL, server_key = NULL, "
-            + "salt = CASE WHEN app_passwords IS NULL THEN NULL ELSE salt END, "
-            + "credential_version = credential_version + 1 WHERE id = ?");
+        var update = database.GetShared(PasswordSql.SetForeignHash);
         update.Bind(1, hash);
         update.Bind(2, account.Value);
         update.Run();
@@ -47,9 +44,7 @@ internal static class PasswordWrites
         var change = SavedAppPasswords.Add(account, password, out var all);
         if (change == DirectoryChange.Done)
         {
-            var update = database.Get(
-                "UPDATE account SET app_passwords = ?, salt = ?, iterations = ?, "
-                + "credential_version = credential_version + 1 WHERE id = ?");
+            var update = database.GetShared(PasswordSql.AddAppPassword);
             update.Bind(1, SavedAppPasswords.Write(all));
             update.Bind(2, password.Keys.Salt.AsSpan());
             update.Bind(3, password.Keys.Iterations);
@@ -70,8 +65,7 @@ internal static class PasswordWrites
         var change = SavedAppPasswords.Remove(account, name, out var left);
         if (change == DirectoryChange.Done)
         {
-            var update = database.Get(
-                "UPDATE account SET app_passwords = ?, credential_version = credential_version + 1 WHERE id = ?");
+            var update = database.GetShared(PasswordSql.RemoveAppPassword);
             update.Bind(1, SavedAppPasswords.Write(left));
             update.Bind(2, account.Id.Value);
             update.Run();
@@ -91,7 +85,7 @@ internal static class PasswordWrites
             return false;
         }
 
-        var update = database.Get("UPDATE account SET app_passwords = ? WHERE id = ?");
+        var update = database.GetShared(PasswordSql.NoteAppPasswordUse);
         update.Bind(1, noted);
         update.Bind(2, account.Value);
         update.Run();

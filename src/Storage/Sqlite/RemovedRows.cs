@@ -29,10 +29,7 @@ internal static class RemovedRows
     public static DirectoryChange RestoreAccount(Database database, string localPart, string domain)
     {
         var folded = (LocalPart: Folded.LocalPart(localPart), Domain: Folded.Domain(domain));
-        var find = database.Get(
-            "SELECT a.id, d.id, d.tenant FROM account a JOIN domain d ON d.folded = a.removed_from AND d.tenant = -a.tenant "
-            + "WHERE a.removed IS NOT NULL AND a.removed_from = ?1 AND a.folded = ?2 || '/' || a.id "
-            + "ORDER BY a.removed DESC, a.id DESC LIMIT 1");
+        var find = database.GetShared(RemovedSql.FindAccount);
         find.Bind(1, folded.Domain);
         find.Bind(2, folded.LocalPart);
         var isThere = find.Step();
@@ -54,9 +51,7 @@ internal static class RemovedRows
             return DirectoryChange.Conflict;
         }
 
-        var show = database.Get(
-            "UPDATE account SET domain = ?, tenant = -tenant, folded = ?, removed = NULL, removed_from = NULL, "
-            + "credential_version = credential_version + 1 WHERE id = ?");
+        var show = database.GetShared(RemovedSql.RestoreAccount);
         show.Bind(1, domainId);
         show.Bind(2, folded.LocalPart);
         show.Bind(3, account);
@@ -66,9 +61,7 @@ internal static class RemovedRows
 
     public static ImmutableArray<RemovedAccount> ListAccounts(Database database, string domain, int limit)
     {
-        var rows = database.Get(
-            "SELECT id, local_part || '@' || removed_from, removed FROM account "
-            + "WHERE removed IS NOT NULL AND removed_from = ? ORDER BY removed DESC, id DESC LIMIT ?");
+        var rows = database.GetShared(RemovedSql.ListAccounts);
         rows.Bind(1, Folded.Domain(domain));
         rows.Bind(2, limit);
         var found = ImmutableArray.CreateBuilder<RemovedAccount>();
@@ -107,9 +100,7 @@ internal static class RemovedRows
     public static ImmutableArray<RemovedMessage> ListMessages(
         Database database, MailboxId mailbox, MessageNumber after, int limit)
     {
-        var rows = database.Get(
-            "SELECT number, body, octets, wire_octets, traits, internal_date, removed FROM message "
-            + "WHERE mailbox = ? AND number > ? ORDER BY number LIMIT ?");
+        var rows = database.GetShared(RemovedSql.ListMessages);
         rows.Bind(1, -mailbox.Value);
         rows.Bind(2, after.Value);
         rows.Bind(3, limit);

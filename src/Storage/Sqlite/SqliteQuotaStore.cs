@@ -40,7 +40,7 @@ internal sealed class SqliteQuotaStore(Readers readers, CommitLane lane, UsageBo
         new(readers.Ask(
             database =>
             {
-                var row = database.Get(TenantSql.UsedOctets.Replace('$', '?'));
+                var row = database.GetShared(TenantSql.UsedOctets);
                 row.Bind(1, tenant.Value);
                 _ = row.Step();
                 var sum = row.Long(0);
