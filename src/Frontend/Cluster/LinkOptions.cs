@@ -24,6 +24,9 @@ internal sealed record LinkOptions
     /// <summary>Time limit for dialling a connection, and for a handshake of TLS on either side.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2.5);
 
+    /// <summary>Inbound connections at once, far more than a cluster has nodes; one more is closed at once.</summary>
+    public int InboundMax { get; init; } = 1024;
+
     /// <summary>
     /// Octets that wait per peer and lane; at the bound <see cref="INodeLinks.TrySend"/> is false. 4 MiB: a second's
     /// worth of asks at 50,000 a second.

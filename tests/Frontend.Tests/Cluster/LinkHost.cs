@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
+using Akka.Configuration;
 using MailCluster.Actors;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Runtime;
@@ -27,6 +28,7 @@ internal sealed class LinkHost : IAsyncDisposable
     private readonly LogLines _log = new();
     private readonly ILoggerFactory _loggers;
     private readonly string _address;
+    private Config _settings = Config.Empty;
     private ActorSystem? _system;
 
     private LinkHost(
@@ -77,12 +79,16 @@ internal sealed class LinkHost : IAsyncDisposable
     public IReadOnlyList<(LogLevel Level, string Text)> Log => _log.Lines;
 
     /// <param name="address">host:port that it says it is reached at; null: where it listens.</param>
+    /// <param name="settings">HOCON that overrides the settings of its ActorSystem.</param>
     public static async Task<LinkHost> StartAsync(
         int id, long incarnation = 1, LinkOptions? options = null, int oldest = 2, int newest = 2,
-        string cluster = ClusterName, int? port = null, string? address = null)
+        string cluster = ClusterName, int? port = null, string? address = null, string settings = "")
     {
         var host = new LinkHost(
-            id, incarnation, options ?? new(), oldest, newest, cluster, port ?? FreePort(), address);
+            id, incarnation, options ?? new(), oldest, newest, cluster, port ?? FreePort(), address)
+        {
+            _settings = ConfigurationFactory.ParseString(settings),
+        };
         await host.JoinAsync(incarnation);
         return host;
     }
@@ -107,8 +113,8 @@ internal sealed class LinkHost : IAsyncDisposable
         var links = Links.At(new(new(IPAddress.Loopback, Port), _address, Options.Tls is not null));
         var node = new NodeSetup(
             TimeProvider.System, _loggers, new ActorsMetrics(_services.GetRequiredService<IMeterFactory>()));
-        _system = await Task.Run(() => NodeActors.Create(
-            ClusterAddress.System, node, ClusterSettings.Of(Peer, TimeSpan.FromSeconds(2.5)), links));
+        var settings = _settings.WithFallback(ClusterSettings.Of(Peer, TimeSpan.FromSeconds(2.5)));
+        _system = await Task.Run(() => NodeActors.Create(ClusterAddress.System, node, settings, links));
         Links.Join(Identity with { Self = Peer }, _system);
     }
 

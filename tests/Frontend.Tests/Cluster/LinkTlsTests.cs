@@ -148,6 +148,29 @@ public sealed class LinkTlsTests : IDisposable
         Assert.NotEqual(first, credentials.Own.Issuer);
     }
 
+    [Fact]
+    public void Renewed_files_serve_new_links_and_broken_ones_leave_the_old_in_use()
+    {
+        using var services = new MeterHost();
+        var time = new Conformance.ManualTime();
+        var log = new ListLog<NodeLinks>();
+        var files = _authority.Issue("one");
+        using var credentials = new LinkCredentials(
+            files,
+            new LinkSurroundings(new LinkOptions(), time, new LinkMetrics(services.Meters), log, new LinkTable()));
+        var first = credentials.Own.SerialNumber;
+
+        File.WriteAllText(files.CertificateFile, "broken");
+        time.Advance(CertificateShelf.LookInterval);
+        Assert.Equal(first, credentials.Own.SerialNumber);
+        Assert.Contains("stays in use", Assert.Single(log.Lines), StringComparison.Ordinal);
+
+        _authority.Issue("one");
+        time.Advance(CertificateShelf.LookInterval);
+        Assert.NotEqual(first, credentials.Own.SerialNumber);
+        Assert.Contains("was read anew", log.Lines[^1], StringComparison.Ordinal);
+    }
+
     private static LinkOptions Tls(LinkTlsFiles files) => new()
     {
         Tls = files,

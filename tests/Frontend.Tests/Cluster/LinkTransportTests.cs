@@ -76,4 +76,31 @@ public sealed class LinkTransportTests
         Assert.Equal(0, await client.GetStream().ReadAsync(octets, TestContext.Current.CancellationToken));
         await LinkHost.UntilAsync(() => one.Figure("mailcluster.links.handshakes.refused", "not_a_node") == 1);
     }
+
+    [Fact]
+    public async Task Connections_that_say_nothing_are_bounded_in_number_and_time()
+    {
+        await using var patient = await LinkHost.StartAsync(
+            1, options: new() { InboundMax = 2 }, settings: "akka.remote.handshake-timeout = 10m");
+        using var first = await ConnectAsync(patient);
+        using var second = await ConnectAsync(patient);
+        using var third = await ConnectAsync(patient);
+        await UntilClosedAsync(third);
+        Assert.All([first, second], client => Assert.False(client.Client.Poll(0, SelectMode.SelectRead)));
+
+        await using var hasty = await LinkHost.StartAsync(2, settings: "akka.remote.handshake-timeout = 200ms");
+        using var silent = await ConnectAsync(hasty);
+        await UntilClosedAsync(silent);
+    }
+
+    private static async Task<TcpClient> ConnectAsync(LinkHost host)
+    {
+        var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, host.Port, TestContext.Current.CancellationToken);
+        return client;
+    }
+
+    private static Task UntilClosedAsync(TcpClient client) => client.GetStream()
+        .CopyToAsync(Stream.Null, TestContext.Current.CancellationToken)
+        .WaitAsync(Patience, TestContext.Current.CancellationToken);
 }

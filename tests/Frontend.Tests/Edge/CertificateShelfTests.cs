@@ -98,6 +98,24 @@ public sealed class CertificateShelfTests : IDisposable
         Assert.Contains("neither RSA nor ECDSA", refused.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_file_that_cannot_be_looked_at_has_a_stamp_and_is_no_end_of_the_clock_that_looks()
+    {
+        var readable = _authority.Issue("one").CertificateFile;
+        var folder = Path.GetDirectoryName(readable)!;
+        string[] files = [readable, folder, Path.Combine(folder, "missing"), Path.Combine(folder, new('x', 5_000))];
+        using var loaded = new LoadedFiles<string>(
+            files, () => File.ReadAllText(readable), _time, () => { }, Assert.Fail);
+        var first = loaded.Value;
+
+        _time.Advance(CertificateShelf.LookInterval);
+        Assert.Same(first, loaded.Value);
+
+        File.WriteAllText(readable, "renewed");
+        _time.Advance(CertificateShelf.LookInterval);
+        Assert.Equal("renewed", loaded.Value);
+    }
+
     private CertificateShelf Shelf(LinkTlsFiles files) => Shelf(files.CertificateFile, files.KeyFile);
 
     private CertificateShelf Shelf(string certificate, string key) =>

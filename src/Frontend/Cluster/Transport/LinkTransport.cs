@@ -15,10 +15,6 @@ namespace MailCluster.Frontend.Cluster.Transport;
 /// </summary>
 internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposable
 {
-    /// <summary>Connections of others at once, far more than a cluster has nodes; who comes above it is hung up
-    /// on.</summary>
-    private const int InboundMax = 1024;
-
     /// <summary>Pause in accepting after the system has run out of sockets or memory.</summary>
     private static readonly TimeSpan s_acceptPause = TimeSpan.FromMilliseconds(100);
 
@@ -162,7 +158,7 @@ internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposab
         var from = "";
         try
         {
-            if (Interlocked.Increment(ref _inbound) > InboundMax)
+            if (Interlocked.Increment(ref _inbound) > _setup.Around.Options.InboundMax)
             {
                 return;
             }
@@ -176,6 +172,7 @@ internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposab
                 stream = await credentials.AnswerAsync(stream, patience.Token).ConfigureAwait(false);
             }
 
+            // From here on akka.remote.handshake-timeout ends a connection that says nothing.
             var connection = Add(socket, stream, caller);
             taker.Notify(new InboundAssociation(connection));
             await connection.Ended.ConfigureAwait(false);
