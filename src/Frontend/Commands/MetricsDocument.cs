@@ -15,6 +15,10 @@ internal static class MetricsDocument
         address, user or mailbox is ever a label. An instrument that was never used says 0, with the labels that it will
         have where they are known. Histograms have `_bucket`, `_sum` and `_count`.
 
+        Two metrics have too many combinations of labels to start them all at 0. A series of
+        `mailcluster_cluster_asks_remote_seconds` appears with its first ask. `mailcluster_outbound_recipients_total`
+        starts at 0 for each verdict, but only with `reason="other"` and `destination="other"`.
+
         | Metric | Type | What |
         |---|---|---|
 
