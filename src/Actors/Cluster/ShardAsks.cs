@@ -181,11 +181,6 @@ public sealed class ShardAsks : ILinkListener
         return isSent;
     }
 
-    /// <summary>Waits until the shard's home changes or the time is over.</summary>
-    /// <exception cref="AskFailedException">Too many wait already, or the node ends.</exception>
-    internal ValueTask UntilChangedAsync(ShardId shard, ShardHome seen, TimeSpan time) =>
-        _waits.UntilAsync(shard, seen, time);
-
     void ILinkListener.Up(NodePeer peer, int wireVersion)
     {
         _waits.Linked(peer);
