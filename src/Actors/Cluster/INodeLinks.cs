@@ -4,7 +4,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>What stands behind what on a link.</summary>
+/// <summary>The send queue of a link in which a frame waits.</summary>
 public enum LinkLane
 {
     /// <summary>Asks, replies, tells: small, first.</summary>

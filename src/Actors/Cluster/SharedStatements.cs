@@ -34,7 +34,7 @@ internal sealed class SharedStatements<TWish, TAnswer>(Func<IReadOnlyList<TWish>
 
     private async Task RunAsync()
     {
-        // Not on the thread of who asked first.
+        // Leaves the thread of the first caller.
         await Task.Yield();
         while (true)
         {

@@ -15,7 +15,7 @@ internal sealed class ForeignWaits(int most)
     private readonly Queue<(MailboxId Mailbox, SpoolId Row)> _age = [];
     private int _count;
 
-    /// <summary>Those that somebody waits for.</summary>
+    /// <summary>Mailboxes with spool rows that another node waits for.</summary>
     public ImmutableArray<MailboxId> Mailboxes
     {
         get
@@ -60,7 +60,7 @@ internal sealed class ForeignWaits(int most)
         }
     }
 
-    /// <summary>They have ended: who waits for which.</summary>
+    /// <summary>Removes the waits for spool rows that have ended; returns those rows by waiting node.</summary>
     public List<(NodePeer Peer, List<long> Rows)> Take(MailboxId mailbox, ReadOnlySpan<SpoolId> ended)
     {
         List<(NodePeer Peer, List<long> Rows)> taken = [];

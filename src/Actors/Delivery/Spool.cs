@@ -91,7 +91,7 @@ public sealed class Spool
         var outcome = await CommitAsync(message, [.. rows, .. elsewhere], _elsewhere?.Count(message, elsewhere));
         if (outcome == CommitOutcome.Refused && !elsewhere.IsEmpty)
         {
-            // Of its ids none was ever given before: the user has sent to more recipients than he may.
+            // The ids are new, so the refusal can only mean that the user is over the limit of recipients.
             elsewhere = _elsewhere!.Hold(message, elsewhere);
             outcome = await CommitAsync(message, [.. rows, .. elsewhere], count: null);
         }

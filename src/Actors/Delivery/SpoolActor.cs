@@ -47,7 +47,7 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
 
     protected override void PreStart()
     {
-        // What an earlier process left.
+        // Picks up the rows that an earlier process left in the spool.
         Sweep();
         Timers.StartPeriodicTimer("tick", SpoolProtocol.Tick.Instance, _options.MinBackoff);
     }

@@ -55,12 +55,12 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
     }
 
     /// <summary>
-    /// In a turn of the home, which is here: granted, or held already; false: the others of the binding are as many as
-    /// the limit, and it is not held.
+    /// Takes a permit; called by the source's home actor on this node. True: granted, or held already. False: the
+    /// source's other permits on the binding have reached the limit.
     /// </summary>
-    /// <param name="others">Known of other nodes.</param>
-    /// <param name="isNew">It was not held before.</param>
-    /// <param name="isUnasked">Not in such a turn: the home cannot be asked.</param>
+    /// <param name="others">Number of permits that other nodes are known to hold.</param>
+    /// <param name="isNew">The permit was not held before.</param>
+    /// <param name="isUnasked">The caller is not the home actor, because the home cannot be asked.</param>
     public bool TryHold(
         HomeKey source, string binding, long connection, int limit, int others, out bool isNew,
         bool isUnasked = false)

@@ -251,7 +251,7 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>What a former home knew of others.</summary>
+    /// <summary>Takes over the permits of other nodes that the shard's former home knew.</summary>
     public Outcome Moved(ShardMoved moved)
     {
         var outcome = new Outcome([], []);
@@ -317,8 +317,8 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>Those that gather for so long that they go on with what they know.</summary>
-    /// <param name="gathering">Those that gather still.</param>
+    /// <summary>Stops waiting for permit reports in the shards that have waited for GatherTime.</summary>
+    /// <param name="gathering">Numbers of the shards that still wait for reports.</param>
     public Outcome SettleOverdue(out ImmutableArray<int> gathering)
     {
         var outcome = new Outcome([], []);

@@ -56,7 +56,7 @@ internal sealed class KnownSource
     public IEnumerable<(Permit Permit, KnownPermit Known)> All => _permits.Select(one => (one.Key, one.Value));
 }
 
-/// <param name="Binding">What it counts for.</param>
+/// <param name="Binding">The binding that the permit counts against.</param>
 /// <param name="Round">The shard's newest report when it was last named.</param>
 /// <param name="IsGranted">
 /// False: asked of another home, whose answer its holder did not have yet. It counts, but is no grant of this home.

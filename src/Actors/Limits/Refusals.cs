@@ -52,7 +52,7 @@ internal sealed class Refusals(SourceLimitOptions options, TimeProvider time, Ho
 
     private readonly record struct Key(string Binding, HomeKey Source);
 
-    /// <param name="Limit">What it was refused at.</param>
+    /// <param name="Limit">The limit in force at the refusal.</param>
     /// <param name="Freed">The source's counter before the ask.</param>
     private readonly record struct Refusal(int Limit, long Freed);
 

@@ -78,7 +78,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
 
     public void Begin() => _region.Tell(_mailboxes[0], this);
 
-    /// <summary>By each mailbox in its turn.</summary>
+    /// <summary>Adds one mailbox's write to the unit; called by each mailbox actor in ascending order.</summary>
     public DeliveryJoin Join(IDeliveryParticipant participant, StoreOperation operation)
     {
         lock (_gate)

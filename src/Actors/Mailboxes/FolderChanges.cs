@@ -8,7 +8,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>What a change comes to: writes of one unit, and what the mailbox's state has of it.</summary>
-/// <param name="Reply">For who asked, when it is committed.</param>
+/// <param name="Reply">The reply to send after the commit.</param>
 /// <param name="Then">What the book of folders has of it after the commit.</param>
 /// <param name="IsCertain">It can only be refused when this mailbox is wrong about itself.</param>
 /// <param name="Undone">What becomes of the book when it could not be placed.</param>

@@ -346,7 +346,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
             state, FolderChanges.Of(state, image), watch, new ShardEpoch(_row, _epoch), _parts, this);
         if (!_isAfterFailure)
         {
-            // Of a crash. What a failing store did not take comes with the next write that it takes.
+            // Makes up for a quota warning lost in a crash. After a store failure the next write brings it.
             _ledger.WarnIfDue(Now);
         }
 

@@ -236,7 +236,7 @@ internal sealed class MailboxLedger(
     {
         if (!_pending.TryEnd(unit, outcome))
         {
-            // Of an earlier instance, or given up: the load that followed has seen it.
+            // The unit belongs to an earlier instance or was given up: the load that followed has seen it.
             return true;
         }
 

@@ -112,6 +112,6 @@ internal static class MailboxProtocol
 }
 
 /// <summary>What a mailbox holds now.</summary>
-/// <param name="Messages">In INBOX.</param>
-/// <param name="Octets">Of those messages, as stored.</param>
+/// <param name="Messages">Number of messages in INBOX.</param>
+/// <param name="Octets">Total stored size of the messages in INBOX.</param>
 public sealed record MaildropTotals(int Messages, long Octets);

@@ -6,7 +6,7 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>What holds for all tenants of a node.</summary>
+/// <summary>Quota settings for all tenants of a node.</summary>
 public sealed record QuotaPolicy
 {
     /// <summary>
@@ -28,7 +28,7 @@ public sealed record QuotaPolicy
     public TimeSpan CacheLifetime { get; init; } = TimeSpan.FromSeconds(60);
 }
 
-/// <param name="Address">Of its user.</param>
+/// <param name="Address">Address of the mailbox's user.</param>
 /// <param name="Total">What its tenant may hold in all; null: no limit.</param>
 public sealed record MailboxQuota(string Address, EffectiveLimits Limits, TenantTotal? Total = null);
 
@@ -70,7 +70,7 @@ public sealed class MailboxQuotas : IDisposable
         return quota;
     }
 
-    /// <summary>With what the configuration says.</summary>
+    /// <summary>The effective limits: those of the levels, completed from the configuration.</summary>
     public EffectiveLimits Of(LimitLevels levels) =>
         EffectiveLimits.Of(_policy.Preset, levels.Tenant, levels.Domain, levels.Mailbox);
 
@@ -78,7 +78,7 @@ public sealed class MailboxQuotas : IDisposable
     /// An address of several mailboxes is refused only when all are full: one that is full keeps no mail from the
     /// others, and gets its copy beyond the quota rather than losing it.
     /// </summary>
-    /// <param name="octets">As declared; 0: it was not said.</param>
+    /// <param name="octets">Size that the client declared; 0: none.</param>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     public async ValueTask<RecipientVerdict> CheckAsync(
         RecipientVerdict.Local local, long octets, CancellationToken cancellationToken)
@@ -99,7 +99,7 @@ public sealed class MailboxQuotas : IDisposable
         return new RecipientVerdict.OverQuota(isPermanent);
     }
 
-    /// <summary>For so many octets more that its own user brings.</summary>
+    /// <summary>Whether the mailbox and its tenant have room for octets that the user adds.</summary>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     public async ValueTask<bool> HasRoomAsync(MailboxId mailbox, long octets, CancellationToken cancellationToken) =>
         await FindAsync(mailbox, cancellationToken) is not { } quota

@@ -62,7 +62,7 @@ public sealed class MailboxRegion
 
     internal bool IsHome(MailboxId mailbox) => Homes.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here;
 
-    /// <summary>By the shard actors.</summary>
+    /// <summary>Counts running mailbox actors; called by the shard actors.</summary>
     internal void Started() => Interlocked.Increment(ref _count);
 
     /// <inheritdoc cref="Started"/>

@@ -136,7 +136,7 @@ internal sealed class MaildropStreams
         MaildropPart = new MaildropPart { Stream = stream, Part = UnsafeByteOperations.UnsafeWrap(part) },
     };
 
-    /// <summary>For 0 parts: no more are wanted.</summary>
+    /// <summary>Takes the receiver's credit for more parts; a credit of 0 cancels the stream.</summary>
     private void OnCredit(RemoteAsk tell)
     {
         var given = tell.Envelope.MaildropCredit;

@@ -91,9 +91,9 @@ internal sealed class PendingWrites
     }
 }
 
-/// <param name="unit">What it is part of.</param>
+/// <param name="unit">The commit unit that the write belongs to.</param>
 /// <param name="event">Null: a removal with nothing left to remove, which ends after those that do remove.</param>
-/// <param name="asker">Of a removal; nobody for a delivery, whose acceptor waits for the unit.</param>
+/// <param name="asker">Who asked for a removal; nobody for a delivery, whose acceptor waits for the unit.</param>
 internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActorRef asker)
 {
     public CommitUnit Unit { get; } = unit;

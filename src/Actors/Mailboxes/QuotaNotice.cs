@@ -14,8 +14,8 @@ public static class QuotaNotice
     /// <summary>Addresses stay in UTF-8 (RFC 6532).</summary>
     private static readonly FormatOptions Format = new() { NewLineFormat = NewLineFormat.Dos, International = true };
 
-    /// <param name="address">Of the mailbox.</param>
-    /// <param name="body">Its own number makes Message-ID: unique.</param>
+    /// <param name="address">Address of the mailbox that gets the notice.</param>
+    /// <param name="body">Id of the notice's body, which makes its Message-ID unique.</param>
     /// <param name="used">Octets, without this message.</param>
     /// <param name="storage">Octets.</param>
     public static byte[] Write(string address, BodyId body, long used, long storage, DateTimeOffset now)

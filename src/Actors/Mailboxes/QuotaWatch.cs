@@ -29,7 +29,7 @@ internal sealed class QuotaWatch(MailboxId mailbox, QuotaNotices? notices, Mailb
 
     public bool IsDue(long octets) => !IsMarked && octets >= quota?.Limits.WarningOctets;
 
-    /// <summary>For a mailbox to which it is due.</summary>
+    /// <summary>Composes the quota warning; call it only when <see cref="IsDue"/> is true.</summary>
     public (BodyId Body, byte[] Octets, MessageTraits Traits) Write(long used, DateTimeOffset now)
     {
         var body = notices!.Bodies.NextId();

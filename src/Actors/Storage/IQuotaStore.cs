@@ -32,7 +32,7 @@ public sealed record LimitLevels(
 public sealed record TenantTotal(TenantId Tenant, long Octets);
 
 /// <summary>A mailbox that may hold messages older than it keeps them.</summary>
-/// <param name="Before">What is older goes.</param>
+/// <param name="Before">Messages older than this are removed.</param>
 public sealed record RetentionCandidate(MailboxId Mailbox, DateTimeOffset Before);
 
 /// <param name="Next">Where the next page goes on; null: this was the last.</param>

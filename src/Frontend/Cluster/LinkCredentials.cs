@@ -33,7 +33,7 @@ internal sealed class LinkCredentials : IDisposable
             problem => LinkLog.CertificateBroken(around.Log, problem));
     }
 
-    /// <summary>What new links show.</summary>
+    /// <summary>The certificate that new links present.</summary>
     public X509Certificate2 Own => _loaded.Value.Own;
 
     public CertificateInUse InUse => CertificateInUse.Of(_files.CertificateFile, Own);

@@ -8,7 +8,7 @@ internal enum LinkFault
     /// <summary>Connection refused, no route, no such host, or no answer in time.</summary>
     Unreachable,
 
-    /// <summary>What came is nothing that a node says.</summary>
+    /// <summary>The peer does not speak the protocol of nodes.</summary>
     NotANode,
 
     TlsFailed,

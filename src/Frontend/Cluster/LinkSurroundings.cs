@@ -3,7 +3,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>What every link of a node needs of it.</summary>
+/// <summary>The dependencies that all links of a node share.</summary>
 internal sealed record LinkSurroundings(
     LinkOptions Options, TimeProvider Time, LinkMetrics Metrics, ILogger Log, LinkTable Table)
 {

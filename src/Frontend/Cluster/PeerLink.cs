@@ -287,7 +287,7 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
     {
         if (pack.Session != _session || _theirs == 0)
         {
-            // Of a link that is over here; the next Hello tells the other.
+            // The pack belongs to a link that has ended on this side; the next Hello tells the peer.
             return;
         }
 

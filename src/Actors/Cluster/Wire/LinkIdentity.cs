@@ -8,7 +8,7 @@ namespace MailCluster.Actors.Cluster.Wire;
 /// <param name="ProgramVersion">The program's version, for logs.</param>
 public sealed record LinkIdentity(string Cluster, NodePeer Self, string Name, string ProgramVersion)
 {
-    /// <summary>What this program speaks.</summary>
+    /// <summary>The newest wire version that this program speaks.</summary>
     public const int Newest = 2;
 
     /// <summary>Version N talks to N - 1, and to nothing older. 1 was not of Akka.Remote.</summary>

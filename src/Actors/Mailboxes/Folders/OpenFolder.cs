@@ -50,7 +50,7 @@ public sealed class OpenFolder
         }
     }
 
-    /// <summary>By whoever is its home.</summary>
+    /// <summary>Callback for the mailbox's new MODSEQ after a change, on this node or another.</summary>
     internal Action<ModSeq> Told { get; }
 
     internal int Sessions { get; set; }

@@ -67,7 +67,7 @@ internal sealed class LinkConnection(
         return true;
     }
 
-    /// <summary>What was written goes out first.</summary>
+    /// <summary>Closes the connection after sending what was written.</summary>
     public void Part()
     {
         bool isIdle;

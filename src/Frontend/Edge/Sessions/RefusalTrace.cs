@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// <summary>Tells the message trace which senders, recipients and messages an SMTP session refuses, and why.</summary>
 internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, MailTrace trace)
 {
-    /// <summary>Whose body comes, or has come.</summary>
+    /// <summary>The transaction whose body is being received, or was received last.</summary>
     public SmtpTransaction? Transaction { private get; set; }
 
     /// <summary>After each step: also when the client leaves before a reply that is held back.</summary>
