@@ -360,7 +360,7 @@ async def waiting(o, directory, stack):
     for name in "empty", "full":
         nodes[name] = Node(name, directory, stack, o.program, routes, RetryAfter=o.retry)
     for node in nodes.values():
-        await latencies(node.port, o.rate, 5)  # so that both are warm
+        await latencies(node.port, 500, 20)  # until the compiler has finished with both, which takes two passes
     began, before = time.time(), nodes["full"].cpu()
     await fill(nodes["full"].port, o.messages, o.domains)
     print(f"{o.messages} messages accepted in {time.time() - began:.1f} s", flush=True)

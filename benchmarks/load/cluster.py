@@ -114,7 +114,7 @@ class Cluster:
     def __exit__(self, *_):
         for process in self.nodes.values():
             if process.poll() is None:
-                process.send_signal(signal.SIGINT)
+                process.terminate()
         for process in self.nodes.values():
             process.wait(60)
         self.pg("pg_ctl", "-D", self.data, "-s", "-m", "fast", "stop")

@@ -1,5 +1,5 @@
 """A node for a measurement: started on one core, asked for its CPU time and its metrics, stopped."""
-import os, re, shutil, signal, subprocess, tempfile, time, urllib.request
+import os, re, shutil, subprocess, tempfile, time, urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MLOAD = os.environ.get("MLOAD", "/tmp/peers/mload")
@@ -52,6 +52,6 @@ class Node:
         return self
 
     def __exit__(self, *_):
-        self.process.send_signal(signal.SIGINT)
+        self.process.terminate()
         self.process.wait(60)
         shutil.rmtree(self.directory)

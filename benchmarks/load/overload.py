@@ -9,7 +9,7 @@ before, and the greatest resident set. Without --rate the capacity is found by s
 three times that follow each other in turns, since a machine that others share is not as fast in one minute as in the
 next: the median of what was done at three times, as a part of what was done just before, is the result.
 """
-import argparse, json, os, re, shutil, signal, statistics, subprocess, tempfile, threading, time, urllib.request
+import argparse, json, os, re, shutil, statistics, subprocess, tempfile, threading, time, urllib.request
 from node import HZ
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -135,11 +135,11 @@ class ServedNode:
         return self
 
     def __exit__(self, *_):
-        self.process.send_signal(signal.SIGINT)
+        self.process.terminate()
         try:
             self.process.wait(5)
         except subprocess.TimeoutExpired:
-            self.process.send_signal(signal.SIGINT)
+            self.process.terminate()
             self.process.wait(60)
         shutil.rmtree(self.directory)
         self.share.remove()
