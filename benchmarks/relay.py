@@ -2,7 +2,7 @@
 """Mail for other hosts: what relaying costs beside Postfix, and what a queue that nobody takes costs the rest.
 
   benchmarks/relay.py relay   [--messages 20000] [--postfix-messages 3000] [--domains 1] [--runs 3] [--only …]
-  benchmarks/relay.py waiting [--messages 100000] [--domains 10000] [--rate 100] [--seconds 5] [--runs 8] [--nice -10]
+  benchmarks/relay.py waiting [--messages 100000] [--domains 10000] [--rate 100] [--seconds 5] [--runs 12] [--nice -10]
 
 As root (CPU accounting by cgroup), with the program built and Postfix installed. Servers run on core 0, clients and
 sinks on core 1; everything is on loopback, on ports that are free, and in a directory of its own that is removed.
@@ -407,7 +407,7 @@ def main():
     p.add_argument("--only", choices=(POSTFIX, OURS))
     p.add_argument("--program", default=PROGRAM, help="another build of MailCluster")
     o = p.parse_args()
-    for name, here, there in ("messages", 20000, 100000), ("domains", 1, 10000), ("runs", 3, 8):
+    for name, here, there in ("messages", 20000, 100000), ("domains", 1, 10000), ("runs", 3, 12):
         setattr(o, name, getattr(o, name) or (here if o.what == "relay" else there))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the servers are stopped
     with (tempfile.TemporaryDirectory(prefix="mailcluster-relay-", dir="/var/tmp") as directory,

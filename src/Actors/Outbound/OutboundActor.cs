@@ -14,6 +14,10 @@ namespace MailCluster.Actors.Outbound;
 internal sealed class OutboundActor : UntypedActor, IWithTimers
 {
     private const int LookPageMax = 2000;
+
+    /// <summary>Unreachable domains that are tried again without a pause between them.</summary>
+    private const int ProbesAtOnce = 8;
+
     private static readonly TimeSpan FailedLookPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(30);
 
@@ -25,6 +29,12 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
 
     // May name a domain more than once: the entry that is in _planned counts.
     private readonly PriorityQueue<string, long> _due = new();
+
+    /// <summary>The same for unreachable domains whose rest ends; they are started one after another.</summary>
+    private readonly PriorityQueue<string, long> _rested = new();
+
+    /// <summary>Ticks before which none of <see cref="_rested"/> is started.</summary>
+    private long _nextProbe;
     private ImmutableHashSet<int> _leaving = [];
     private bool _isLooking;
     private bool _looksAgain;
@@ -131,6 +141,12 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         {
             _active[domain] = active with { Told = active.Told + 1 };
             active.Actor.Tell(message);
+        }
+        else if (_planned.TryGetValue(domain, out var planned) && planned.IsProbe
+            && planned.At < _parts.Time.GetUtcNow())
+        {
+            // Its rest is over: new mail does not wait for the probes of other domains.
+            Plan(domain, _parts.Time.GetUtcNow(), planned.RestsUntil);
         }
         else
         {
@@ -241,34 +257,56 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
             return;
         }
 
-        _planned[domain] = new Planned(at, restsUntil);
-        _due.Enqueue(domain, at.UtcTicks);
+        var planned = _planned[domain] = new Planned(at, restsUntil);
+        (planned.IsProbe ? _rested : _due).Enqueue(domain, at.UtcTicks);
     }
 
     private void StartDue()
     {
         var now = _parts.Time.GetUtcNow().UtcTicks;
-        while (_active.Count < _parts.Options.DomainsMax && _due.TryPeek(out var domain, out var at) && at <= now)
+        while (TryStartFirst(_due, now))
         {
-            _due.Dequeue();
+        }
+
+        // A clock that was set back does not hold up the probes.
+        var pause = _parts.Options.ProbePause.Ticks;
+        _nextProbe = Math.Min(_nextProbe, now + pause);
+        while (_nextProbe <= now && TryStartFirst(_rested, now))
+        {
+            _nextProbe = Math.Max(_nextProbe, now - ((ProbesAtOnce - 1) * pause)) + pause;
+        }
+    }
+
+    /// <summary>False: none of them is due, or there is no room.</summary>
+    private bool TryStartFirst(PriorityQueue<string, long> domains, long now)
+    {
+        while (_active.Count < _parts.Options.DomainsMax && domains.TryPeek(out var domain, out var at) && at <= now)
+        {
+            domains.Dequeue();
             if (_planned.TryGetValue(domain, out var planned) && planned.At.UtcTicks == at)
             {
                 _planned.Remove(domain);
                 if (IsHome(domain))
                 {
                     Start(domain, planned.RestsUntil);
+                    return true;
                 }
             }
         }
+
+        return false;
     }
 
     /// <summary>One timer, for what is due first: a node that has nothing to send does nothing.</summary>
     private void WakeInTime()
     {
         var next = _nextLook;
-        if (_active.Count < _parts.Options.DomainsMax && _due.TryPeek(out _, out var due) && due < next.UtcTicks)
+        var first = Math.Min(
+            _due.TryPeek(out _, out var due) ? due : long.MaxValue,
+            _rested.TryPeek(out _, out var rested) ? Math.Max(rested, _nextProbe) : long.MaxValue);
+        if (_active.Count < _parts.Options.DomainsMax && first < next.UtcTicks)
         {
-            next = new DateTimeOffset(due, TimeSpan.Zero);
+            next = new DateTimeOffset(first, TimeSpan.Zero);
         }
 
         if (next < _wakes)
@@ -318,5 +356,9 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     /// <param name="Told">Arrivals that it was told of.</param>
     private readonly record struct Active(IActorRef Actor, int Told);
 
-    private readonly record struct Planned(DateTimeOffset At, DateTimeOffset RestsUntil);
+    private readonly record struct Planned(DateTimeOffset At, DateTimeOffset RestsUntil)
+    {
+        /// <summary>It is due only because its rest ends.</summary>
+        public bool IsProbe => At == RestsUntil;
+    }
 }

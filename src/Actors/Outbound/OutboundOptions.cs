@@ -66,6 +66,12 @@ public sealed record OutboundOptions
     /// <summary>Domains that are sent to at once. Default 2000.</summary>
     public int DomainsMax { get; init; } = 2000;
 
+    /// <summary>
+    /// From the retry of one unreachable domain to that of the next. Default 20 ms: thousands that fell silent together
+    /// would take the whole node at each retry, and 10,000 still have their turn within the shortest backoff.
+    /// </summary>
+    public TimeSpan ProbePause { get; init; } = TimeSpan.FromMilliseconds(20);
+
     /// <summary>Domains whose next attempt is kept in memory. Default 200,000; others are found by a look.</summary>
     public int DomainsKnownMax { get; init; } = 200_000;
 

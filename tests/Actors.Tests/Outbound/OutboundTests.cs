@@ -114,6 +114,32 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
+    public void Domains_that_fell_silent_together_are_retried_in_turn_and_one_with_new_mail_goes_first()
+    {
+        var rows = _run.Store.Spool.Rows;
+        _run.Hosts.Silent.UnionWith(Enumerable.Range(0, 450).Select(static number => $"d{number}.test"));
+        Send([.. _run.Hosts.Silent.Select(static domain => $"user@{domain}")]);
+
+        _run.Scheduler.Advance(TimeSpan.FromMinutes(4));
+        _run.Hosts.Silent.Clear();
+        for (var second = 0; second < 600 && rows.Count > 300; second++)
+        {
+            var before = rows.Count;
+            _run.Scheduler.Advance(TimeSpan.FromSeconds(1));
+            Assert.InRange(before - rows.Count, 0, 60);
+        }
+
+        var last = _run.Store.Spool.Outbound.Troubles.Values.MaxBy(static trouble => trouble.NextAttempt)!.Domain;
+        Send($"new@{last}");
+        _run.Scheduler.Advance(TimeSpan.FromSeconds(1));
+        Assert.DoesNotContain(rows.Values, row => row.Remote?.Queue.Domain == last);
+        Assert.InRange(rows.Count, 100, 300);
+
+        _run.Scheduler.Advance(TimeSpan.FromSeconds(10));
+        Assert.Empty(rows);
+    }
+
+    [Fact]
     public void A_domain_that_comes_back_gets_all_of_its_mail()
     {
         _run.Hosts.Silent.Add("a.test");
