@@ -16,7 +16,7 @@ internal sealed class MimeTree
     /// <summary>All but the texts of parts, which is what the parser holds in memory: headers above all.</summary>
     private const int HeldOctetsMost = 4 * 1024 * 1024;
 
-    /// <summary>Of one header and what stands before it: the parser's time grows with the square of a field.</summary>
+    /// <summary>Octets of one header with its preamble: parsing time grows with the square of a field.</summary>
     private const int HeaderOctetsMost = HeaderText.OctetsMost + (64 * 1024);
 
     private readonly MessageText _text;

@@ -79,7 +79,7 @@ internal sealed class OutboundRun : IDisposable
     /// <summary>NOTIFY= of the recipients of the next messages.</summary>
     public NotifyOn Notify { get; set; }
 
-    /// <summary>Of the next messages.</summary>
+    /// <summary>Traits that the next messages get.</summary>
     public MessageTraits Traits { get; set; }
 
     /// <summary>So many of the next reads of a body for a report fail.</summary>
