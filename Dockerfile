@@ -10,11 +10,17 @@ ENV DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 WORKDIR /source
 # Packages first: this layer is built anew only when a project file changes.
 COPY global.json .editorconfig Directory.Build.props Directory.Packages.props ./
+COPY src/Directory.Build.props src/
 COPY src/Shared/MailCluster.Shared.csproj src/Shared/
 COPY src/Actors/MailCluster.Actors.csproj src/Actors/
 COPY src/Remote/MailCluster.Remote.csproj src/Remote/
 COPY src/Storage/MailCluster.Storage.csproj src/Storage/
 COPY src/LoadTest/MailCluster.LoadTest.csproj src/LoadTest/
+COPY src/Messages/MailCluster.Messages.csproj src/Messages/
+COPY src/Cluster/MailCluster.Cluster.csproj src/Cluster/
+COPY src/Admin/MailCluster.Admin.csproj src/Admin/
+COPY src/Import/MailCluster.Import.csproj src/Import/
+COPY src/Conformance/MailCluster.Conformance.csproj src/Conformance/
 COPY src/Frontend/MailCluster.Frontend.csproj src/Frontend/ReadyToRun.targets src/Frontend/
 RUN dotnet restore src/Frontend/MailCluster.Frontend.csproj --use-current-runtime
 COPY src/ src/

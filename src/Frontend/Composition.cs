@@ -24,10 +24,11 @@ using MailCluster.Frontend.Imap;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
-using MailCluster.Frontend.Surrogates;
+using MailCluster.Remote.Certificates;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
 using MailCluster.Shared;
+using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using ActorSystem = Akka.Actor.ActorSystem;
@@ -53,7 +54,8 @@ internal static class Composition
         {
             foundation.Export(options.Telemetry, options.Node.Name);
             var cluster = options.Store.Kind == StoreKind.PostgreSql
-                ? await ClusterNode.JoinAsync(options, foundation, time, CancellationToken.None)
+                ? await ClusterNode.JoinAsync(
+                    ClusterOptionsOf(options), foundation.Loggers, foundation.Meters, time, CancellationToken.None)
                 : null;
             IMailStore store = cluster is null
                 ? await SqliteMailStore.OpenAsync(
@@ -85,6 +87,24 @@ internal static class Composition
         }
     }
 
+    /// <summary>The configuration has been validated, so the advertised address and the TLS files are set.</summary>
+    private static ClusterNodeOptions ClusterOptionsOf(MailClusterOptions options) => new()
+    {
+        Name = options.Node.Name,
+        DataDirectory = options.Node.DataDirectory,
+        ConnectionString = options.Store.ConnectionString,
+        Store = new PostgresStoreOptions { Removed = options.Quota.Removed },
+        Endpoint = options.Cluster.Endpoints[0],
+        AdvertisedAddress = options.AdvertisedAddress!,
+        LeaseDuration = options.Cluster.LeaseDuration,
+        Links = Cluster.LinkOptions.For(options.Cluster.LeaseDuration) with
+        {
+            Tls = options.Cluster.MutualTls
+                ? new(options.Cluster.CertificateFile!, options.Cluster.KeyFile!, options.Cluster.CaFile!)
+                : null,
+        },
+    };
+
     private static WebApplicationBuilder Describe(
         MailClusterOptions options, Foundation foundation, IMailStore store, ClusterNode? cluster,
         IReadOnlyDictionary<string, TenantId> tenants, List<(string Binding, ListenOptions Options)> http,
@@ -108,7 +128,7 @@ internal static class Composition
         services.AddSingleton(store.Committer);
         if (cluster is not null)
         {
-            AddCluster(services, cluster);
+            services.AddCluster(cluster);
         }
 
         AddActors(services, options, cluster);
@@ -116,7 +136,8 @@ internal static class Composition
         AddQuotas(services, options.Quota);
         AddTrace(services, options.Trace);
         AddEdge(services, options);
-        AddHttp(services, options);
+        services.AddSingleton<IResourceShortage>(provider => provider.GetRequiredService<ResourceWatch>());
+        services.AddSingleton(options.Accounts).AddAdmin(options.Http.AdminTokenFile);
         services.Configure<HostOptions>(
             host => host.ShutdownTimeout = options.Node.DrainTimeout + TimeSpan.FromSeconds(30));
         services.Configure<ConsoleLifetimeOptions>(lifetime => lifetime.SuppressStatusMessages = true);
@@ -136,22 +157,6 @@ internal static class Composition
         app.UseRouting();
         app.MapObservability();
         return app;
-    }
-
-    /// <summary>What a lone node has not: who is home, and how others are asked.</summary>
-    private static void AddCluster(IServiceCollection services, ClusterNode cluster)
-    {
-        services.AddSingleton(cluster).AddSingleton<IShardDrain>(cluster);
-        services.AddSingleton<IShardHomes>(cluster.Member.Homes);
-        services.AddSingleton<AskMetrics>().AddSingleton<MaildropMetrics>();
-        services.AddSingleton(provider => new ShardAsks(
-            provider.GetRequiredService<ActorSystem>(), cluster.Member.Homes, cluster.Links, new ShardAsksOptions(),
-            provider.GetRequiredService<AskMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
-        services.AddSingleton<MailResidents>();
-        services.AddSingleton<IShardResidents>(provider => new ShardResidents(
-            provider.GetRequiredService<MailResidents>(),
-            provider.GetRequiredService<SourceLimits>().Residents
-                ?? throw new InvalidOperationException("The limits of a cluster have residents.")));
     }
 
     private static void AddActors(IServiceCollection services, MailClusterOptions options, ClusterNode? cluster)
@@ -216,7 +221,7 @@ internal static class Composition
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<DeliveryMetrics>(),
             provider.GetRequiredService<ILoggerFactory>(), provider.GetService<ShardAsks>(),
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<DeliveryAnswers>()));
-        services.AddSingleton<MessageImporter>().AddSingleton<MessageUpload>();
+        services.AddSingleton<MessageImporter>();
         services.AddSingleton(provider => provider.GetRequiredService<IMailStore>().Mailboxes);
     }
 
@@ -270,12 +275,7 @@ internal static class Composition
             options.Tls.ExpiryWarning, provider.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<CertificateWatch>>()));
         services.AddSingleton<SaslOffer>().AddSingleton<SecurityContexts>();
-        services.AddSingleton<Logins>().AddSingleton<SurrogateMaildrops>();
-        services.AddSingleton(static provider => provider.GetRequiredService<IMailStore>().MessageCache)
-            .AddSingleton<CacheWriter>().AddSingleton<MessageCache>();
-        services.AddSingleton(static provider => new TextIndexer(
-            provider.GetRequiredService<IMailStore>().Bodies, provider.GetRequiredService<IMailStore>().TextIndex,
-            provider.GetRequiredService<ILogger<TextIndexer>>()));
+        services.AddSingleton<Logins>().AddMessages();
         services.AddSingleton(provider => new OpenFolders(
             provider.GetRequiredService<IMailStore>().Folders, provider.GetRequiredService<MailboxRegion>(),
             provider.GetService<ShardAsks>()));
@@ -299,16 +299,6 @@ internal static class Composition
     /// <summary>Looked at by a clock, which may come once more while the services are taken down.</summary>
     private static Func<DiskReading> DiskReadings(DriveInfo disk, IMailStore store) =>
         () => new(disk.AvailableFreeSpace, store.ReusableOctets);
-
-    private static void AddHttp(IServiceCollection services, MailClusterOptions options)
-    {
-        services.AddSingleton(AdminToken.LoadOrMake(options.Http.AdminTokenFile)).AddSingleton(options.Accounts);
-        services.AddRoutingCore();
-        services.AddProblemDetails().AddExceptionHandler<FaultHandler>();
-        services.Configure<RouteHandlerOptions>(routes => routes.ThrowOnBadRequest = true);
-        services.ConfigureHttpJsonOptions(json => AdminEndpoints.ReadStrictly(json.SerializerOptions));
-        services.AddAdminDocument();
-    }
 
     private static void Listen(
         KestrelServerOptions kestrel, MailClusterOptions options, ClusterNode? cluster,

@@ -92,7 +92,7 @@ internal sealed class Node(
             _ = app.Services.GetRequiredService<MessageImporter>();
             await cluster.StartAsync(
                 app.Services.GetRequiredService<ShardAsks>(), app.Services.GetRequiredService<IShardResidents>(),
-                foundation, app.Lifetime.StopApplication, cancellationToken);
+                foundation.Loggers, foundation.Meters, app.Lifetime.StopApplication, cancellationToken);
         }
 
         _ = app.Services.GetRequiredService<OutboundMail>();

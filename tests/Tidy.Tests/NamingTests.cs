@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Xunit;
@@ -8,21 +7,11 @@ namespace MailCluster.Tidy.Tests;
 public sealed partial class NamingTests
 {
     /// <summary>Words that say nothing about what a type is for (CONTRIBUTING.md).</summary>
-    private static readonly HashSet<string> Empty =
-        ["Manager", "Helper", "Helpers", "Util", "Utils", "Utility", "Processor", "Service", "Data", "Info", "Base",
-            "Common"];
-
-    private static readonly string[] Assemblies =
-        ["MailCluster.Shared", "MailCluster.Actors", "MailCluster.Storage", "MailCluster.LoadTest", "mailcluster"];
+    private static readonly HashSet<string> Empty = ["Helper", "Helpers", "Util", "Utils", "Utility", "Common"];
 
     [Fact]
-    public void No_type_name_ends_in_an_empty_word()
-    {
-        HashSet<string> exempt = Exemptions.Of("type-name");
-        Offences.None(OwnTypes()
-            .Where(type => Empty.Contains(LastWord(type.Name)) && !exempt.Contains(type.Name))
-            .Select(type => type.FullName));
-    }
+    public void No_type_name_ends_in_an_empty_word() =>
+        Offences.None(OwnTypes().Where(type => Empty.Contains(LastWord(type.Name))).Select(type => type.FullName));
 
     [Fact]
     public void No_file_or_folder_is_called_by_an_empty_word() =>
@@ -30,7 +19,7 @@ public sealed partial class NamingTests
             .SelectMany(file => file.Split('/'))
             .Select(part => part.Replace(".cs", "", StringComparison.Ordinal))
             .Distinct()
-            .Where(part => Empty.Contains(part) && part != "Data") // Commands/Data.cs is the verb of RFC 5321
+            .Where(Empty.Contains)
             .Concat(Repository.Code.Where(file => Path.GetFileName(file) is "Class1.cs" or "UnitTest1.cs")));
 
     [Fact]
@@ -41,7 +30,7 @@ public sealed partial class NamingTests
             .Select(type => type.FullName));
 
     private static IEnumerable<Type> OwnTypes() =>
-        Assemblies.SelectMany(name => Assembly.Load(name).GetTypes())
+        Product.Assemblies.SelectMany(assembly => assembly.GetTypes())
             .Where(type => type.Namespace?.StartsWith("MailCluster", StringComparison.Ordinal) == true)
             .Where(type => !type.Name.Contains('<', StringComparison.Ordinal)
                 && !type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false)

@@ -50,12 +50,19 @@ public sealed class SharedPurityTests
     }
 
     [Theory]
-    [InlineData("src/Actors/MailCluster.Actors.csproj", "MailCluster.Shared")]
-    [InlineData("src/Storage/MailCluster.Storage.csproj", "MailCluster.Actors")]
-    [InlineData("src/LoadTest/MailCluster.LoadTest.csproj", "MailCluster.Shared")]
-    [InlineData("src/Frontend/MailCluster.Frontend.csproj", "MailCluster.Storage", "MailCluster.LoadTest", "MailCluster.Remote")]
-    public void A_layer_refers_only_to_the_one_below(string project, params string[] below) =>
-        Assert.Equal(below, XDocument.Parse(Repository.Read(project)).Descendants("ProjectReference")
+    [InlineData("Actors", "Shared")]
+    [InlineData("LoadTest", "Shared")]
+    [InlineData("Conformance", "Shared")]
+    [InlineData("Storage", "Actors")]
+    [InlineData("Remote", "Actors")]
+    [InlineData("Messages", "Actors")]
+    [InlineData("Cluster", "Storage", "Remote")]
+    [InlineData("Admin", "Cluster", "Messages")]
+    [InlineData("Import", "Admin")]
+    [InlineData("Frontend", "Import", "Conformance", "LoadTest")]
+    public void A_layer_refers_only_to_the_one_below(string project, params string[] below) => Assert.Equal(
+        below.Select(name => $"MailCluster.{name}"),
+        XDocument.Parse(Repository.Read($"src/{project}/MailCluster.{project}.csproj")).Descendants("ProjectReference")
             .Select(reference => Path.GetFileNameWithoutExtension((string)reference.Attribute("Include")!)));
 
     private static bool IsGenerated(Type type) =>

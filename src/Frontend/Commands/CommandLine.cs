@@ -1,4 +1,5 @@
 using System.CommandLine;
+using MailCluster.Actors;
 using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Commands;
@@ -74,7 +75,7 @@ internal static class CommandLine
         RootCommand? root = null;
         var docs = DocsCommand.Make(terminal, () => root!);
         docs.Hidden = true;
-        root = new RootCommand("MailCluster: mail in by SMTP, out by POP3 and IMAP, on one node or many")
+        root = new AdminRootCommand("MailCluster: an SMTP, POP3 and IMAP server for one node or many", LoadSettings)
         {
             ServeCommand.Make(terminal),
             TenantCommand.Make(terminal),
@@ -102,5 +103,11 @@ internal static class CommandLine
         };
         HelpWithExamples.AddTo(root);
         return root;
+    }
+
+    private static NodeSettings LoadSettings(string? configurationFile)
+    {
+        var options = ConfigurationLoader.Load(configurationFile).Options;
+        return new(options.Http.Endpoints[0], options.Http.AdminTokenFile, options.Accounts.ScramIterations);
     }
 }

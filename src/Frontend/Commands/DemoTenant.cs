@@ -1,6 +1,7 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared.Smtp;
+using MailCluster.Storage;
 using Spectre.Console;
 
 namespace MailCluster.Frontend.Commands;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using MailCluster.Actors;
 
 namespace MailCluster.Frontend.Commands;
 

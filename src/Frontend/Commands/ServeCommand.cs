@@ -1,9 +1,9 @@
 using System.CommandLine;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Remote.Certificates;
 using MailCluster.Storage;
 
 namespace MailCluster.Frontend.Commands;

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using MailCluster.Actors.Cluster;
 using MailCluster.Frontend.Edge.Clocks;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;

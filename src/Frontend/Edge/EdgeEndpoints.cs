@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
+using MailCluster.Actors;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Options;

@@ -28,9 +28,6 @@ internal static partial class EdgeLog
     [LoggerMessage(1005, LogLevel.Information, "Drained after {Seconds} s; {Cut} connections were cut")]
     public static partial void DrainEnded(ILogger log, double seconds, int cut);
 
-    [LoggerMessage(1006, LogLevel.Warning, "The store cannot be asked: {Problem}")]
-    public static partial void StoreUnavailable(ILogger log, string problem);
-
     [LoggerMessage(1007, LogLevel.Warning, "A fault ended a login attempt with a temporary failure")]
     public static partial void LoginUnavailable(ILogger log, Exception fault);
 
@@ -46,7 +43,4 @@ internal static partial class EdgeLog
 
     [LoggerMessage(1010, LogLevel.Error, "A fault ended the accepting of {Binding}; it begins anew")]
     public static partial void GraphFault(ILogger log, string binding, Exception fault);
-
-    [LoggerMessage(1011, LogLevel.Error, "A fault ended the indexing of a folder; searches read what is not indexed")]
-    public static partial void IndexingFault(ILogger log, Exception fault);
 }

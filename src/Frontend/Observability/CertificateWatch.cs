@@ -1,15 +1,8 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
-using System.Security.Cryptography.X509Certificates;
+using MailCluster.Remote.Certificates;
 
 namespace MailCluster.Frontend.Observability;
-
-/// <param name="File">As the configuration names it.</param>
-internal readonly record struct CertificateInUse(string File, DateTimeOffset From, DateTimeOffset Until)
-{
-    public static CertificateInUse Of(string file, X509Certificate2 certificate) =>
-        new(file, certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime());
-}
 
 /// <summary>
 /// Says that a certificate ends while there is time to renew it: as a figure, once a day in the log, and as advice at

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using MailCluster.Actors;
 
 namespace MailCluster.Frontend.Observability;
 

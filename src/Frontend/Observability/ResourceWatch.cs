@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
+using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared.Limits;
 
@@ -14,7 +15,7 @@ internal readonly record struct DiskReading(long Free, long Reusable);
 /// read by every connection. It holds up new mail only: what is there can be read and deleted, which is what helps.
 /// Near the memory ceiling it first has unused memory given back, so that no mail is refused for garbage.
 /// </summary>
-internal sealed class ResourceWatch : IDisposable
+internal sealed class ResourceWatch : IResourceShortage, IDisposable
 {
     /// <summary>
     /// A disk that takes 1 GB/s needs a second for <see cref="BackPressureOptions.MinFreeDisk"/>; a look costs some

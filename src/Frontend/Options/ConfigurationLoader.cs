@@ -155,7 +155,7 @@ public static class ConfigurationLoader
             reading.Faults.Add(new($"{Root}:Node:AdvertisedAddress", options.Node.AdvertisedAddress,
                 "host:port where the other nodes reach this one; it may be left out when Cluster.Endpoint names an address"));
         }
-        else if (!OptionText.TryHostAndPort(address, out _, out _))
+        else if (!HostAndPort.TryParse(address, out _, out _))
         {
             reading.Faults.Add(
                 new($"{Root}:Node:AdvertisedAddress", address, "host:port, IPv6 in brackets: \"mx1.example.test:7000\""));

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Options;
 
@@ -37,7 +38,7 @@ public sealed record RemoteRouteOptions(
             "\"relay.example.com:587\", tried in this order; without a port 25, and on port 465 TLS comes first. None: as DNS says, "
                 + "which makes an exception of a wider route."))
         {
-            if (OptionText.TryHostAndPort(text, out var host, out var port))
+            if (HostAndPort.TryParse(text, out var host, out var port))
             {
                 hosts.Add((host, port));
             }

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Shared.Sasl;
+using MailCluster.Storage;
 
 namespace MailCluster.Frontend.Sasl;
 

@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Google.Protobuf.WellKnownTypes;
 using MailCluster.Frontend.Cluster;
-using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Tests.Edge;
+using MailCluster.Remote.Certificates;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
@@ -143,7 +143,7 @@ public sealed class LinkTlsTests : IDisposable
 
         var renewed = _stranger.Issue("one");
         secret.Publish(renewed.CertificateFile, renewed.KeyFile, renewed.CaFile);
-        time.Advance(CertificateShelf.LookInterval);
+        time.Advance(LoadedFiles.CheckInterval);
 
         Assert.NotEqual(first, credentials.Own.Issuer);
     }
@@ -161,12 +161,12 @@ public sealed class LinkTlsTests : IDisposable
         var first = credentials.Own.SerialNumber;
 
         File.WriteAllText(files.CertificateFile, "broken");
-        time.Advance(CertificateShelf.LookInterval);
+        time.Advance(LoadedFiles.CheckInterval);
         Assert.Equal(first, credentials.Own.SerialNumber);
         Assert.Contains("stays in use", Assert.Single(log.Lines), StringComparison.Ordinal);
 
         _authority.Issue("one");
-        time.Advance(CertificateShelf.LookInterval);
+        time.Advance(LoadedFiles.CheckInterval);
         Assert.NotEqual(first, credentials.Own.SerialNumber);
         Assert.Contains("was read anew", log.Lines[^1], StringComparison.Ordinal);
     }

@@ -6,6 +6,7 @@ using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Tests.Cluster;
 using MailCluster.Frontend.Tests.Conformance;
+using MailCluster.Remote.Certificates;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
@@ -35,7 +36,7 @@ public sealed class CertificateShelfTests : IDisposable
 
         _authority.Issue("one");
         _secret.Publish(issued.CertificateFile, issued.KeyFile);
-        _time.Advance(CertificateShelf.LookInterval);
+        _time.Advance(LoadedFiles.CheckInterval);
 
         Assert.NotEqual(first, await SerialAsync(shelf));
         Assert.Contains("was read anew", Assert.Single(_log.Lines), StringComparison.Ordinal);
@@ -53,7 +54,7 @@ public sealed class CertificateShelfTests : IDisposable
         _authority.Issue("one");
         File.SetLastWriteTimeUtc(issued.CertificateFile, written);
         File.SetLastWriteTimeUtc(issued.KeyFile, written);
-        _time.Advance(CertificateShelf.LookInterval);
+        _time.Advance(LoadedFiles.CheckInterval);
 
         Assert.NotEqual(first, await SerialAsync(shelf));
     }
@@ -68,15 +69,15 @@ public sealed class CertificateShelfTests : IDisposable
         // A link to itself: it cannot even be looked at.
         File.Delete(issued.CertificateFile);
         File.CreateSymbolicLink(issued.CertificateFile, issued.CertificateFile);
-        _time.Advance(CertificateShelf.LookInterval);
-        _time.Advance(CertificateShelf.LookInterval);
+        _time.Advance(LoadedFiles.CheckInterval);
+        _time.Advance(LoadedFiles.CheckInterval);
 
         Assert.Equal(first, await SerialAsync(shelf));
         Assert.Contains("stays in use", Assert.Single(_log.Lines), StringComparison.Ordinal);
 
         File.Delete(issued.CertificateFile);
         _authority.Issue("one");
-        _time.Advance(CertificateShelf.LookInterval);
+        _time.Advance(LoadedFiles.CheckInterval);
         Assert.NotEqual(first, await SerialAsync(shelf));
     }
 
@@ -108,11 +109,11 @@ public sealed class CertificateShelfTests : IDisposable
             files, () => File.ReadAllText(readable), _time, () => { }, Assert.Fail);
         var first = loaded.Value;
 
-        _time.Advance(CertificateShelf.LookInterval);
+        _time.Advance(LoadedFiles.CheckInterval);
         Assert.Same(first, loaded.Value);
 
         File.WriteAllText(readable, "renewed");
-        _time.Advance(CertificateShelf.LookInterval);
+        _time.Advance(LoadedFiles.CheckInterval);
         Assert.Equal("renewed", loaded.Value);
     }
 

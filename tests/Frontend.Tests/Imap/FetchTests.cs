@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.IO.Pipelines;
 using System.Text;
-using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Imap;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Globalization;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Tests.Edge;
+using MailCluster.Remote.Certificates;
 using MailCluster.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

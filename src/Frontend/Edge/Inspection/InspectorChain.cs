@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Sessions;
+using MailCluster.Frontend.Imap;
 using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge.Inspection;
@@ -61,7 +62,7 @@ internal static class InspectorChain
         }
         catch (StoreUnavailableException e)
         {
-            EdgeLog.StoreUnavailable(services.Log, e.Message);
+            MessagesLog.StoreUnavailable(services.Log, e.Message);
             return new(null, AcceptVerdict.Unavailable);
         }
         catch (OperationCanceledException) when (time.IsCancellationRequested)

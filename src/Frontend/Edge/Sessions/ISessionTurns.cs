@@ -1,5 +1,5 @@
 using System.Buffers;
-using System.IO.Pipelines;
+using MailCluster.Frontend.Imap;
 using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Sessions;
@@ -58,17 +58,4 @@ internal interface IIncoming
     /// After each <see cref="Take"/>: makes room if there is none, and keeps the rest of what is whole.
     /// </summary>
     ValueTask StoreAsync(bool isWhole);
-}
-
-/// <summary>Octets that are too many to be written at once.</summary>
-internal interface IOutgoing
-{
-    /// <summary>Unsent octets beyond this wait for the client.</summary>
-    const long UnflushedMax = 32 * 1024;
-
-    /// <summary>Writes what is there, up to <see cref="UnflushedMax"/>. True: that was all.</summary>
-    bool Write(PipeWriter output);
-
-    /// <summary>Fetches the next piece. False: there is none, and the connection must not look whole.</summary>
-    ValueTask<bool> ReadAsync();
 }

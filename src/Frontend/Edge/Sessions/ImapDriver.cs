@@ -261,7 +261,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         }
         catch (Exception e) when (e is StoreUnavailableException or AskFailedException)
         {
-            EdgeLog.StoreUnavailable(services.Log, e.Message);
+            MessagesLog.StoreUnavailable(services.Log, e.Message);
             return null;
         }
     }
@@ -420,7 +420,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         catch (AskFailedException e) when (
             change.Value is MailboxChange.Put && e.Why is not (AskFailure.NotHere or AskFailure.MailboxFull))
         {
-            EdgeLog.StoreUnavailable(services.Log, e.Message);
+            MessagesLog.StoreUnavailable(services.Log, e.Message);
             changed = new(ChangeOutcome.Unknown);
         }
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Imap;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Pop3;
 using MailCluster.Shared.Wire;
@@ -50,7 +51,7 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
         }
         catch (StoreUnavailableException e)
         {
-            EdgeLog.StoreUnavailable(log, e.Message);
+            MessagesLog.StoreUnavailable(log, e.Message);
             return SendVerdict.Unavailable;
         }
     }
@@ -89,7 +90,7 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
         }
         catch (StoreUnavailableException e)
         {
-            EdgeLog.StoreUnavailable(log, e.Message);
+            MessagesLog.StoreUnavailable(log, e.Message);
             return false;
         }
     }

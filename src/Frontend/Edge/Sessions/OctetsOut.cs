@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using MailCluster.Frontend.Imap;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 

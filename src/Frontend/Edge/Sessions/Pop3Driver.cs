@@ -4,6 +4,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Imap;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Pop3;
@@ -226,7 +227,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
         }
         catch (Exception e) when (e is StoreUnavailableException or AskFailedException)
         {
-            EdgeLog.StoreUnavailable(services.Log, e.Message);
+            MessagesLog.StoreUnavailable(services.Log, e.Message);
             return null;
         }
     }
@@ -263,7 +264,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
         }
         catch (Exception e) when (e is StoreUnavailableException or AskFailedException)
         {
-            EdgeLog.StoreUnavailable(services.Log, e.Message);
+            MessagesLog.StoreUnavailable(services.Log, e.Message);
             return false;
         }
     }

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Akka.Actor;
 using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Frontend.Imap;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared;
 

@@ -8,6 +8,7 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Inspection;
+using MailCluster.Frontend.Imap;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared;
 using MailCluster.Shared.Mime;
@@ -236,7 +237,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         }
         catch (StoreUnavailableException e)
         {
-            EdgeLog.StoreUnavailable(services.Log, e.Message);
+            MessagesLog.StoreUnavailable(services.Log, e.Message);
             return new SmtpAnswer.Recipient(new RecipientVerdict.Unavailable());
         }
     }
@@ -355,7 +356,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         }
         catch (StoreUnavailableException e)
         {
-            EdgeLog.StoreUnavailable(services.Log, e.Message);
+            MessagesLog.StoreUnavailable(services.Log, e.Message);
             return AcceptVerdict.Unavailable;
         }
     }

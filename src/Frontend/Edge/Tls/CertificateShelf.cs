@@ -3,13 +3,10 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using MailCluster.Frontend.Observability;
+using MailCluster.Remote.Certificates;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Edge.Tls;
-
-/// <summary>A certificate file that cannot be used; the message is for the administrator.</summary>
-internal sealed class CertificateException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <param name="Names">
 /// SNI names that pick it; "*.example.test" covers one label. Empty: those in the certificate.
@@ -22,8 +19,6 @@ internal sealed record CertificateFiles(IReadOnlyList<string> Names, string Cert
 /// </summary>
 internal sealed class CertificateShelf : IDisposable
 {
-    public static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(10);
-
     private readonly LoadedFiles<Entry>[] _entries;
     private readonly string[] _files;
 

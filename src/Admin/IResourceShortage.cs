@@ -1,0 +1,8 @@
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Reports whether the node is too short of disk or memory to accept mail.</summary>
+internal interface IResourceShortage
+{
+    /// <summary>The reason, or null if there is no shortage.</summary>
+    string? Why { get; }
+}

@@ -1,0 +1,193 @@
+using System.Collections.Immutable;
+using System.Diagnostics.Metrics;
+using MailCluster.Actors;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Cluster;
+using MailCluster.Storage.Postgres;
+using MailCluster.Storage.Postgres.Cluster;
+
+namespace MailCluster.Frontend.Cluster;
+
+/// <summary>
+/// This node's part in a cluster: its place in the database, its links to the others, and what it knows of them.
+/// </summary>
+internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
+{
+    /// <summary>
+    /// How long a first start may wait for homes before it serves all the same: clients then hear 4yz.
+    /// </summary>
+    private static readonly TimeSpan HomesPatience = TimeSpan.FromSeconds(10);
+
+    private readonly PostgresClusterStore _store;
+    private readonly LinkIdentity _identity;
+    private readonly ClusterNodeOptions _options;
+    private readonly TimeProvider _time;
+    private KnownNames? _names;
+
+    private ClusterNode(
+        PostgresDatabase database, PostgresClusterStore store, PostgresMailStore mail, NodeLinks links,
+        ClusterMember member, LinkIdentity identity, ClusterNodeOptions options, TimeProvider time)
+    {
+        Database = database;
+        _store = store;
+        Mail = mail;
+        Links = links;
+        Member = member;
+        _identity = identity;
+        _options = options;
+        _time = time;
+    }
+
+    public string Name => _identity.Name;
+
+    public PostgresDatabase Database { get; }
+
+    public PostgresMailStore Mail { get; }
+
+    public NodeLinks Links { get; }
+
+    public ClusterMember Member { get; }
+
+    /// <summary>Names of all nodes, this one first: what stands in "by" of Received: (OXSMTP-EV-06).</summary>
+    public ImmutableArray<string> Names
+    {
+        get
+        {
+            // Asked for with every message; the nodes' part of the table is another object only when it was read anew.
+            var nodes = Member.Homes.Table?.Nodes ?? [];
+            var known = Volatile.Read(ref _names);
+            if (known is null || known.Of != nodes)
+            {
+                var others = Others.Select(node => node.Name).Where(name => name != _identity.Name);
+                known = new(nodes, [_identity.Name, .. others]);
+                Volatile.Write(ref _names, known);
+            }
+
+            return known.Names;
+        }
+    }
+
+    /// <summary>Null: it is not in the table (any more).</summary>
+    public string? NameOf(NodePeer peer) => Others.FirstOrDefault(node => node.Peer == peer)?.Name;
+
+    /// <summary>Why no new connections should come here; empty when they should.</summary>
+    public IReadOnlyList<string> Reasons => HasLease || Outage is not null ? []
+        : ["this node has no lease: the database does not answer, or another node has taken its shards"];
+
+    /// <summary>
+    /// Why clients are told to come again although the node is ready: the database is away for the others too, as far
+    /// as this node hears from them, so nobody would serve who is sent elsewhere. Null: it is not so.
+    /// </summary>
+    public string? Outage => (Mail.IsAway || !HasLease) && !Mail.IsSetBack && !IsLeftBehind
+        ? "the database answers none of the nodes: clients are told to come again (SMTP 421, POP3 [SYS/TEMP])"
+        : null;
+
+    private bool HasLease => Member.LeaseLeft is { } left && left > TimeSpan.Zero;
+
+    /// <summary>Somebody reaches the database, and has seen there that this node does not.</summary>
+    private bool IsLeftBehind => Member.IsGivenUp || Links.Status.Any(static link => link.HasDropped);
+
+    private IEnumerable<NodeRow> Others =>
+        Member.Homes.Table?.Nodes.Where(node => node.State != NodeState.Down) ?? [];
+
+    /// <summary>Finds the database, gets a place in it and keeps that; no shards and no clients yet.</summary>
+    /// <exception cref="Storage.StoreOpenException">Its message tells the administrator why.</exception>
+    public static async Task<ClusterNode> JoinAsync(
+        ClusterNodeOptions options, ILoggerFactory loggers, IMeterFactory meters, TimeProvider time,
+        CancellationToken cancellationToken)
+    {
+        var database = await PostgresDatabase.OpenAsync(
+            options.ConnectionString, time, loggers, cancellationToken);
+        var history = await PostgresHistory.CheckAsync(
+            database, options.Name, options.DataDirectory, loggers, cancellationToken);
+        var store = new PostgresClusterStore(
+            database, options.LeaseDuration, time, loggers);
+        NodeLinks? links = null;
+        ClusterMember? member = null;
+        try
+        {
+            links = new NodeLinks(
+                options.Links, time, meters, loggers.CreateLogger<NodeLinks>());
+            member = new ClusterMember(
+                store,
+                new NodeRegistration(
+                    options.Name, options.AdvertisedAddress, ProgramVersion.Text, LinkIdentity.Newest),
+                new MembershipOptions { LeaseDuration = options.LeaseDuration }, time,
+                new ClusterMetrics(meters), loggers);
+            var self = await member.JoinAsync(cancellationToken);
+            var table = await member.ReadFirstAsync(cancellationToken);
+            var mail = await PostgresMailStore.OpenAsync(
+                database, self, options.Store, time, loggers, meters, cancellationToken);
+            mail.Remember(history);
+            return new ClusterNode(
+                database, store, mail, links, member,
+                new LinkIdentity(table.Cluster, self, options.Name, ProgramVersion.Text), options, time);
+        }
+        catch
+        {
+            await (member?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await (links?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await store.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// The ports for clients are open: links come up, shards come, and clients are served when their homes are known.
+    /// </summary>
+    /// <exception cref="IOException">The port of links cannot be opened.</exception>
+    public async Task StartAsync(
+        ShardAsks asks, IShardResidents residents, ILoggerFactory loggers, IMeterFactory meters, Action drain,
+        CancellationToken cancellationToken)
+    {
+        Member.DrainRequested += drain;
+        Links.Listen(asks);
+        var node = new NodeSetup(_time, loggers, new ActorsMetrics(meters));
+        var address = new ClusterAddress(
+            _options.Endpoint, _options.AdvertisedAddress, _options.Links.Tls is not null);
+        var place = new ClusterPlace(address, _identity, node, Links.At(address));
+        try
+        {
+            await Member.StartAsync(new ClusterSystems(place, Links), residents, Mail).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is not OperationCanceledException)
+        {
+            throw new IOException(
+                $"Failed to open {address.Listens} for the other nodes (Cluster.Endpoint): "
+                    + failure.GetBaseException().Message, failure);
+        }
+
+        var since = _time.GetTimestamp();
+        while (!KnowsHomes() && _time.GetElapsedTime(since) < HomesPatience)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(20), _time, cancellationToken);
+        }
+    }
+
+    public async Task HandOverAsync(CancellationToken cancellationToken) =>
+        _ = await Member.DrainAsync(cancellationToken);
+
+    /// <summary>False: there is no such node alive.</summary>
+    public Task<bool> RequestDrainAsync(string name, CancellationToken cancellationToken) =>
+        _store.RequestDrainAsync(name, cancellationToken);
+
+    /// <exception cref="StoreUnavailableException">The table cannot be read.</exception>
+    public async Task<ClusterTable> ReadTableAsync(CancellationToken cancellationToken) =>
+        await _store.ReadAsync(cancellationToken);
+
+    public async ValueTask DisposeAsync()
+    {
+        await Member.DisposeAsync();
+        await Links.DisposeAsync();
+        await Mail.DisposeAsync();
+        await _store.DisposeAsync();
+    }
+
+    private bool KnowsHomes() => Member.Homes.Table is { } table && table.Shards.All(
+        shard => Member.Homes.Find(shard.Shard).Kind is HomeKind.Here or HomeKind.There);
+
+    private sealed record KnownNames(ImmutableArray<NodeRow> Of, ImmutableArray<string> Names);
+}

@@ -1,0 +1,26 @@
+using System.Net;
+using MailCluster.Storage.Postgres;
+
+namespace MailCluster.Frontend.Cluster;
+
+/// <summary>The part of the configuration that a node needs to join a cluster.</summary>
+internal sealed record ClusterNodeOptions
+{
+    public required string Name { get; init; }
+
+    public required string DataDirectory { get; init; }
+
+    public required string ConnectionString { get; init; }
+
+    public required PostgresStoreOptions Store { get; init; }
+
+    /// <summary>The first address of Cluster.Endpoint. <see cref="LinkEndpoints"/> serves the others.</summary>
+    public required IPEndPoint Endpoint { get; init; }
+
+    /// <summary>The host and port at which other nodes connect to this one.</summary>
+    public required string AdvertisedAddress { get; init; }
+
+    public required TimeSpan LeaseDuration { get; init; }
+
+    public required LinkOptions Links { get; init; }
+}

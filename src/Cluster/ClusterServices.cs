@@ -1,0 +1,26 @@
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Limits;
+using MailCluster.Actors.Mailboxes;
+using ActorSystem = Akka.Actor.ActorSystem;
+
+namespace MailCluster.Frontend.Cluster;
+
+internal static class ClusterServices
+{
+    /// <summary>Registers the services that only a cluster has: shard ownership and requests between nodes.</summary>
+    public static void AddCluster(this IServiceCollection services, ClusterNode cluster)
+    {
+        services.AddSingleton(cluster).AddSingleton<IShardDrain>(cluster);
+        services.AddSingleton<IShardHomes>(cluster.Member.Homes);
+        services.AddSingleton<AskMetrics>().AddSingleton<MaildropMetrics>();
+        services.AddSingleton(provider => new ShardAsks(
+            provider.GetRequiredService<ActorSystem>(), cluster.Member.Homes, cluster.Links, new ShardAsksOptions(),
+            provider.GetRequiredService<AskMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
+        services.AddSingleton<MailResidents>();
+        services.AddSingleton<IShardResidents>(provider => new ShardResidents(
+            provider.GetRequiredService<MailResidents>(),
+            provider.GetRequiredService<SourceLimits>().Residents
+                ?? throw new InvalidOperationException("The limits of a cluster have residents.")));
+    }
+}

@@ -1,0 +1,94 @@
+using System.Globalization;
+using System.Net;
+using Akka.Actor;
+using Akka.Configuration;
+using MailCluster.Shared.Cluster;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Frontend.Cluster;
+
+/// <summary>Where the cluster's ActorSystem listens and is reached.</summary>
+/// <param name="Listens">The first of Cluster.Endpoint.</param>
+/// <param name="Advertised">host:port, as the table of nodes has it.</param>
+internal sealed record ClusterAddress(IPEndPoint Listens, string Advertised, bool IsTls)
+{
+    public const string System = "mailcluster";
+
+    /// <summary>Scheme of the node's address; Akka puts "akka." before it.</summary>
+    public string Scheme => SchemeOf(IsTls);
+
+    /// <summary>Null: it is not host:port.</summary>
+    public static Address? Of(string advertised, bool isTls) =>
+        HostAndPort.TryParse(advertised, out var host, out var port)
+            ? new Address("akka." + SchemeOf(isTls), System, HostOf(host), port)
+            : null;
+
+    /// <summary>Address of this node, before Akka adds its part to the scheme.</summary>
+    /// <param name="port">What the socket got, for who left the choice to the kernel.</param>
+    public Address Self(int port)
+    {
+        var self = Of(Advertised, IsTls) ?? throw new InvalidOperationException($"{Advertised} is not host:port.");
+        return new Address(Scheme, System, self.Host, self.Port is > 0 ? self.Port : port);
+    }
+
+    /// <summary>Address of who has dialled this node; nobody listens at the caller's port.</summary>
+    public Address Caller(IPEndPoint from) => new(
+        Scheme, System, HostOf((from.Address.IsIPv4MappedToIPv6 ? from.Address.MapToIPv4() : from.Address).ToString()),
+        from.Port);
+
+    private static string SchemeOf(bool isTls) => isTls ? "ssl.tcp" : "tcp";
+
+    /// <summary>The host as Akka.Remote writes it: an IPv6 address in brackets and in its shortest form.</summary>
+    private static string HostOf(string host) => IPAddress.TryParse(host, out var address)
+        ? address.GetAddressBytes().Length == 16 ? $"[{address}]" : address.ToString()
+        : host;
+}
+
+/// <summary>Akka's time-outs follow from the lease: what has to be known when it ends is known by then.</summary>
+internal static class ClusterSettings
+{
+    private static readonly Config Common = ConfigurationFactory.FromResource(
+        "MailCluster.Frontend.Cluster.cluster.conf", typeof(ClusterSettings).Assembly);
+
+    public static Config Of(NodePeer self, TimeSpan lease)
+    {
+        // Parts of the lease; Akka's own default of a second is the longest that is of any use.
+        string Part(double part) => string.Create(
+            CultureInfo.InvariantCulture, $"{Math.Min(lease.TotalMilliseconds * part, 1000 * Math.Max(1, part * 10)):0}ms");
+        return ConfigurationFactory.ParseString(
+            $$"""
+            akka {
+              remote {
+                retry-gate-closed-for = {{Part(0.1)}}
+                transport-failure-detector {
+                  heartbeat-interval = {{Part(0.2)}}
+                  acceptable-heartbeat-pause = {{Part(1)}}
+                }
+              }
+              cluster {
+                roles = ["{{MemberIdentity.RoleOf(self)}}"]
+                seed-node-timeout = {{Part(0.2)}}
+                retry-unsuccessful-join-after = {{Part(0.4)}}
+                failure-detector {
+                  heartbeat-interval = {{Part(0.2)}}
+                  acceptable-heartbeat-pause = {{Part(0.5)}}
+                  expected-response-after = {{Part(0.2)}}
+                  min-std-deviation = 50ms
+                }
+                unreachable-nodes-reaper-interval = {{Part(0.1)}}
+                leader-actions-interval = {{Part(0.04)}}
+                gossip-interval = {{Part(0.08)}}
+                periodic-tasks-initial-delay = {{Part(0.04)}}
+                singleton { hand-over-retry-interval = {{Part(0.08)}}, min-number-of-hand-over-retries = 75 }
+                sharding {
+                  lease-retry-interval = {{Part(0.08)}}
+                  retry-interval = {{Part(0.08)}}
+                  coordinator-failure-backoff = {{Part(0.2)}}
+                  waiting-for-state-timeout = {{Part(0.2)}}
+                  updating-state-timeout = {{Part(0.2)}}
+                }
+              }
+            }
+            """).WithFallback(Common);
+    }
+}

@@ -1,0 +1,20 @@
+using System.Globalization;
+using System.Net;
+
+namespace MailCluster.Shared.Text;
+
+internal static class HostAndPort
+{
+    /// <summary>A host name or address and a port from 1 on; IPv6 in brackets.</summary>
+    public static bool TryParse(string text, out string host, out int port)
+    {
+        var colon = text.LastIndexOf(':');
+        host = colon > 0 ? text[..colon] : "";
+        port = 0;
+        return host.Length > 0
+            && (host[0] == '[' ? host[^1] == ']' && IPAddress.TryParse(host[1..^1], out _)
+                : Uri.CheckHostName(host) is UriHostNameType.Dns or UriHostNameType.IPv4)
+            && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out port)
+            && port is > 0 and <= ushort.MaxValue;
+    }
+}
