@@ -14,12 +14,15 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
     private const string Message =
         "SELECT number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords FROM message ";
 
-    private const string Counts =
-        "SELECT m.folder, count(*), CAST(sum(CASE WHEN (m.flags & 1) = 0 THEN 1 ELSE 0 END) AS bigint), "
-        + "CAST(sum(CASE WHEN (m.flags & 8) <> 0 THEN 1 ELSE 0 END) AS bigint), "
-        + "CAST(sum(CASE WHEN m.uid >= f.recent_from THEN 1 ELSE 0 END) AS bigint), "
-        + "CAST(sum(m.wire_octets) AS bigint) FROM message m JOIN folder f ON f.mailbox = m.mailbox "
-        + "AND f.id = m.folder WHERE m.mailbox = $1 ";
+    /// <summary>The upper limit is the folder's UIDNEXT, which leaves out the messages of an unfinished COPY.</summary>
+    private const string InUidRange =
+        "WHERE mailbox = $1 AND folder = $2 AND removed IS NULL AND uid > $3 AND uid < $4";
+
+    /// <summary>The rows that <see cref="ReadFolder"/> reads, of mailbox $1.</summary>
+    private const string Folders =
+        $"SELECT f.id, f.name, f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, "
+        + $"coalesce(f.special_use, ''), f.recent_from, {VisibleFolder.Counts} FROM {VisibleFolder.Tables} "
+        + "WHERE f.mailbox = $1 ";
 
     private static readonly FolderCounts None = new(0, 0, 0, 0, 0);
 
@@ -36,26 +39,10 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
             }
 
             var folders = await session.ListAsync(
-                "SELECT id, name, uidvalidity, uid_next, highest_modseq, coalesce(special_use, ''), recent_from "
-                + "FROM folder WHERE mailbox = $1 ORDER BY id",
-                static row => new FolderRow(
-                    new FolderId((int)row.Number(0)), row.Text(1), new UidValidity((uint)row.Number(2)),
-                    new Uid((uint)row.Number(3)), new ModSeq(row.Number(4)),
-                    row.Text(5) is { Length: > 0 } use ? use : null, new Uid((uint)row.Number(6))),
-                mailbox.Value).ConfigureAwait(false);
+                Folders + "ORDER BY f.id", row => ReadFolder(row, withCounts), mailbox.Value).ConfigureAwait(false);
             var subscribed = await session.ListAsync(
                 "SELECT name FROM subscription WHERE mailbox = $1 ORDER BY name", static row => row.Text(0),
                 mailbox.Value).ConfigureAwait(false);
-            if (withCounts)
-            {
-                var rows = await session.ListAsync(
-                    Counts + "GROUP BY m.folder", static row => (Folder: (int)row.Number(0), Value: ReadCounts(row)),
-                    mailbox.Value).ConfigureAwait(false);
-                var counts = rows.ToDictionary(static row => row.Folder, static row => row.Value);
-                folders =
-                    [.. folders.Select(row => row with { Counts = counts.GetValueOrDefault(row.Id.Value, None) })];
-            }
-
             return new MailboxFolders(folders, subscribed, IsNew: next[0] == FolderId.Inbox.Value + 1);
         },
         cancellationToken);
@@ -64,7 +51,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
         await engine.ReadAsync(
             session => session.ListAsync(
-                Counts + "AND m.folder = $2 GROUP BY m.folder", ReadCounts, mailbox.Value, (long)folder.Value),
+                Folders + "AND f.id = $2", ReadCounts, mailbox.Value, (long)folder.Value),
             cancellationToken).ConfigureAwait(false) is [var counts] ? counts : None;
 
     public ValueTask<FolderView?> LoadAsync(
@@ -78,11 +65,11 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
             }
 
             var messages = await session.ListAsync(
-                Message + "WHERE mailbox = $1 AND folder = $2 ORDER BY number", Read, mailbox.Value,
-                (long)folder.Value).ConfigureAwait(false);
+                Message + InUidRange, Read, mailbox.Value, (long)folder.Value, 0L, (long)head[0].Next.Value)
+                .ConfigureAwait(false);
             var keywords = await KeywordsAsync(session, mailbox).ConfigureAwait(false);
             return new FolderView(
-                folder, head[0].Validity, Next(head[0], messages), head[0].Highest, keywords, messages.AsSpan());
+                folder, head[0].Validity, head[0].Next, head[0].Highest, keywords, ByUid(messages).AsSpan());
         },
         cancellationToken);
 
@@ -99,15 +86,15 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
                 return null;
             }
 
-            var last = since.Count == 0 ? 0 : since[since.Count - 1].Number.Value;
-            // The sign keeps the engine from reading all numbers below: the few changes have an index.
+            var last = since.Count == 0 ? 0L : since[since.Count - 1].Uid.Value;
             var messages = await session.ListAsync(
-                Message + "WHERE mailbox = $1 AND number > $3 AND folder = $2 UNION ALL " + Message
-                + "WHERE mailbox = $1 AND changed > $4 AND +number <= $3 AND folder = $2",
-                Read, mailbox.Value, (long)since.Folder.Value, last, since.HighestModSeq.Value).ConfigureAwait(false);
+                Message + InUidRange + " UNION ALL " + Message
+                + "WHERE mailbox = $1 AND changed > $5 AND uid <= $3 AND folder = $2",
+                Read, mailbox.Value, (long)since.Folder.Value, last, (long)head[0].Next.Value,
+                since.HighestModSeq.Value).ConfigureAwait(false);
             var keywords = await KeywordsAsync(session, mailbox).ConfigureAwait(false);
             var removed = await RemovedAsync(session, mailbox, since.Folder, since.HighestModSeq).ConfigureAwait(false);
-            return new FolderDelta(head[0].Highest, Next(head[0], messages), keywords, messages, removed);
+            return new FolderDelta(head[0].Highest, head[0].Next, keywords, messages, removed);
         },
         cancellationToken);
 
@@ -130,16 +117,29 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
     private static ValueTask<ImmutableArray<Head>> HeadAsync(
         ISqlSession session, MailboxId mailbox, FolderId folder) =>
         session.ListAsync(
-            "SELECT f.uidvalidity, f.uid_next, f.highest_modseq, m.tombstone_floor FROM folder f "
-            + "JOIN mailbox m ON m.id = f.mailbox WHERE f.mailbox = $1 AND f.id = $2",
+            $"SELECT f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, m.tombstone_floor "
+            + $"FROM {VisibleFolder.Tables} JOIN mailbox m ON m.id = f.mailbox WHERE f.mailbox = $1 AND f.id = $2",
             static row => new Head(
                 new UidValidity((uint)row.Number(0)), new Uid((uint)row.Number(1)), new ModSeq(row.Number(2)),
                 row.Number(3)),
             mailbox.Value, (long)folder.Value);
 
-    /// <summary>Messages may have come after the head was read.</summary>
-    private static Uid Next(Head head, ImmutableArray<FolderMessage> messages) => messages.IsEmpty
-        ? head.Next : new(Math.Max(head.Next.Value, messages.Max(static message => message.Uid.Value) + 1));
+    /// <summary>
+    /// The rows usually arrive in order. ORDER BY could make PostgreSQL read and sort a large folder before it sends
+    /// the first row, and a server that is silent for that long counts as unavailable.
+    /// </summary>
+    private static ImmutableArray<FolderMessage> ByUid(ImmutableArray<FolderMessage> messages)
+    {
+        for (var i = 1; i < messages.Length; i++)
+        {
+            if (messages[i].Uid.Value < messages[i - 1].Uid.Value)
+            {
+                return messages.Sort(static (left, right) => left.Uid.Value.CompareTo(right.Uid.Value));
+            }
+        }
+
+        return messages;
+    }
 
     /// <summary>Read behind the messages: each keyword is named before the first message has it.</summary>
     private static async ValueTask<ImmutableArray<string>> KeywordsAsync(ISqlSession session, MailboxId mailbox) =>
@@ -147,8 +147,16 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
             "SELECT name FROM keyword WHERE mailbox = $1 ORDER BY id", static row => row.Text(0), mailbox.Value)
             .ConfigureAwait(false);
 
+    private static FolderRow ReadFolder(ISqlRow row, bool withCounts) => new(
+        new FolderId((int)row.Number(0)), row.Text(1), new UidValidity((uint)row.Number(2)),
+        new Uid((uint)row.Number(3)), new ModSeq(row.Number(4)), row.Text(5) is { Length: > 0 } use ? use : null,
+        new Uid((uint)row.Number(6)))
+    {
+        Counts = withCounts ? ReadCounts(row) : null,
+    };
+
     private static FolderCounts ReadCounts(ISqlRow row) =>
-        new((int)row.Number(1), (int)row.Number(2), (int)row.Number(3), (int)row.Number(4), row.Number(5));
+        new((int)row.Number(7), (int)row.Number(8), (int)row.Number(9), (int)row.Number(10), row.Number(11));
 
     private static FolderMessage Read(ISqlRow row) => new(
         new MessageNumber(row.Number(0)), new Uid((uint)row.Number(1)), new ModSeq(row.Number(2)),

@@ -30,9 +30,9 @@ internal static class MailboxSql
 
     /// <summary>Marks all messages of folder $2 as removed at $3; they can be brought back (decision 31).</summary>
     public const string HideMessages =
-        "UPDATE message SET mailbox = -mailbox, removed = $3 WHERE mailbox = $1 AND folder = $2";
+        "UPDATE message SET mailbox = -mailbox, removed = $3 WHERE mailbox = $1 AND folder = $2 AND removed IS NULL";
 
-    public const string DeleteMessages = "DELETE FROM message WHERE mailbox = $1 AND folder = $2";
+    public const string DeleteMessages = "DELETE FROM message WHERE mailbox = $1 AND folder = $2 AND removed IS NULL";
 
     public const string Subscribe = "INSERT INTO subscription (mailbox, name) VALUES ($1, $2) ON CONFLICT DO NOTHING";
 

@@ -9,7 +9,7 @@ namespace MailCluster.Actors.Storage;
 public interface IFolderStore
 {
     /// <summary>Null: there is no such mailbox.</summary>
-    /// <param name="withCounts">Reads all messages of the mailbox, though not their texts.</param>
+    /// <param name="withCounts">Fills in <see cref="FolderRow.Counts"/>.</param>
     ValueTask<MailboxFolders?> ListAsync(MailboxId mailbox, bool withCounts, CancellationToken cancellationToken);
 
     /// <summary>All zero for a folder that is not there.</summary>

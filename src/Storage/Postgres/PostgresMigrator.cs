@@ -44,7 +44,8 @@ internal static class PostgresMigrator
             {
                 return await RunOnceAsync(connection, place, now, cancellationToken).ConfigureAwait(false);
             }
-            catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.LockNotAvailable)
+            catch (PostgresException e) when (
+                e.SqlState is PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.DeadlockDetected)
             {
                 if (tries == TriesMost)
                 {

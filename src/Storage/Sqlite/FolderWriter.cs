@@ -91,7 +91,7 @@ internal sealed class FolderWriter(Database database, CounterBook counters, Remo
         {
             Run(
                 "INSERT OR REPLACE INTO unreferenced (body, since) SELECT DISTINCT body, ?3 FROM message "
-                + "WHERE mailbox = ?1 AND folder = ?2",
+                + "WHERE mailbox = ?1 AND folder = ?2 AND removed IS NULL",
                 mailbox.Mailbox, (long)folder.Folder, now);
             Run(MailboxSql.DeleteMessages, mailbox.Mailbox, (long)folder.Folder);
         }

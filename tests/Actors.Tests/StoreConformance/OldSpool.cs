@@ -19,11 +19,28 @@ internal static class OldSpool
         DELETE FROM schema_version WHERE version >= (SELECT version FROM schema_version WHERE name LIKE '%outbound%');
         """;
 
-    /// <summary>Takes back the index of texts, which each engine has in its own way.</summary>
-    public const string UndoSqliteIndex = "DROP TABLE indexed_text; DROP TABLE text_index;";
+    /// <summary>Undoes the full-text index and all later migrations, which differ between the engines.</summary>
+    public const string UndoSqliteIndex =
+        """
+        DROP TABLE indexed_text; DROP TABLE text_index;
+        DROP TRIGGER count_inserted_message; DROP TRIGGER count_deleted_message; DROP TRIGGER count_updated_message;
+        DROP TRIGGER count_recent_messages; DROP TRIGGER delete_unfinished_copy;
+        """ + UndoFolderCounts;
 
     /// <inheritdoc cref="UndoSqliteIndex"/>
-    public const string UndoPostgresIndex = "DROP TABLE indexed_text; DROP FUNCTION text_tokens, text_candidates;";
+    public const string UndoPostgresIndex =
+        """
+        DROP TABLE indexed_text; DROP FUNCTION text_tokens, text_candidates;
+        DROP FUNCTION count_messages, count_recent_messages CASCADE;
+        """ + UndoFolderCounts;
+
+    private const string UndoFolderCounts =
+        """
+        DROP TABLE unfinished_copy; DROP INDEX message_folder;
+        ALTER TABLE folder DROP COLUMN messages; ALTER TABLE folder DROP COLUMN unseen;
+        ALTER TABLE folder DROP COLUMN deleted; ALTER TABLE folder DROP COLUMN recent;
+        ALTER TABLE folder DROP COLUMN wire_octets;
+        """;
 
     /// <summary>A kind of cached text that nobody reads any more.</summary>
     private const CachedText OldHead = (CachedText)7;

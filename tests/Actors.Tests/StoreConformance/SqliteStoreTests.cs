@@ -102,7 +102,7 @@ public sealed class SqliteStoreTests : IDisposable
 
         Assert.Equal(8192, Scalar("PRAGMA page_size"));
         Assert.Equal(2, Scalar("PRAGMA auto_vacuum"));
-        Assert.Equal(16, Scalar("SELECT count(*) FROM schema_version"));
+        Assert.Equal(17, Scalar("SELECT count(*) FROM schema_version"));
         Assert.True(File.Exists(DatabasePath + "-wal"));
     }
 
@@ -117,6 +117,7 @@ public sealed class SqliteStoreTests : IDisposable
             await store.DeliverAsync(mailbox, 2, new string('a', 30));
         }
 
+        Execute(OldSpool.UndoSqliteIndex);
         Execute(
             """
             DROP TABLE trace_block; DROP TABLE traffic; DROP INDEX domain_tenant; DROP INDEX account_tenant;
@@ -145,7 +146,6 @@ public sealed class SqliteStoreTests : IDisposable
             ALTER TABLE spool DROP COLUMN destination; ALTER TABLE spool DROP COLUMN marks;
             ALTER TABLE spool DROP COLUMN forwarded_by; ALTER TABLE tenant DROP COLUMN dmarc;
             ALTER TABLE tenant DROP COLUMN search_index; DROP TABLE sts_policy;
-            DROP TABLE indexed_text; DROP TABLE text_index;
             DELETE FROM schema_version WHERE version >= 4;
             """);
         File.Delete(Path.Combine(_engine.DataDirectory, "store.position"));

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
 using MailCluster.Storage;
 using MailCluster.Storage.Postgres;
@@ -216,7 +217,9 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
         var bodies = await DeliverAsync(1, alice);
         await Store.MessageCache.WriteAsync(
             [new(bodies[0], signature, [1]), new(bodies[0], CachedText.Head, [2])], Token);
-        await UndoIndexAsync("DELETE FROM schema_version WHERE name LIKE '%text_index%'");
+        await UndoIndexAsync(
+            "DELETE FROM schema_version "
+            + "WHERE version >= (SELECT version FROM schema_version WHERE name LIKE '%text_index%')");
         await CrashAsync();
 
         Assert.Empty(await Store.MessageCache.ReadAsync(signature, bodies, Token));
@@ -224,6 +227,24 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal("text", await Store.TextAsync(bodies[0]));
         await AddAsync(alice, (bodies[0], "text"));
         Assert.Equal([Candidate], await FindAsync(alice, "text", bodies));
+    }
+
+    [Fact]
+    public async Task An_upgrade_counts_the_messages_that_are_already_stored()
+    {
+        var alice = await Store.AddUserAsync();
+        await DeliverAsync(5, alice);
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(
+            new StoreOperation.SetFlags(
+                alice, FolderId.Inbox, [new(1), new(2)], default, MessageAttributes.Seen | MessageAttributes.Deleted,
+                0, 0, new ModSeq(10), null),
+            new StoreOperation.RaiseRecent(alice, FolderId.Inbox, new Uid(5))));
+        await UndoIndexAsync(
+            "DELETE FROM schema_version "
+            + "WHERE version >= (SELECT version FROM schema_version WHERE name LIKE '%text_index%')");
+        await CrashAsync();
+
+        Assert.Equal(new(5, 3, 2, 1, 25), await Store.Folders.CountAsync(alice, FolderId.Inbox, Token));
     }
 
     /// <summary>Drops what its migration has made, and runs the statement.</summary>
