@@ -258,14 +258,14 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             .ConfigureAwait(false);
         Mailboxes = new PostgresMailboxStore(pool);
         Bodies = new PostgresBodyStore(pool, new PostgresIds(IdBlocks.Bodies, bodies, pool));
-        var directory = new PostgresDirectoryStore(pool, feed, options.Removed, _time);
-        Directory = new TwoFormDirectory(directory);
-        Removed = new PostgresRemovedStore(pool, directory, _time);
-        Passwords = new PostgresPasswordStore(pool, feed);
+        var engine = new PostgresSqlEngine(pool, feed);
+        var removed = new RemovedStore(engine, options.Removed, _time);
+        Directory = new TwoFormDirectory(new DirectoryStore(engine, removed, _time));
+        Removed = removed;
+        Passwords = new PasswordStore(engine, _time);
         var spool = new PostgresSpoolStore(pool, new PostgresIds(IdBlocks.Spool, spooled, pool), _spool);
         Spool = spool;
-        Quotas = new PostgresQuotaStore(pool, feed);
-        var engine = new PostgresSqlEngine(pool, feed);
+        Quotas = new QuotaStore(engine);
         Folders = new FolderStore(engine);
         Tenants = new TenantStore(engine, PostgresTextIndex.AwaitWrites);
         MessageCache = new MessageCacheStore(engine);
@@ -276,7 +276,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         AutoReplies = new AutoReplyStore(engine);
         Trace = new TraceStore(engine, spool.ListOfAsync);
         await feed.StartAsync().ConfigureAwait(false);
-        _sweeper = new PostgresSweeper(pool, options, _time, log, _metrics, new TextIndexPurge(engine));
+        _sweeper = new PostgresSweeper(pool, options, _time, log, _metrics, new TextIndexPurge(engine), removed);
         foreach (var writer in _writers)
         {
             writer.Start();

@@ -110,7 +110,7 @@ internal static class PostgresMigrator
             }
         }
 
-        await PostgresDomainFolds.RenewAsync(connection, cancellationToken).ConfigureAwait(false);
+        _ = await DomainFolds.RenewAsync(new PostgresQueries(connection, cancellationToken)).ConfigureAwait(false);
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
         return applied;
     }

@@ -1,15 +1,25 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Storage;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
 internal sealed class PostgresQueries(NpgsqlConnection connection, CancellationToken stop) : ISqlSession
 {
-    public ValueTask<int> RunAsync(string sql, params object[] values) => Sql.RunAsync(connection, sql, stop, values);
+    public ValueTask<int> RunAsync(string sql, params object?[] values) => Sql.RunAsync(connection, sql, stop, values);
 
-    public ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object[] values) =>
+    public ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object?[] values) =>
         Sql.ListAsync(connection, sql, row => read(new PostgresRow(row)), stop, values);
+
+    public async ValueTask InsertAsync(string table, SqlColumn[] columns, string onConflict = "")
+    {
+        if (columns[0].Values.Length > 0)
+        {
+            _ = await RunAsync(
+                $"INSERT INTO {table} ({string.Join(", ", columns.Select(static column => column.Name))}) SELECT "
+                + $"{string.Join(", ", columns.Select(static (_, index) => $"unnest(${index + 1})"))} {onConflict}",
+                [.. columns.Select(static column => column.Values)]).ConfigureAwait(false);
+        }
+    }
 }
 
 /// <summary>The row at which the reader stands.</summary>
@@ -26,6 +36,20 @@ internal sealed class PostgresRow(NpgsqlDataReader row) : ISqlRow
 
 internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed) : ISqlEngine
 {
+    private const string LockDirectory = "SELECT pg_advisory_xact_lock(1296651592, 2)";
+
+    public event Action<string> DirectoryChanged
+    {
+        add => feed.DirectoryChanged += value;
+        remove => feed.DirectoryChanged -= value;
+    }
+
+    public event Action LimitsChanged
+    {
+        add => feed.QuotaChanged += value;
+        remove => feed.QuotaChanged -= value;
+    }
+
     public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
         pool.ReadAsync(
             static (connection, read, stop) => read(new PostgresQueries(connection, stop)), read, cancellationToken);
@@ -33,29 +57,38 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed) : ISqlEn
     public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken) =>
         pool.WriteAsync((connection, stop) => write(new PostgresQueries(connection, stop)), cancellationToken);
 
-    public async Task<DirectoryChange> ChangeAsync(
-        Func<ISqlSession, ValueTask<DirectoryChange>> change, CancellationToken cancellationToken)
+    public async Task<T> ChangeAsync<T>(
+        Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken)
     {
-        var done = await pool.WriteAsync(
+        var (result, sent) = await pool.WriteAsync(
             async (connection, stop) =>
             {
-                _ = await Sql.RunAsync(connection, PostgresDirectoryWrites.Lock, stop).ConfigureAwait(false);
+                _ = await Sql.RunAsync(connection, LockDirectory, stop).ConfigureAwait(false);
                 var changed = await change(new PostgresQueries(connection, stop)).ConfigureAwait(false);
-                if (changed == DirectoryChange.Done)
+                var stale = notice(changed);
+                if (stale.Domain is not null)
                 {
-                    await feed.TellOfDirectoryAsync(connection, "", stop).ConfigureAwait(false);
+                    await feed.TellOfDirectoryAsync(connection, stale.Domain, stop).ConfigureAwait(false);
+                }
+
+                if (stale.Limits)
+                {
                     await feed.TellOfQuotaAsync(connection, stop).ConfigureAwait(false);
                 }
 
-                return changed;
+                return (changed, stale);
             },
             cancellationToken).ConfigureAwait(false);
-        if (done == DirectoryChange.Done)
+        if (sent.Domain is not null)
         {
-            feed.RaiseDirectory("");
+            feed.RaiseDirectory(sent.Domain);
+        }
+
+        if (sent.Limits)
+        {
             feed.RaiseQuota();
         }
 
-        return done;
+        return result;
     }
 }

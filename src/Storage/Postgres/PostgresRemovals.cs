@@ -2,7 +2,7 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>Removed messages and accounts whose time is over (Migrations/Postgres/0010_removed.sql).</summary>
+/// <summary>Deletes removed messages whose time is over.</summary>
 internal static class PostgresRemovals
 {
     private const int MessagesPerBatch = 1000;
@@ -16,10 +16,6 @@ internal static class PostgresRemovals
         + "INSERT INTO unreferenced (body, since) SELECT body, max(removed) FROM dropped GROUP BY body "
         + "ORDER BY body ON CONFLICT (body) DO UPDATE SET since = greatest(unreferenced.since, EXCLUDED.since)";
 
-    public static ValueTask<int> DropAsync(
-        NpgsqlConnection connection, long[] mailboxes, long[] numbers, CancellationToken stop) =>
-        Sql.RunAsync(connection, Drop, stop, mailboxes, numbers);
-
     /// <summary>Those that no other node is at work on.</summary>
     public static async ValueTask<(bool IsMore, int Gone)> DropDueAsync(
         NpgsqlConnection connection, long before, CancellationToken stop)
@@ -31,27 +27,11 @@ internal static class PostgresRemovals
             .ConfigureAwait(false);
         if (!due.IsEmpty)
         {
-            _ = await DropAsync(
-                connection, [.. due.Select(row => row.Mailbox)], [.. due.Select(row => row.Number)], stop)
-                .ConfigureAwait(false);
+            _ = await Sql.RunAsync(
+                connection, Drop, stop, due.Select(row => row.Mailbox).ToArray(),
+                due.Select(row => row.Number).ToArray()).ConfigureAwait(false);
         }
 
         return (due.Length == MessagesPerBatch, due.Length);
-    }
-
-    /// <summary>One account at a time, with its mailbox.</summary>
-    public static async ValueTask<(bool IsMore, int Gone)> EraseDueAsync(
-        NpgsqlConnection connection, long before, long now, CancellationToken stop)
-    {
-        var due = await Sql.ListAsync(
-            connection,
-            "SELECT id FROM account WHERE removed <= $1 ORDER BY removed LIMIT 1 FOR UPDATE SKIP LOCKED",
-            row => row.GetInt64(0), stop, before).ConfigureAwait(false);
-        if (!due.IsEmpty)
-        {
-            await PostgresDirectoryWrites.EraseAccountsAsync(connection, [.. due], now, stop).ConfigureAwait(false);
-        }
-
-        return (!due.IsEmpty, due.Length);
     }
 }

@@ -32,14 +32,16 @@ internal sealed class PostgresSweeper : IAsyncDisposable
     private readonly ILogger _log;
     private readonly StorageMetrics _metrics;
     private readonly TextIndexPurge _purge;
+    private readonly RemovedStore _removed;
     private readonly CancellationTokenSource _stop = new();
     private readonly PeriodicTimer _timer;
     private readonly Task _loop;
 
     public PostgresSweeper(
         ReadPool pool, PostgresStoreOptions options, TimeProvider time, ILogger log, StorageMetrics metrics,
-        TextIndexPurge purge)
+        TextIndexPurge purge, RemovedStore removed)
     {
+        _removed = removed;
         _purge = purge;
         _pool = pool;
         _options = options;
@@ -57,10 +59,7 @@ internal sealed class PostgresSweeper : IAsyncDisposable
             (connection, stop) => PostgresRemovals.DropDueAsync(
                 connection, Before(_options.Removed.MessagesFor), stop),
             cancellationToken).ConfigureAwait(false);
-        _ = await AllAsync(
-            (connection, stop) => PostgresRemovals.EraseDueAsync(
-                connection, Before(_options.Removed.AccountsFor), Before(TimeSpan.Zero), stop),
-            cancellationToken).ConfigureAwait(false);
+        await _removed.SweepAsync(cancellationToken).ConfigureAwait(false);
         var bodies = await AllAsync(SweepUnreferencedAsync, cancellationToken).ConfigureAwait(false);
         var staged = await AllAsync(SweepStagedAsync, cancellationToken).ConfigureAwait(false);
         _ = await AllAsync(SweepImportMarksAsync, cancellationToken).ConfigureAwait(false);

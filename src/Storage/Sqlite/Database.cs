@@ -59,11 +59,9 @@ internal sealed class Database : IDisposable
     public Statement Get(string sql) =>
         _statements.TryGetValue(sql, out var statement) ? statement : _statements[sql] = new(_handle, sql);
 
-    /// <summary>
-    /// The same for a statement of both engines. Its $1 would be a name to SQLite, numbered by its first place.
-    /// </summary>
+    /// <summary>The same for a statement that is written for both engines.</summary>
     public Statement GetShared(string sql) => _statements.TryGetValue(sql, out var statement)
-        ? statement : _statements[sql] = new(_handle, sql.Replace('$', '?'));
+        ? statement : _statements[sql] = new(_handle, SqliteQueries.Translate(sql));
 
     /// <summary>The first column of the first row; 0 when there is none.</summary>
     public long Scalar(string sql)

@@ -42,7 +42,7 @@ internal static class Migrator
                 }
             }
 
-            DomainFolds.Renew(database);
+            _ = SqliteSqlEngine.Completed(DomainFolds.RenewAsync(new SqliteQueries(database)));
             database.Execute("COMMIT");
             return applied;
         }

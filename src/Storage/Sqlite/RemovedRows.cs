@@ -1,130 +1,12 @@
-using System.Collections.Immutable;
-using MailCluster.Actors.Storage;
-using MailCluster.Shared;
-using MailCluster.Shared.Mailboxes;
-
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>
-/// Removed messages and accounts, which stand under negative numbers until they are brought back or due
-/// (Migrations/Sqlite/0008_removed.sql).
-/// </summary>
+/// <summary>Deletes removed messages that are due, or that exceed what a mailbox may keep.</summary>
 internal static class RemovedRows
 {
     private const int MessagesPerBatch = 256;
 
     /// <summary>Dropped at once when a mailbox has too much; the next removal goes on.</summary>
     private const int TrimmedMax = 1000;
-
-    public static void HideAccount(Database database, long account, long now)
-    {
-        var hide = database.Get(
-            "UPDATE account SET removed_from = (SELECT folded FROM domain WHERE id = account.domain), "
-            + "domain = -domain, tenant = -tenant, folded = folded || '/' || id, removed = ? WHERE id = ?");
-        hide.Bind(1, now);
-        hide.Bind(2, account);
-        hide.Run();
-    }
-
-    public static DirectoryChange RestoreAccount(Database database, string localPart, string domain)
-    {
-        var folded = (LocalPart: Folded.LocalPart(localPart), Domain: Folded.Domain(domain));
-        var find = database.GetShared(RemovedSql.FindAccount);
-        find.Bind(1, folded.Domain);
-        find.Bind(2, folded.LocalPart);
-        var isThere = find.Step();
-        var (account, domainId, tenant) = isThere ? (find.Long(0), find.Long(1), find.Long(2)) : default;
-        find.Reset();
-        if (!isThere)
-        {
-            return DirectoryChange.NotFound;
-        }
-
-        if (DirectoryRows.FindAccount(database, folded.LocalPart, folded.Domain) is not null
-            || DirectoryRows.FindAlias(database, folded.LocalPart, folded.Domain) is not null)
-        {
-            return DirectoryChange.AlreadyExists;
-        }
-
-        if (DirectoryWrites.UsersLeft(database, tenant) <= 0)
-        {
-            return DirectoryChange.Conflict;
-        }
-
-        var show = database.GetShared(RemovedSql.RestoreAccount);
-        show.Bind(1, domainId);
-        show.Bind(2, folded.LocalPart);
-        show.Bind(3, account);
-        show.Run();
-        return DirectoryChange.Done;
-    }
-
-    public static ImmutableArray<RemovedAccount> ListAccounts(Database database, string domain, int limit)
-    {
-        var rows = database.GetShared(RemovedSql.ListAccounts);
-        rows.Bind(1, Folded.Domain(domain));
-        rows.Bind(2, limit);
-        var found = ImmutableArray.CreateBuilder<RemovedAccount>();
-        while (rows.Step())
-        {
-            found.Add(new(new(rows.Long(0)), rows.Text(1), DateTimeOffset.FromUnixTimeMilliseconds(rows.Long(2))));
-        }
-
-        rows.Reset();
-        return found.ToImmutable();
-    }
-
-    public static int EraseAccounts(Database database, string localPart, string domain, long now)
-    {
-        var due = database.GetShared(RemovedSql.ListAccountsOfName);
-        due.Bind(1, Folded.Domain(domain));
-        due.Bind(2, Folded.LocalPart(localPart));
-        return Erase(database, due, now);
-    }
-
-    public static bool HasDueAccount(Database database, long before) => Find(database, before) is not null;
-
-    /// <summary>One account whose time is over, with its mailbox.</summary>
-    public static bool EraseDueAccount(Database database, long before, long now)
-    {
-        if (Find(database, before) is not { } account)
-        {
-            return false;
-        }
-
-        DirectoryWrites.EraseAccount(database, account, now);
-        return true;
-    }
-
-    public static ImmutableArray<RemovedMessage> ListMessages(
-        Database database, MailboxId mailbox, MessageNumber after, int limit)
-    {
-        var rows = database.GetShared(RemovedSql.ListMessages);
-        rows.Bind(1, -mailbox.Value);
-        rows.Bind(2, after.Value);
-        rows.Bind(3, limit);
-        var found = ImmutableArray.CreateBuilder<RemovedMessage>();
-        while (rows.Step())
-        {
-            found.Add(new(
-                new(rows.Long(0)), new(rows.Long(1)), (uint)rows.Long(2), (uint)rows.Long(3),
-                (MessageTraits)rows.Long(4), DateTimeOffset.FromUnixTimeMilliseconds(rows.Long(5)),
-                DateTimeOffset.FromUnixTimeMilliseconds(rows.Long(6))));
-        }
-
-        rows.Reset();
-        return found.ToImmutable();
-    }
-
-    public static int ForgetMessages(Database database, MailboxId mailbox, ImmutableArray<MessageNumber> numbers)
-    {
-        foreach (var number in numbers)
-        {
-            Drop(database, -mailbox.Value, number.Value);
-        }
-
-        return numbers.Length;
-    }
 
     /// <summary>True when there may be more.</summary>
     public static bool DropDueMessages(Database database, long before)
@@ -181,32 +63,6 @@ internal static class RemovedRows
         note.Bind(1, held);
         note.Bind(2, mailbox);
         note.Run();
-    }
-
-    private static long? Find(Database database, long before)
-    {
-        var due = database.Get("SELECT id FROM account WHERE removed <= ? ORDER BY removed LIMIT 1");
-        due.Bind(1, before);
-        long? account = due.Step() ? due.Long(0) : null;
-        due.Reset();
-        return account;
-    }
-
-    private static int Erase(Database database, Statement due, long now)
-    {
-        var accounts = new List<long>();
-        while (due.Step())
-        {
-            accounts.Add(due.Long(0));
-        }
-
-        due.Reset();
-        foreach (var account in accounts)
-        {
-            DirectoryWrites.EraseAccount(database, account, now);
-        }
-
-        return accounts.Count;
     }
 
     private static List<(long Mailbox, long Number)> Read(Statement rows)

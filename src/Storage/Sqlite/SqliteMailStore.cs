@@ -46,13 +46,15 @@ public sealed class SqliteMailStore : IMailStore
         _readers = new Readers(
             () => StoreFile.Open(directory.DatabasePath, options, options.ReaderCacheKibibytes), options, log,
             _metrics);
-        var folders = new RememberedFolders(new FolderStore(new SqliteSqlEngine(_readers, _lane, static () => { })));
+        var engine = new SqliteSqlEngine(_readers, _lane);
+        var removed = new RemovedStore(engine, options.Removed, time);
+        var folders = new RememberedFolders(new FolderStore(engine));
         var context = new WriterContext(
             options, _lane, _wal, time, log, _metrics, removals, folders, new RecentBodies(), usage, _freeList);
         _writer = new Writer(database, context);
         _writer.Start();
         _checkpointer = new Checkpointer(StoreFile.Open(directory.DatabasePath, options, 64), _writer, context);
-        _sweeper = new Sweeper(context, new TextIndexPurge(new SqliteSqlEngine(_readers, _lane, static () => { })));
+        _sweeper = new Sweeper(context, new TextIndexPurge(engine), removed);
         _keeper = new PositionKeeper(
             memory.File, new StorePosition(memory.History, SqliteHistory.Node, 0, 0, default), () => _writer.Position,
             time);
@@ -62,16 +64,9 @@ public sealed class SqliteMailStore : IMailStore
         var spool = new SqliteSpoolStore(
             _readers, new LeasedIds(IdBlocks.Spool, first.Spool, _lane.TryEnqueue), _writer);
         Spool = spool;
-        var users = new SqliteDirectoryStore(_readers, _lane, options.Removed, time);
-        Directory = new TwoFormDirectory(users);
-        Passwords = new SqlitePasswordStore(_readers, _lane, users.Tell);
-        var quotas = new SqliteQuotaStore(_readers, _lane, usage);
-        Quotas = quotas;
-        var engine = new SqliteSqlEngine(_readers, _lane, () =>
-        {
-            users.Tell("");
-            quotas.Raise();
-        });
+        Directory = new TwoFormDirectory(new DirectoryStore(engine, removed, time));
+        Passwords = new PasswordStore(engine, time);
+        Quotas = new QuotaStore(engine, usage);
         Folders = folders;
         Tenants = new TenantStore(engine);
         MessageCache = new MessageCacheStore(engine);
@@ -81,7 +76,7 @@ public sealed class SqliteMailStore : IMailStore
         StsPolicies = new StsPolicyStore(engine);
         AutoReplies = new AutoReplyStore(engine);
         Trace = new TraceStore(engine, spool.ListOfAsync);
-        Removed = new SqliteRemovedStore(_readers, users, time);
+        Removed = removed;
         _metrics.ObserveLane(() => _lane.Octets);
         _metrics.ObserveWal(() => _wal.Octets);
         _metrics.ObserveFreeList(() => _freeList.Octets);

@@ -1,19 +1,22 @@
 using System.Collections.Immutable;
 using System.Runtime.ExceptionServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.RegularExpressions;
 using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>Everything is done when a method returns: the thread is the store's own.</summary>
-internal sealed class SqliteQueries(Database database) : ISqlSession
+internal sealed partial class SqliteQueries(Database database) : ISqlSession
 {
-    public ValueTask<int> RunAsync(string sql, params object[] values)
+    public ValueTask<int> RunAsync(string sql, params object?[] values)
     {
         Prepare(sql, values).Run();
         return ValueTask.FromResult((int)database.Changes);
     }
 
-    public ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object[] values)
+    public ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object?[] values)
     {
         var statement = Prepare(sql, values);
         var row = new SqliteRow(statement);
@@ -27,28 +30,75 @@ internal sealed class SqliteQueries(Database database) : ISqlSession
         return ValueTask.FromResult(all.ToImmutable());
     }
 
-    private Statement Prepare(string sql, object[] values)
+    public ValueTask InsertAsync(string table, SqlColumn[] columns, string onConflict = "")
+    {
+        var statement = database.Get(
+            $"INSERT INTO {table} ({string.Join(", ", columns.Select(static column => column.Name))}) "
+            + $"VALUES ({string.Join(", ", columns.Select(static _ => "?"))}) {onConflict}");
+        for (var row = 0; row < columns[0].Values.Length; row++)
+        {
+            for (var column = 0; column < columns.Length; column++)
+            {
+                Bind(statement, column + 1, columns[column].Values.GetValue(row));
+            }
+
+            statement.Run();
+        }
+
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>Rewrites a statement of <see cref="ISqlSession"/> for SQLite, where $1 would be a name.</summary>
+    public static string Translate(string sql) =>
+        AnyOfArray().Replace(sql, "IN (SELECT value FROM json_each($1))")
+            .Replace(" FOR UPDATE", "", StringComparison.Ordinal).Replace('$', '?');
+
+    [GeneratedRegex(@"= ANY \((\$\d+)\)")]
+    private static partial Regex AnyOfArray();
+
+    private static void Bind(Statement statement, int parameter, object? value)
+    {
+        switch (value)
+        {
+            case null:
+                statement.BindNull(parameter);
+                break;
+            case string text:
+                statement.Bind(parameter, text);
+                break;
+            case byte[] octets:
+                statement.Bind(parameter, octets.AsSpan());
+                break;
+            case long[] numbers:
+                statement.Bind(parameter, JsonSerializer.Serialize(numbers, SqlArrayJson.Default.Int64Array));
+                break;
+            case string[] texts:
+                statement.Bind(parameter, JsonSerializer.Serialize(texts, SqlArrayJson.Default.StringArray));
+                break;
+            case bool isTrue:
+                statement.Bind(parameter, isTrue ? 1L : 0L);
+                break;
+            default:
+                statement.Bind(parameter, value is int number ? number : (long)value);
+                break;
+        }
+    }
+
+    private Statement Prepare(string sql, object?[] values)
     {
         var statement = database.GetShared(sql);
         for (var i = 0; i < values.Length; i++)
         {
-            switch (values[i])
-            {
-                case string text:
-                    statement.Bind(i + 1, text);
-                    break;
-                case byte[] octets:
-                    statement.Bind(i + 1, octets.AsSpan());
-                    break;
-                case var number:
-                    statement.Bind(i + 1, (long)number);
-                    break;
-            }
+            Bind(statement, i + 1, values[i]);
         }
 
         return statement;
     }
 }
+
+[JsonSerializable(typeof(long[]))]
+[JsonSerializable(typeof(string[]))]
+internal sealed partial class SqlArrayJson : JsonSerializerContext;
 
 /// <summary>The row at which the statement stands.</summary>
 internal sealed class SqliteRow(Statement statement) : ISqlRow
@@ -62,36 +112,35 @@ internal sealed class SqliteRow(Statement statement) : ISqlRow
     public byte[] Octets(int column) => statement.Blob(column).ToArray();
 }
 
-/// <param name="changed">After a change of the directory.</param>
-internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, Action changed) : ISqlEngine
+internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane) : ISqlEngine
 {
+    public event Action<string>? DirectoryChanged;
+
+    public event Action? LimitsChanged;
+
     public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
         new(readers.Ask(
             database => database.ReadTogether(() => Completed(read(new SqliteQueries(database)))), cancellationToken));
 
-    public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)
+    public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken) =>
+        EnqueueAsync(write, touchesMailboxes: false, cancellationToken);
+
+    public async Task<T> ChangeAsync<T>(
+        Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken)
     {
-        cancellationToken.ThrowIfCancellationRequested();
-        var work = new WriterWork<T>(
-            database => Completed(write(new SqliteQueries(database))), touchesMailboxes: false);
-        if (!lane.TryEnqueue(work))
+        var result = await EnqueueAsync(change, touchesMailboxes: true, cancellationToken).ConfigureAwait(false);
+        var (domain, limits) = notice(result);
+        if (domain is not null)
         {
-            work.Failed(new StoreUnavailableException("The commit lane is full."));
+            DirectoryChanged?.Invoke(domain);
         }
 
-        return work.Completion;
-    }
-
-    public async Task<DirectoryChange> ChangeAsync(
-        Func<ISqlSession, ValueTask<DirectoryChange>> change, CancellationToken cancellationToken)
-    {
-        var done = await WriteAsync(change, cancellationToken).ConfigureAwait(false);
-        if (done == DirectoryChange.Done)
+        if (limits)
         {
-            changed();
+            LimitsChanged?.Invoke();
         }
 
-        return done;
+        return result;
     }
 
     /// <summary>What was asked of <see cref="SqliteQueries"/> is done, or has failed, when the task is there.</summary>
@@ -105,5 +154,19 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, Action c
         }
 
         return task.IsCompletedSuccessfully ? task.Result : default!;
+    }
+
+    // Work that is in the queue cannot be cancelled.
+    private Task<T> EnqueueAsync<T>(
+        Func<ISqlSession, ValueTask<T>> write, bool touchesMailboxes, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var work = new WriterWork<T>(database => Completed(write(new SqliteQueries(database))), touchesMailboxes);
+        if (!lane.TryEnqueue(work))
+        {
+            work.Failed(new StoreUnavailableException("The commit lane is full."));
+        }
+
+        return work.Completion;
     }
 }

@@ -28,12 +28,14 @@ internal sealed class Sweeper : IAsyncDisposable
     private readonly StorageMetrics _metrics;
     private readonly FreeList _freeList;
     private readonly TextIndexPurge _purge;
+    private readonly RemovedStore _removed;
     private readonly CancellationTokenSource _stop = new();
     private readonly PeriodicTimer _timer;
     private readonly Task _loop;
 
-    public Sweeper(WriterContext context, TextIndexPurge purge)
+    public Sweeper(WriterContext context, TextIndexPurge purge, RemovedStore removed)
     {
+        _removed = removed;
         _purge = purge;
         _options = context.Options;
         _lane = context.Lane;
@@ -51,20 +53,11 @@ internal sealed class Sweeper : IAsyncDisposable
         var bodies = 0;
         var staged = 0;
         (int Looked, int Gone) swept;
-        var now = _time.GetUtcNow().ToUnixTimeMilliseconds();
         while (await WriteAsync(DropRemoved, cancellationToken).ConfigureAwait(false))
         {
         }
 
-        var due = now - (long)_options.Removed.AccountsFor.TotalMilliseconds;
-        while (await WriteAsync(database => RemovedRows.HasDueAccount(database, due), cancellationToken)
-            .ConfigureAwait(false))
-        {
-            _ = await WriteAsync(
-                database => RemovedRows.EraseDueAccount(database, due, now), cancellationToken, touchesMailboxes: true)
-                .ConfigureAwait(false);
-        }
-
+        await _removed.SweepAsync(cancellationToken).ConfigureAwait(false);
         do
         {
             swept = await WriteAsync(SweepUnreferenced, cancellationToken).ConfigureAwait(false);
@@ -156,11 +149,10 @@ internal sealed class Sweeper : IAsyncDisposable
     private bool DropRemoved(Database database) => RemovedRows.DropDueMessages(
         database, (_time.GetUtcNow() - _options.Removed.MessagesFor).ToUnixTimeMilliseconds());
 
-    private Task<TResult> WriteAsync<TResult>(
-        Func<Database, TResult> write, CancellationToken cancellationToken, bool touchesMailboxes = false)
+    private Task<TResult> WriteAsync<TResult>(Func<Database, TResult> write, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var work = new WriterWork<TResult>(write, touchesMailboxes);
+        var work = new WriterWork<TResult>(write, touchesMailboxes: false);
         if (!_lane.TryEnqueue(work))
         {
             work.Failed(new StoreUnavailableException("The commit lane is full."));

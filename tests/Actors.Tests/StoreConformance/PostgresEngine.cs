@@ -50,6 +50,9 @@ public sealed class PostgresEngine : IStoreEngine
     /// <summary>Of the last open.</summary>
     public NodePeer Node => _node;
 
+    public string ColumnsQuery =>
+        "SELECT table_name || '.' || column_name FROM information_schema.columns WHERE table_schema = current_schema";
+
     public async Task<string> ConnectionAsync() => _connection ??= await Server.NewDatabaseAsync(
         Template, async connection =>
             _ = await PostgresDatabase.OpenAsync(
@@ -88,6 +91,17 @@ public sealed class PostgresEngine : IStoreEngine
     {
         var target = new NpgsqlConnectionStringBuilder(await ConnectionAsync());
         return await Server.ExecuteAsync(statement, target.Database!);
+    }
+
+    public async Task<string[]> QueryAsync(string sql)
+    {
+        await using var source = NpgsqlDataSource.Create(await ConnectionAsync());
+        await using var connection = await source.OpenConnectionAsync();
+        return
+        [
+            .. await Sql.ListAsync(
+                connection, sql, row => Convert.ToString(row.GetValue(0), CultureInfo.InvariantCulture)!, default),
+        ];
     }
 
     public void Crash()

@@ -40,3 +40,6 @@ public sealed class PostgresModelTests() : ModelSuite(new PostgresEngine());
 
 [Collection(Alone.Name)]
 public sealed class PostgresStreamTests() : StreamSuite(new PostgresEngine());
+
+public sealed class PostgresErasureTests() : ErasureSuite(
+    new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });

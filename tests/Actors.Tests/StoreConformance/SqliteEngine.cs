@@ -20,6 +20,9 @@ public sealed class SqliteEngine : IStoreEngine
 
     public Func<SqliteStoreOptions, SqliteStoreOptions> Configure { get; set; } = options => options;
 
+    public string ColumnsQuery =>
+        "SELECT t.name || '.' || c.name FROM sqlite_schema t, pragma_table_info(t.name) c WHERE t.type = 'table'";
+
     public async Task<IMailStore> OpenAsync(TimeProvider time) => await OpenSqliteAsync(time);
 
     public Task<SqliteMailStore> OpenSqliteAsync(TimeProvider time) => SqliteMailStore.OpenAsync(
@@ -41,13 +44,21 @@ public sealed class SqliteEngine : IStoreEngine
     public Task<int> SweepAsync(IMailStore store) =>
         ((SqliteMailStore)store).Sweeper.SweepAsync(CancellationToken.None);
 
+    public Task<string[]> QueryAsync(string sql)
+    {
+        using var database = Database.Open(
+            Path.Combine(DataDirectory, "mailcluster.db"), create: false, 2048, TimeSpan.FromSeconds(30));
+        var rows = SqliteSqlEngine.Completed(new SqliteQueries(database).ListAsync(sql, row => row.Text(0)));
+        return Task.FromResult(rows.ToArray());
+    }
+
     public Task<long> CostAsync(string sql, params object[] values)
     {
         Check(raw.sqlite3_open_v2(
             Path.Combine(DataDirectory, "mailcluster.db"), out var database, raw.SQLITE_OPEN_READONLY, null));
         using (database)
         {
-            Check(raw.sqlite3_prepare_v2(database, sql.Replace('$', '?'), out var statement));
+            Check(raw.sqlite3_prepare_v2(database, SqliteQueries.Translate(sql), out var statement));
             using (statement)
             {
                 for (var at = 0; at < values.Length; at++)

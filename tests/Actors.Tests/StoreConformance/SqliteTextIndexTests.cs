@@ -78,6 +78,18 @@ public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
     /// <summary>Counts the reads, and refuses to write.</summary>
     private sealed class CountedReads(Database database) : ISqlEngine
     {
+        public event Action<string> DirectoryChanged
+        {
+            add => throw new NotSupportedException();
+            remove => throw new NotSupportedException();
+        }
+
+        public event Action LimitsChanged
+        {
+            add => throw new NotSupportedException();
+            remove => throw new NotSupportedException();
+        }
+
         public int Reads { get; private set; }
 
         public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken)
@@ -89,8 +101,9 @@ public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
         public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
-        public Task<DirectoryChange> ChangeAsync(
-            Func<ISqlSession, ValueTask<DirectoryChange>> change, CancellationToken cancellationToken) =>
+        public Task<T> ChangeAsync<T>(
+            Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
+            CancellationToken cancellationToken) =>
             throw new NotSupportedException();
     }
 }

@@ -28,6 +28,12 @@ public interface IStoreEngine : IDisposable
     /// <param name="values">Numbers (long) and text.</param>
     Task<long> CostAsync(string sql, params object[] values);
 
+    /// <summary>A query that lists every column of the schema as "table.column".</summary>
+    string ColumnsQuery { get; }
+
+    /// <summary>Runs one statement beside the store. Returns the first column of each row, as text.</summary>
+    Task<string[]> QueryAsync(string sql);
+
     /// <summary>Deletes what is due. Returns how many bodies went.</summary>
     Task<int> SweepAsync(IMailStore store);
 }
@@ -37,7 +43,14 @@ public sealed class MovedTime : TimeProvider
 {
     private TimeSpan _by;
 
-    public override DateTimeOffset GetUtcNow() => System.GetUtcNow() + _by;
+    /// <summary>Called whenever the store reads the clock.</summary>
+    public Action? Read { get; set; }
+
+    public override DateTimeOffset GetUtcNow()
+    {
+        Read?.Invoke();
+        return System.GetUtcNow() + _by;
+    }
 
     public void Move(TimeSpan by) => _by += by;
 }

@@ -1,0 +1,114 @@
+using System.Collections.Immutable;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>
+/// Erases removed accounts with their mailboxes, in short transactions, so that other mail is committed in between.
+/// The first transaction marks the account as <see cref="Erasing"/>. From then on it cannot be restored and is due,
+/// so the sweeper of any node finishes an erasure that was interrupted.
+/// </summary>
+internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time)
+{
+    /// <summary>The value of account.removed while the account is being erased.</summary>
+    public const long Erasing = -1;
+
+    /// <summary>Rows per transaction: a few milliseconds of work.</summary>
+    internal const int BatchRows = 500;
+
+    private const string FindDue = "SELECT id FROM account WHERE removed <= $1 ORDER BY removed LIMIT 1";
+
+    // A body is due from the last time that it lost a reference. The sweeper checks whether any are left.
+    private const string KeepLatest =
+        "ON CONFLICT (body) DO UPDATE SET since = "
+        + "CASE WHEN unreferenced.since > excluded.since THEN unreferenced.since ELSE excluded.since END";
+
+    private static readonly string s_deleteMessages = OwnedTables.Messages.DeleteBatch + " RETURNING body";
+
+    /// <summary>Hands bodies that have lost a reference over to the sweeper.</summary>
+    public static ValueTask MarkUnreferencedAsync(ISqlSession session, IEnumerable<(long Body, long Since)> bodies)
+    {
+        // Every writer locks these rows in the order of the bodies, which prevents deadlocks.
+        var rows = bodies.GroupBy(static row => row.Body, static row => row.Since).OrderBy(static row => row.Key)
+            .ToArray();
+        return session.InsertAsync(
+            "unreferenced",
+            [
+                new("body", Array.ConvertAll(rows, static row => row.Key)),
+                new("since", Array.ConvertAll(rows, static row => row.Max())),
+            ],
+            KeepLatest);
+    }
+
+    /// <summary>Erases all accounts that were removed at or before the given time.</summary>
+    public async Task EraseDueAsync(long before, CancellationToken cancellationToken)
+    {
+        while (await engine.ReadAsync(session => session.NumberAsync(FindDue, before), cancellationToken)
+            .ConfigureAwait(false) is { } account)
+        {
+            await EraseAsync(account, before, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Erases accounts that are marked as <see cref="Erasing"/>.</summary>
+    public async Task EraseAsync(ImmutableArray<long> accounts, CancellationToken cancellationToken)
+    {
+        foreach (var account in accounts)
+        {
+            await EraseAsync(account, Erasing, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task EraseAsync(long account, long before, CancellationToken cancellationToken)
+    {
+        while (await engine.ChangeAsync(
+            session => EraseBatchAsync(session, account, before), static _ => default, cancellationToken)
+            .ConfigureAwait(false))
+        {
+        }
+    }
+
+    /// <returns>True if rows may be left.</returns>
+    private async ValueTask<bool> EraseBatchAsync(ISqlSession session, long account, long before)
+    {
+        if (await session.RunAsync(
+            "UPDATE account SET removed = $3 WHERE id = $1 AND removed <= $2", account, before, Erasing)
+            .ConfigureAwait(false) == 0)
+        {
+            // It was restored meanwhile, or another node has finished it.
+            return false;
+        }
+
+        // Waits for a commit to this mailbox that is under way, and holds later ones back.
+        _ = await session.NumbersAsync("SELECT id FROM folder WHERE mailbox = $1 ORDER BY id FOR UPDATE", account)
+            .ConfigureAwait(false);
+        var room = BatchRows;
+        foreach (var table in OwnedTables.OfMailbox)
+        {
+            room -= table == OwnedTables.Messages
+                ? await DeleteMessagesAsync(session, account, room).ConfigureAwait(false)
+                : await session.RunAsync(table.DeleteBatch, account, room).ConfigureAwait(false);
+            if (room <= 0)
+            {
+                return true;
+            }
+        }
+
+        _ = await session.RunAsync("DELETE FROM account WHERE id = $1", account).ConfigureAwait(false);
+        return false;
+    }
+
+    /// <summary>Leaves the bodies to the sweeper: they may be shared, or a session may be sending one.</summary>
+    private async ValueTask<int> DeleteMessagesAsync(ISqlSession session, long mailbox, int limit)
+    {
+        var bodies = await session.NumbersAsync(s_deleteMessages, mailbox, limit).ConfigureAwait(false);
+        if (bodies.Length < limit)
+        {
+            bodies = bodies.AddRange(
+                await session.NumbersAsync(s_deleteMessages, -mailbox, limit - bodies.Length).ConfigureAwait(false));
+        }
+
+        var now = time.GetUtcNow().ToUnixTimeMilliseconds();
+        await MarkUnreferencedAsync(session, bodies.Select(body => (body, now))).ConfigureAwait(false);
+        return bodies.Length;
+    }
+}

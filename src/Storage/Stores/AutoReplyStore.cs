@@ -1,0 +1,84 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
+{
+    /// <summary>
+    /// Senders remembered of a mailbox: when there are more, whoever was answered first may be again.
+    /// </summary>
+    private const int SendersMost = 1000;
+
+    private const string Set =
+        "INSERT INTO auto_reply (mailbox, subject, text, starts, ends) SELECT id, $2, $3, $4, $5 FROM mailbox "
+        + "WHERE id = $1 ON CONFLICT (mailbox) DO UPDATE SET subject = excluded.subject, text = excluded.text, "
+        + "starts = excluded.starts, ends = excluded.ends";
+
+    // Before the sender is noted, so that two nodes at work on one mailbox lock its rows in the same order.
+    private const string Forget =
+        "DELETE FROM auto_replied WHERE mailbox = $1 AND (at < $2 OR at < coalesce((SELECT r.at FROM auto_replied r "
+        + "WHERE r.mailbox = $1 ORDER BY r.at DESC LIMIT 1 OFFSET $3), $2))";
+
+    private const string Take =
+        "INSERT INTO auto_replied (mailbox, sender, at) SELECT id, $2, $3 FROM mailbox WHERE id = $1 "
+        + "ON CONFLICT (mailbox, sender) DO NOTHING";
+
+    private static readonly long s_always = DateTimeOffset.MinValue.ToUnixTimeMilliseconds();
+
+    public ValueTask<AutoReply?> FindAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            async session => await session.ListAsync(
+                "SELECT subject, text, starts, ends FROM auto_reply WHERE mailbox = $1",
+                static row => new AutoReply(
+                    row.Text(0), row.Text(1), Time(row.Number(2), s_always), Time(row.Number(3), SpoolText.Never)),
+                mailbox.Value).ConfigureAwait(false) is [var found] ? found : null,
+            cancellationToken);
+
+    public ValueTask<ImmutableArray<MailboxId>> ListMailboxesAsync(
+        DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(
+                "SELECT mailbox FROM auto_reply WHERE ends > $1 ORDER BY mailbox LIMIT $2",
+                static row => new MailboxId(row.Number(0)), now.ToUnixTimeMilliseconds(), (long)limit),
+            cancellationToken);
+
+    public Task<bool> SetAsync(MailboxId mailbox, AutoReply? reply, CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            async session =>
+            {
+                _ = await session.RunAsync("DELETE FROM auto_replied WHERE mailbox = $1", mailbox.Value)
+                    .ConfigureAwait(false);
+                if (reply is not null)
+                {
+                    return await session.RunAsync(
+                        Set, mailbox.Value, SpoolText.Storable(reply.Subject), SpoolText.Storable(reply.Text),
+                        reply.From?.ToUnixTimeMilliseconds() ?? s_always,
+                        SpoolText.Due(reply.Until)).ConfigureAwait(false) == 1;
+                }
+
+                _ = await session.RunAsync("DELETE FROM auto_reply WHERE mailbox = $1", mailbox.Value)
+                    .ConfigureAwait(false);
+                return !(await session.ListAsync(
+                    "SELECT id FROM mailbox WHERE id = $1", static row => row.Number(0), mailbox.Value)
+                    .ConfigureAwait(false)).IsEmpty;
+            },
+            cancellationToken);
+
+    public Task<bool> TryTakeTurnAsync(
+        MailboxId mailbox, string sender, DateTimeOffset since, DateTimeOffset now,
+        CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            async session =>
+            {
+                _ = await session.RunAsync(
+                    Forget, mailbox.Value, since.ToUnixTimeMilliseconds(), SendersMost - 2L).ConfigureAwait(false);
+                return await session.RunAsync(Take, mailbox.Value, sender, now.ToUnixTimeMilliseconds())
+                    .ConfigureAwait(false) == 1;
+            },
+            cancellationToken);
+
+    private static DateTimeOffset? Time(long milliseconds, long unlimited) =>
+        milliseconds == unlimited ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+}

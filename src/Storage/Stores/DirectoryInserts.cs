@@ -1,0 +1,137 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+
+namespace MailCluster.Storage.Stores;
+
+internal readonly record struct NewAccount(
+    string LocalPart, ScramKeys? Keys = null, string? ForeignHash = null, bool Suspended = false);
+
+/// <summary>
+/// Adds domains, accounts and aliases inside a change of the directory. The caller has checked that the names are free.
+/// </summary>
+internal static class DirectoryInserts
+{
+    /// <summary>Rows per statement, so that each statement of a large import ends within the command timeout.</summary>
+    public const int BatchRows = 2000;
+
+    /// <summary>Adds the domain with its postmaster, and the tenant if it is new.</summary>
+    public static async ValueTask<DomainRecord> InsertDomainAsync(
+        this ISqlSession session, string tenant, string domain, DateTimeOffset now)
+    {
+        if (await session.NumberAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(tenant))
+            .ConfigureAwait(false) is not { } tenantId)
+        {
+            tenantId = await session.InsertTenantAsync(tenant).ConfigureAwait(false);
+        }
+
+        var id = await TakeIdsAsync(session, "domain", 1).ConfigureAwait(false);
+        _ = await session.RunAsync(
+            "INSERT INTO domain (id, tenant, name, folded) VALUES ($1, $2, $3, $4)", id, tenantId, domain,
+            Folded.Domain(domain)).ConfigureAwait(false);
+        var added = new DomainRecord(new DomainId(id), new TenantId(tenantId), domain);
+        await session.InsertAccountsAsync(added, [new(ImportPlan.Postmaster)], now).ConfigureAwait(false);
+        return added;
+    }
+
+    /// <returns>The tenant's id.</returns>
+    public static async ValueTask<long> InsertTenantAsync(this ISqlSession session, string name)
+    {
+        var id = await TakeIdsAsync(session, "tenant", 1).ConfigureAwait(false);
+        _ = await session.RunAsync(
+            "INSERT INTO tenant (id, name, folded) VALUES ($1, $2, $3)", id, name, Folded.Tenant(name))
+            .ConfigureAwait(false);
+        return id;
+    }
+
+    /// <summary>Adds the accounts with their mailboxes.</summary>
+    public static async ValueTask InsertAccountsAsync(
+        this ISqlSession session, DomainRecord domain, IEnumerable<NewAccount> accounts, DateTimeOffset now)
+    {
+        foreach (var batch in accounts.Chunk(BatchRows))
+        {
+            var first = await TakeIdsAsync(session, "account", batch.Length).ConfigureAwait(false);
+            long[] ids = [.. Enumerable.Range(0, batch.Length).Select(index => first + index)];
+            await session.InsertAsync(
+                "account",
+                [
+                    new("id", ids),
+                    Column("tenant", batch, _ => domain.Tenant.Value),
+                    Column("domain", batch, _ => domain.Id.Value),
+                    Column("local_part", batch, static account => account.LocalPart),
+                    Column("folded", batch, static account => Folded.LocalPart(account.LocalPart)),
+                    Column("salt", batch, static account => account.Keys?.Salt.ToArray()),
+                    Column("iterations", batch, static account => account.Keys?.Iterations),
+                    Column("stored_key", batch, static account => account.Keys?.StoredKey.ToArray()),
+                    Column("server_key", batch, static account => account.Keys?.ServerKey.ToArray()),
+                    Column("foreign_hash", batch, static account => account.ForeignHash),
+                    Column("suspended", batch, static account => account.Suspended),
+                ]).ConfigureAwait(false);
+            await InsertMailboxesAsync(session, domain.Tenant, ids, now).ConfigureAwait(false);
+        }
+    }
+
+    public static async ValueTask InsertAliasesAsync(
+        this ISqlSession session, DomainId domain,
+        IEnumerable<(string LocalPart, ImmutableArray<string> Targets)> aliases)
+    {
+        foreach (var batch in aliases.Chunk(BatchRows))
+        {
+            await session.InsertAsync(
+                "alias",
+                [
+                    Column("domain", batch, _ => domain.Value),
+                    Column("folded", batch, static alias => Folded.LocalPart(alias.LocalPart)),
+                    Column("local_part", batch, static alias => alias.LocalPart),
+                ]).ConfigureAwait(false);
+            var targets = batch.SelectMany(static alias => alias.Targets.Select(
+                (target, position) => (Folded: Folded.LocalPart(alias.LocalPart), Position: position, Target: target)));
+            foreach (var rows in targets.Chunk(BatchRows))
+            {
+                await session.InsertAsync(
+                    "alias_target",
+                    [
+                        Column("domain", rows, _ => domain.Value),
+                        Column("folded", rows, static row => row.Folded),
+                        Column("position", rows, static row => row.Position),
+                        Column("target", rows, static row => row.Target),
+                    ]).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private static async ValueTask InsertMailboxesAsync(
+        ISqlSession session, TenantId tenant, long[] ids, DateTimeOffset now)
+    {
+        // The time in seconds, as RFC 9051 §2.3.1.1 suggests, or one more than the last value.
+        var uidValidity = (await session.NumberAsync(
+            "UPDATE id_block SET next = CASE WHEN next > $1 THEN next ELSE $1 END + 1 WHERE kind = 'uidvalidity' "
+            + "RETURNING next - 1",
+            now.ToUnixTimeSeconds()).ConfigureAwait(false))!.Value;
+        await session.InsertAsync(
+            "mailbox",
+            [
+                new("id", ids),
+                Column("tenant", ids, _ => tenant.Value),
+                Column("next_uidvalidity", ids, _ => uidValidity + 1),
+            ]).ConfigureAwait(false);
+        await session.InsertAsync(
+            "folder",
+            [
+                new("mailbox", ids),
+                Column("id", ids, static _ => FolderId.Inbox.Value),
+                Column("name", ids, static _ => "INBOX"),
+                Column("uidvalidity", ids, _ => uidValidity),
+            ]).ConfigureAwait(false);
+    }
+
+    /// <returns>The first of <paramref name="count"/> consecutive ids.</returns>
+    private static async ValueTask<long> TakeIdsAsync(ISqlSession session, string kind, long count) =>
+        (await session.NumberAsync(
+            "UPDATE id_block SET next = next + $2 WHERE kind = $1 RETURNING next - $2", kind, count)
+            .ConfigureAwait(false))!.Value;
+
+    private static SqlColumn Column<TRow, TValue>(string name, TRow[] rows, Converter<TRow, TValue> value) =>
+        new(name, Array.ConvertAll(rows, value));
+}

@@ -1,0 +1,121 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>Queries of tenants, domains, accounts and aliases. Names may be given in any case.</summary>
+internal static class DirectoryReads
+{
+    private const string Domains = "SELECT id, tenant, name FROM domain ";
+
+    // An account counts as suspended while its tenant is.
+    private const string Accounts =
+        "SELECT a.id, a.tenant, a.domain, a.local_part, d.name, a.salt, a.iterations, a.stored_key, a.server_key, "
+        + "CAST(a.suspended OR t.is_suspended <> 0 AS integer), a.credential_version, a.foreign_hash, a.app_passwords "
+        + "FROM domain d JOIN account a ON a.domain = d.id JOIN tenant t ON t.id = a.tenant WHERE d.folded = $1 ";
+
+    // A query of aliases is AliasesStart, a condition on the alias l, and AliasesEnd. It gives one row per target.
+    private const string AliasesStart =
+        "SELECT l.domain, l.local_part, l.name, t.target FROM (SELECT l.domain, l.folded, l.local_part, d.name "
+        + "FROM domain d JOIN alias l ON l.domain = d.id WHERE d.folded = $1 AND ";
+
+    private const string AliasesEnd =
+        ") l LEFT JOIN alias_target t ON t.domain = l.domain AND t.folded = l.folded ORDER BY l.folded, t.position";
+
+    public static ValueTask<TenantRecord?> FindTenantAsync(this ISqlSession session, TenantId tenant) =>
+        session.FindAsync(
+            "SELECT name FROM tenant WHERE id = $1", row => new TenantRecord(tenant, row.Text(0)), tenant.Value);
+
+    public static ValueTask<DomainRecord?> FindDomainAsync(this ISqlSession session, string domain) =>
+        session.FindAsync(Domains + "WHERE folded = $1", Domain, Folded.Domain(domain));
+
+    public static ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
+        this ISqlSession session, string after, int limit) =>
+        session.ListAsync(Domains + "WHERE folded > $1 ORDER BY folded LIMIT $2", Domain, Folded.Domain(after), limit);
+
+    public static ValueTask<AccountRecord?> FindAccountAsync(
+        this ISqlSession session, string localPart, string domain) =>
+        session.FindAsync(Accounts + "AND a.folded = $2", Account, Folded.Domain(domain), Folded.LocalPart(localPart));
+
+    public static ValueTask<ImmutableArray<AccountRecord>> ListAccountsAsync(
+        this ISqlSession session, string domain, string after, int limit) =>
+        session.ListAsync(
+            Accounts + "AND a.folded > $2 ORDER BY a.folded LIMIT $3", Account, Folded.Domain(domain),
+            Folded.LocalPart(after), limit);
+
+    public static async ValueTask<AliasRecord?> FindAliasAsync(
+        this ISqlSession session, string localPart, string domain) =>
+        await AliasesAsync(
+            session, AliasesStart + "l.folded = $2" + AliasesEnd, Folded.Domain(domain), Folded.LocalPart(localPart))
+            .ConfigureAwait(false) is [var found] ? found : null;
+
+    public static ValueTask<ImmutableArray<AliasRecord>> ListAliasesAsync(
+        this ISqlSession session, string domain, string after, int limit) =>
+        AliasesAsync(
+            session, AliasesStart + "l.folded > $2 ORDER BY l.folded LIMIT $3" + AliasesEnd, Folded.Domain(domain),
+            Folded.LocalPart(after), limit);
+
+    /// <summary>Returns those of the folded local parts that a user or an alias of the domain has.</summary>
+    public static async ValueTask<HashSet<string>> TakenNamesAsync(
+        this ISqlSession session, DomainId domain, string[] folded) =>
+    [
+        .. await session.ListAsync(
+            "SELECT folded FROM account WHERE domain = $1 AND folded = ANY ($2) "
+            + "UNION ALL SELECT folded FROM alias WHERE domain = $1 AND folded = ANY ($2)",
+            static row => row.Text(0), domain.Value, folded).ConfigureAwait(false),
+    ];
+
+    public static async ValueTask<bool> IsTakenAsync(this ISqlSession session, DomainId domain, string localPart) =>
+        (await session.TakenNamesAsync(domain, [Folded.LocalPart(localPart)]).ConfigureAwait(false)).Count > 0;
+
+    /// <summary>Returns how many more users the tenant may have.</summary>
+    public static async ValueTask<long> UsersLeftAsync(this ISqlSession session, TenantId tenant) =>
+        await session.NumberAsync(TenantSql.UsersLeft, tenant.Value).ConfigureAwait(false) ?? long.MaxValue;
+
+    private static DomainRecord Domain(ISqlRow row) =>
+        new(new DomainId(row.Number(0)), new TenantId(row.Number(1)), row.Text(2));
+
+    private static AccountRecord Account(ISqlRow row)
+    {
+        // An account with only app passwords has a salt but no keys.
+        var keys = row.IsNull(7) ? null
+            : new ScramKeys(Bytes(row, 5), (int)row.Number(6), Bytes(row, 7), Bytes(row, 8));
+        return new AccountRecord(
+            new AccountId(row.Number(0)),
+            new TenantId(row.Number(1)),
+            new DomainId(row.Number(2)),
+            row.Text(3),
+            row.Text(4),
+            keys,
+            row.Number(9) != 0,
+            row.Number(10))
+        {
+            ForeignHash = row.IsNull(11) ? null : row.Text(11),
+            AppPasswords = row.IsNull(12)
+                ? [] : SavedAppPasswords.Read(row.Text(12), Bytes(row, 5), (int)row.Number(6)),
+        };
+    }
+
+    private static async ValueTask<ImmutableArray<AliasRecord>> AliasesAsync(
+        ISqlSession session, string sql, params object[] values)
+    {
+        var rows = await session.ListAsync(
+            sql,
+            static row => (
+                Alias: (Domain: row.Number(0), LocalPart: row.Text(1), DomainName: row.Text(2)),
+                Target: row.IsNull(3) ? null : row.Text(3)),
+            values).ConfigureAwait(false);
+        return
+        [
+            .. rows.GroupBy(static row => row.Alias, static row => row.Target).Select(static alias => new AliasRecord(
+                new DomainId(alias.Key.Domain), alias.Key.LocalPart, alias.Key.DomainName,
+                [.. alias.OfType<string>()])),
+        ];
+    }
+
+    private static ImmutableArray<byte> Bytes(ISqlRow row, int column) =>
+        ImmutableCollectionsMarshal.AsImmutableArray(row.Octets(column));
+}

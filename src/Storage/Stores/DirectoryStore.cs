@@ -1,0 +1,184 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Storage.Stores;
+
+internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, TimeProvider time) : IDirectoryStore
+{
+    private const string SetKeys =
+        "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = NULL";
+
+    public event Action<string> Changed
+    {
+        add => engine.DirectoryChanged += value;
+        remove => engine.DirectoryChanged -= value;
+    }
+
+    public ValueTask<TenantRecord?> FindTenantAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.FindTenantAsync(tenant), cancellationToken);
+
+    public ValueTask<DomainRecord?> FindDomainAsync(string domain, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.FindDomainAsync(domain), cancellationToken);
+
+    public ValueTask<AccountRecord?> FindAccountAsync(
+        string localPart, string domain, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.FindAccountAsync(localPart, domain), cancellationToken);
+
+    public ValueTask<AliasRecord?> FindAliasAsync(
+        string localPart, string domain, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.FindAliasAsync(localPart, domain), cancellationToken);
+
+    public ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
+        string? after, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.ListDomainsAsync(after ?? "", limit), cancellationToken);
+
+    public ValueTask<ImmutableArray<AccountRecord>> ListAccountsAsync(
+        string domain, string? after, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.ListAccountsAsync(domain, after ?? "", limit), cancellationToken);
+
+    public ValueTask<ImmutableArray<AliasRecord>> ListAliasesAsync(
+        string domain, string? after, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.ListAliasesAsync(domain, after ?? "", limit), cancellationToken);
+
+    public ValueTask<MailboxTotals?> TotalsAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.FindAsync(MailboxSql.Totals, MailboxSql.ReadTotals, mailbox.Value), cancellationToken);
+
+    public Task<DirectoryChange> AddDomainAsync(string tenant, string domain, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(domain),
+            async session =>
+            {
+                if (await session.FindDomainAsync(domain).ConfigureAwait(false) is not null)
+                {
+                    return DirectoryChange.AlreadyExists;
+                }
+
+                _ = await session.InsertDomainAsync(tenant, domain, time.GetUtcNow()).ConfigureAwait(false);
+                return DirectoryChange.Done;
+            },
+            cancellationToken);
+
+    public Task<DirectoryChange> RemoveDomainAsync(
+        string domain, bool withUsers, CancellationToken cancellationToken) =>
+        removed.RemoveDomainAsync(domain, withUsers, cancellationToken);
+
+    public Task<int> AddAccountsAsync(
+        string domain, ImmutableArray<(string LocalPart, ScramKeys? Keys)> accounts,
+        CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            session => AddAccountsAsync(session, domain, accounts),
+            added => new ChangeNotice(added > 0 ? domain : null), cancellationToken);
+
+    public Task<DirectoryChange> SetKeysAsync(
+        string localPart, string domain, ScramKeys keys, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(domain),
+            async session => await session.FindAccountAsync(localPart, domain).ConfigureAwait(false) switch
+            {
+                null => DirectoryChange.NotFound,
+                var found when !SavedAppPasswords.Fits(found, keys) => DirectoryChange.Conflict,
+                var found => await session.ChangeRowAsync(
+                    SetKeys + ", credential_version = credential_version + 1 WHERE id = $5",
+                    [.. Values(keys), found.Id.Value]).ConfigureAwait(false),
+            },
+            cancellationToken);
+
+    public Task<DirectoryChange> CompleteKeysAsync(
+        AccountRecord account, ScramKeys keys, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(account.DomainName),
+            session => session.ChangeRowAsync(
+                SetKeys + " WHERE id = $5 AND credential_version = $6",
+                [.. Values(keys), account.Id.Value, account.CredentialVersion]),
+            cancellationToken);
+
+    public Task<DirectoryChange> SetSuspendedAsync(
+        string localPart, string domain, bool suspended, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(domain),
+            session => session.ChangeRowAsync(
+                "UPDATE account SET suspended = $1, credential_version = credential_version + 1 WHERE folded = $2 "
+                + "AND domain = (SELECT id FROM domain WHERE folded = $3)",
+                suspended, Folded.LocalPart(localPart), Folded.Domain(domain)),
+            cancellationToken);
+
+    public Task<DirectoryChange> RemoveAccountAsync(
+        string localPart, string domain, CancellationToken cancellationToken) =>
+        removed.RemoveAccountAsync(localPart, domain, cancellationToken);
+
+    public Task<DirectoryChange> AddAliasAsync(
+        string localPart, string domain, ImmutableArray<string> targets, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(domain),
+            async session =>
+            {
+                if (await session.FindDomainAsync(domain).ConfigureAwait(false) is not { } found)
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                if (targets.Any(target => IsSameAddress(target, localPart, domain)))
+                {
+                    return DirectoryChange.Conflict;
+                }
+
+                if (await session.IsTakenAsync(found.Id, localPart).ConfigureAwait(false))
+                {
+                    return DirectoryChange.AlreadyExists;
+                }
+
+                await session.InsertAliasesAsync(found.Id, [(localPart, targets)]).ConfigureAwait(false);
+                return DirectoryChange.Done;
+            },
+            cancellationToken);
+
+    public Task<DirectoryChange> RemoveAliasAsync(
+        string localPart, string domain, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(domain),
+            async session =>
+            {
+                const string OfAlias = " WHERE domain = (SELECT id FROM domain WHERE folded = $1) AND folded = $2";
+                object[] name = [Folded.Domain(domain), Folded.LocalPart(localPart)];
+                _ = await session.RunAsync("DELETE FROM alias_target" + OfAlias, name).ConfigureAwait(false);
+                return await session.ChangeRowAsync("DELETE FROM alias" + OfAlias, name).ConfigureAwait(false);
+            },
+            cancellationToken);
+
+    private static object[] Values(ScramKeys keys) =>
+        [keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray()];
+
+    private static bool IsSameAddress(string address, string localPart, string domain)
+    {
+        var at = address.LastIndexOf('@');
+        return at > 0 && Folded.LocalPart(address[..at]) == Folded.LocalPart(localPart)
+            && DomainName.ToAscii(address[(at + 1)..]) == DomainName.ToAscii(Folded.Domain(domain));
+    }
+
+    /// <summary>Skips names that are taken, and stops at the tenant's limit of users.</summary>
+    private async ValueTask<int> AddAccountsAsync(
+        ISqlSession session, string domain, ImmutableArray<(string LocalPart, ScramKeys? Keys)> accounts)
+    {
+        if (await session.FindDomainAsync(domain).ConfigureAwait(false) is not { } found)
+        {
+            return 0;
+        }
+
+        var left = await session.UsersLeftAsync(found.Tenant).ConfigureAwait(false);
+        var taken = await session.TakenNamesAsync(
+            found.Id, [.. accounts.Select(static account => Folded.LocalPart(account.LocalPart))])
+            .ConfigureAwait(false);
+        NewAccount[] added =
+        [
+            .. accounts.Where(account => taken.Add(Folded.LocalPart(account.LocalPart)))
+                .Take((int)Math.Clamp(left, 0, int.MaxValue))
+                .Select(static account => new NewAccount(account.LocalPart, account.Keys)),
+        ];
+        await session.InsertAccountsAsync(found, added, time.GetUtcNow()).ConfigureAwait(false);
+        return added.Length;
+    }
+}

@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>A row of either engine. Columns count from 0.</summary>
+internal interface ISqlRow
+{
+    bool IsNull(int column);
+
+    long Number(int column);
+
+    string Text(int column);
+
+    byte[] Octets(int column);
+}
+
+/// <summary>One column of a bulk insert.</summary>
+/// <param name="Values">One value per row, in an array of a type that <see cref="ISqlSession"/> accepts.</param>
+internal readonly record struct SqlColumn(string Name, Array Values);
+
+/// <summary>
+/// Runs statements that are written once for both engines. It is not meant for the commit path.
+/// </summary>
+/// <remarks>
+/// Parameters are $1, $2 and so on. A value is a long, int, bool, string, byte[] or null. Sums must be cast to bigint.
+/// Two PostgreSQL forms are translated for SQLite: <c>= ANY ($1)</c>, which takes a long[] or a string[], and
+/// <c>FOR UPDATE</c>, which SQLite does not need because it has a single writer.
+/// </remarks>
+internal interface ISqlSession
+{
+    /// <returns>The number of rows that were changed.</returns>
+    ValueTask<int> RunAsync(string sql, params object?[] values);
+
+    ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object?[] values);
+
+    /// <summary>Inserts many rows. PostgreSQL gets them as arrays in a single statement.</summary>
+    /// <param name="onConflict">An ON CONFLICT clause, if the rows may exist.</param>
+    ValueTask InsertAsync(string table, SqlColumn[] columns, string onConflict = "");
+}
+
+internal static class SqlSessionExtensions
+{
+    /// <summary>Returns the first row, or null if there is none.</summary>
+    public static async ValueTask<T?> FindAsync<T>(
+        this ISqlSession session, string sql, Func<ISqlRow, T> read, params object?[] values)
+        where T : class =>
+        await session.ListAsync(sql, read, values).ConfigureAwait(false) is [var first, ..] ? first : null;
+
+    /// <summary>Returns the first column of the first row, or null if there is no row or the value is NULL.</summary>
+    public static async ValueTask<long?> NumberAsync(this ISqlSession session, string sql, params object?[] values) =>
+        await session.ListAsync(sql, static row => row.NumberOrNull(0), values).ConfigureAwait(false)
+            is [var first, ..] ? first : null;
+
+    public static ValueTask<ImmutableArray<long>> NumbersAsync(
+        this ISqlSession session, string sql, params object?[] values) =>
+        session.ListAsync(sql, static row => row.Number(0), values);
+
+    public static long? NumberOrNull(this ISqlRow row, int column) => row.IsNull(column) ? null : row.Number(column);
+
+    public static DateTimeOffset Time(this ISqlRow row, int column) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(row.Number(column));
+}

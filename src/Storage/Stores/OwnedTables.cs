@@ -1,0 +1,74 @@
+namespace MailCluster.Storage.Stores;
+
+/// <summary>A table whose rows belong to a mailbox.</summary>
+/// <param name="Key">
+/// The column that follows <paramref name="Owner"/> in an index. Rows are erased in batches, in its order.
+/// </param>
+/// <param name="Owner">The column with the id of the mailbox, which is also the id of its account.</param>
+internal sealed record MailboxTable(string Name, string Key, string Owner = "mailbox")
+{
+    /// <summary>Deletes the first $2 rows of mailbox $1, and any further rows with the same key as the last.</summary>
+    /// <remarks>The lower bound makes PostgreSQL use the index even if most of the table is this mailbox.</remarks>
+    public string DeleteBatch { get; } =
+        $"DELETE FROM {Name} WHERE {Owner} = $1 AND {Key} BETWEEN "
+        + $"(SELECT {Key} FROM {Name} WHERE {Owner} = $1 ORDER BY {Key} LIMIT 1) AND (SELECT max({Key}) FROM "
+        + $"(SELECT {Key} FROM {Name} WHERE {Owner} = $1 ORDER BY {Key} LIMIT $2) batch)";
+}
+
+/// <summary>A table whose rows belong to a domain, which its column "domain" names.</summary>
+/// <param name="Key">The column that tells the domain's entries apart.</param>
+/// <param name="IsByName">The domain is named in ASCII form, not by its id.</param>
+internal sealed record DomainTable(string Name, string Key, bool IsByName = false);
+
+/// <summary>
+/// Lists the tables that belong to a mailbox or to a domain. Removal, restore and erasure work from these lists, so a
+/// new table needs only a line here. A test compares the lists with the schema of both engines.
+/// </summary>
+internal static class OwnedTables
+{
+    /// <summary>Holds a mailbox's removed messages too, under the negative id.</summary>
+    public static readonly MailboxTable Messages = new("message", "number");
+
+    /// <summary>These rows stay in place while their user is removed, and are deleted when it is erased.</summary>
+    /// <remarks>They are erased in this order. A commit is refused once its folder is gone.</remarks>
+    public static readonly IReadOnlyList<MailboxTable> OfMailbox =
+    [
+        Messages,
+        new("indexed_text", "body"),
+        new("tombstone", "modseq"),
+        new("import_mark", "source"),
+        new("foreign_unique_id", "unique_id"),
+        new("subscription", "name"),
+        new("keyword", "id"),
+        new("auto_replied", "sender"),
+        new("auto_reply", "mailbox"),
+        new("sent_recipients", "hour", Owner: "account"),
+        new("unfinished_copy", "mailbox"),
+        new("folder", "id"),
+        new("mailbox", "id", Owner: "id"),
+    ];
+
+    public static readonly IReadOnlyList<DomainTable> OfDomain =
+    [
+        new("alias_target", "folded"),
+        new("alias", "folded"),
+        new("signing_key", "selector", IsByName: true),
+    ];
+
+    /// <summary>Tables that have a column for a mailbox or a domain, but do not go with it.</summary>
+    public static readonly IReadOnlyList<string> Independent =
+    [
+        // The account is what is removed, restored and erased; its row goes last.
+        "account",
+
+        // Queued mail is delivered or bounced by the spool.
+        "spool",
+
+        // Past traffic stays in the sums of its tenant.
+        "traffic",
+
+        // These describe remote domains.
+        "domain_trouble",
+        "sts_policy",
+    ];
+}

@@ -1,0 +1,121 @@
+using System.Diagnostics;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
+
+namespace MailCluster.Storage.Stores;
+
+/// <param name="usage">Caches the sizes of mailboxes. Null if other nodes write to the database too.</param>
+internal sealed class QuotaStore(ISqlEngine engine, UsageBook? usage = null) : IQuotaStore
+{
+    private const string TenantColumns = "t.storage_octets, t.warning_percent, t.retention_days";
+    private const string DomainColumns = "d.storage_octets, d.warning_percent, d.retention_days";
+    private const string AccountColumns = "a.storage_octets, a.warning_percent, a.retention_days";
+
+    private const string FindTenant = $"SELECT t.name, {TenantColumns} FROM tenant t WHERE t.folded = $1";
+
+    private const string FindDomain =
+        $"SELECT d.name, {TenantColumns}, {DomainColumns} FROM domain d JOIN tenant t ON t.id = d.tenant "
+        + "WHERE d.folded = $1";
+
+    private const string FindAccount =
+        $"SELECT a.local_part || '@' || d.name, {TenantColumns}, {DomainColumns}, {AccountColumns}, a.id, "
+        + "t.id, t.total_octets FROM account a JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant ";
+
+    private const string SetLimits = " SET storage_octets = $1, warning_percent = $2, retention_days = $3 WHERE ";
+
+    public event Action Changed
+    {
+        add => engine.LimitsChanged += value;
+        remove => engine.LimitsChanged -= value;
+    }
+
+    public ValueTask<LimitLevels?> FindAsync(LimitTarget target, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => FindAsync(session, target), cancellationToken);
+
+    public Task<DirectoryChange> ChangeAsync(
+        LimitTarget target, Func<MailboxLimits, MailboxLimits> change, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(null, Limits: true),
+            async session =>
+            {
+                if (await FindAsync(session, target).ConfigureAwait(false) is not { } found)
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                var (sql, key, limits) = target switch
+                {
+                    LimitTarget.Tenant tenant =>
+                        ($"UPDATE tenant{SetLimits}folded = $4", Folded.Tenant(tenant.Name), found.Tenant),
+                    LimitTarget.Domain domain =>
+                        ($"UPDATE domain{SetLimits}folded = $4", Folded.Domain(domain.Name), found.Domain),
+                    _ => ($"UPDATE account{SetLimits}id = $4", (object)found.Id!.Value.Value, found.Mailbox),
+                };
+                limits = change(limits);
+                return await session.ChangeRowAsync(
+                    sql, limits.StorageOctets, limits.WarningPercent, limits.RetentionDays, key).ConfigureAwait(false);
+            },
+            cancellationToken);
+
+    public ValueTask<long> UsedOctetsAsync(MailboxId mailbox, CancellationToken cancellationToken)
+    {
+        var version = 0L;
+        return usage is not null && usage.TryGet(mailbox.Value, out var octets, out version)
+            ? ValueTask.FromResult(octets)
+            : ReadUsedOctetsAsync(mailbox.Value, version, cancellationToken);
+    }
+
+    public async ValueTask<long> UsedByTenantAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(session => session.NumberAsync(TenantSql.UsedOctets, tenant.Value), cancellationToken)
+            .ConfigureAwait(false) ?? 0;
+
+    public ValueTask<RetentionPage> ListRetentionAsync(
+        MailboxId after, int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => RetentionReads.ListAsync(session, after, presetDays, now, limit), cancellationToken);
+
+    public ValueTask<int?> ShortestRetentionAsync(CancellationToken cancellationToken) =>
+        engine.ReadAsync(RetentionReads.ShortestAsync, cancellationToken);
+
+    public ValueTask<ExpiredMessages> ListExpiredAsync(
+        MailboxId mailbox, DateTimeOffset before, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => RetentionReads.ListExpiredAsync(session, mailbox, before, limit), cancellationToken);
+
+    /// <summary>Each query selects the target's name, then the limits of each level from the tenant down.</summary>
+    private static ValueTask<LimitLevels?> FindAsync(ISqlSession session, LimitTarget target) => target switch
+    {
+        LimitTarget.Tenant tenant => session.FindAsync(FindTenant, TenantLevels, Folded.Tenant(tenant.Name)),
+        LimitTarget.Domain domain => session.FindAsync(FindDomain, DomainLevels, Folded.Domain(domain.Name)),
+        LimitTarget.Account account => session.FindAsync(
+            FindAccount + "WHERE d.folded = $1 AND a.folded = $2", AccountLevels, Folded.Domain(account.DomainName),
+            Folded.LocalPart(account.LocalPart)),
+        LimitTarget.Mailbox mailbox =>
+            session.FindAsync(FindAccount + "WHERE a.id = $1", AccountLevels, mailbox.Id.Value),
+        _ => throw new UnreachableException(),
+    };
+
+    private static LimitLevels TenantLevels(ISqlRow row) =>
+        new(row.Text(0), Limits(row, 1), MailboxLimits.Inherited, MailboxLimits.Inherited, null);
+
+    private static LimitLevels DomainLevels(ISqlRow row) =>
+        new(row.Text(0), Limits(row, 1), Limits(row, 4), MailboxLimits.Inherited, null);
+
+    private static LimitLevels AccountLevels(ISqlRow row) => new(
+        row.Text(0), Limits(row, 1), Limits(row, 4), Limits(row, 7), new MailboxId(row.Number(10)),
+        row.IsNull(12) ? null : new TenantTotal(new TenantId(row.Number(11)), row.Number(12)));
+
+    private static MailboxLimits Limits(ISqlRow row, int first) =>
+        new(row.NumberOrNull(first), (int?)row.NumberOrNull(first + 1), (int?)row.NumberOrNull(first + 2));
+
+    private async ValueTask<long> ReadUsedOctetsAsync(long mailbox, long version, CancellationToken cancellationToken)
+    {
+        var octets = await engine.ReadAsync(
+            session => session.NumberAsync(
+                "SELECT CAST(sum(octets) AS bigint) FROM folder WHERE mailbox = $1", mailbox),
+            cancellationToken).ConfigureAwait(false) ?? 0;
+        usage?.Put(mailbox, octets, version);
+        return octets;
+    }
+}

@@ -1,0 +1,95 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>
+/// App passwords as JSON in the row of their account: one read gives all that a login needs. Their salt and iterations
+/// are the row's.
+/// </summary>
+internal static class SavedAppPasswords
+{
+    public static ImmutableArray<AppPassword> Read(string json, ImmutableArray<byte> salt, int iterations) =>
+    [
+        .. Parse(json).Select(saved => new AppPassword(
+            saved.Number, saved.Name, new ScramKeys(salt, iterations, [.. saved.StoredKey], [.. saved.ServerKey]),
+            DateTimeOffset.FromUnixTimeMilliseconds(saved.Created),
+            saved.LastUsed is { } used ? DateTimeOffset.FromUnixTimeMilliseconds(used) : null)),
+    ];
+
+    /// <summary>Null for none, as the column has it.</summary>
+    public static string? Write(ImmutableArray<AppPassword> passwords) => passwords.IsEmpty ? null
+        : JsonSerializer.Serialize(
+            [
+                .. passwords.Select(password => new SavedAppPassword(
+                    password.Number, password.Name, [.. password.Keys.StoredKey], [.. password.Keys.ServerKey],
+                    password.Created.ToUnixTimeMilliseconds(), password.LastUsed?.ToUnixTimeMilliseconds())),
+            ],
+            SavedAppPasswordsJson.Default.ListSavedAppPassword);
+
+    /// <summary>Keys of the account's own password must have what its app passwords have.</summary>
+    public static bool Fits(AccountRecord account, ScramKeys keys) =>
+        account.AppPasswords.IsEmpty || HaveSameSalt(account.AppPasswords[0].Keys, keys);
+
+    /// <summary>Those of the account with one more, or why not.</summary>
+    public static DirectoryChange Add(AccountRecord account, AppPassword added, out ImmutableArray<AppPassword> all)
+    {
+        all = account.AppPasswords;
+        if (all.Length >= AppPassword.CountMax
+            || !Fits(account, added.Keys) || (account.Keys is { } own && !HaveSameSalt(own, added.Keys)))
+        {
+            return DirectoryChange.Conflict;
+        }
+
+        if (all.Any(there => HasName(there, added.Name)))
+        {
+            return DirectoryChange.AlreadyExists;
+        }
+
+        // The version rises with every password that is added, so no number comes again.
+        all = all.Add(added with { Number = checked((int)account.CredentialVersion) });
+        return DirectoryChange.Done;
+    }
+
+    public static DirectoryChange Remove(AccountRecord account, string name, out ImmutableArray<AppPassword> left)
+    {
+        left = account.AppPasswords.RemoveAll(there => HasName(there, name));
+        return left.Length == account.AppPasswords.Length ? DirectoryChange.NotFound : DirectoryChange.Done;
+    }
+
+    /// <summary>Null: that password is gone.</summary>
+    public static string? WithUse(string json, int number, DateTimeOffset now)
+    {
+        var saved = Parse(json);
+        var index = saved.FindIndex(password => password.Number == number);
+        if (index < 0)
+        {
+            return null;
+        }
+
+        saved[index] = saved[index] with { LastUsed = now.ToUnixTimeMilliseconds() };
+        return JsonSerializer.Serialize(saved, SavedAppPasswordsJson.Default.ListSavedAppPassword);
+    }
+
+    private static List<SavedAppPassword> Parse(string json) =>
+        JsonSerializer.Deserialize(json, SavedAppPasswordsJson.Default.ListSavedAppPassword) ?? [];
+
+    private static bool HasName(AppPassword password, string name) =>
+        password.Name.Equals(name, StringComparison.OrdinalIgnoreCase);
+
+    private static bool HaveSameSalt(ScramKeys left, ScramKeys right) =>
+        left.Iterations == right.Iterations && left.Salt.AsSpan().SequenceEqual(right.Salt.AsSpan());
+}
+
+/// <param name="Created">Milliseconds since 1970-01-01 UTC, as everywhere in the store.</param>
+internal sealed record SavedAppPassword(
+    int Number, string Name, byte[] StoredKey, byte[] ServerKey, long Created, long? LastUsed);
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(List<SavedAppPassword>))]
+internal sealed partial class SavedAppPasswordsJson : JsonSerializerContext;

@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>Changes are the directory's: all nodes hear of them, and forget what they hold.</summary>
+internal sealed class SigningKeyStore(ISqlEngine engine) : ISigningKeyStore
+{
+    private const int KeysPerDomain = 16;
+
+    private const string List =
+        "SELECT domain, selector, algorithm, private_key, made, is_active FROM signing_key WHERE domain = $1 "
+        + "ORDER BY made DESC, selector LIMIT $2";
+
+    private const string Add =
+        "INSERT INTO signing_key (domain, selector, algorithm, private_key, made, is_active) "
+        + "VALUES ($1, $2, $3, $4, $5, $6)";
+
+    public ValueTask<ImmutableArray<SigningKey>> ListAsync(string domain, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => ListAsync(session, DomainName.ToAscii(domain)), cancellationToken);
+
+    public Task<DirectoryChange> AddAsync(SigningKey key, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            async session =>
+            {
+                var domain = DomainName.ToAscii(key.Domain);
+                var keys = await ListAsync(session, domain).ConfigureAwait(false);
+                if (keys.Any(there => there.Selector == Selector(key.Selector)))
+                {
+                    return DirectoryChange.AlreadyExists;
+                }
+
+                if (keys.Length >= KeysPerDomain)
+                {
+                    return DirectoryChange.Conflict;
+                }
+
+                _ = await session.RunAsync(
+                    Add, domain, Selector(key.Selector), key.Algorithm, key.PrivateKey.ToArray(),
+                    key.Made.ToUnixTimeMilliseconds(), key.IsActive ? 1L : 0L).ConfigureAwait(false);
+                return DirectoryChange.Done;
+            },
+            cancellationToken);
+
+    public Task<DirectoryChange> SetActiveAsync(
+        string domain, string selector, bool isActive, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            "UPDATE signing_key SET is_active = $3 WHERE domain = $1 AND selector = $2", cancellationToken,
+            DomainName.ToAscii(domain), Selector(selector), isActive ? 1L : 0L);
+
+    public Task<DirectoryChange> RemoveAsync(string domain, string selector, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            "DELETE FROM signing_key WHERE domain = $1 AND selector = $2", cancellationToken,
+            DomainName.ToAscii(domain), Selector(selector));
+
+    private static ValueTask<ImmutableArray<SigningKey>> ListAsync(ISqlSession session, string domain) =>
+        session.ListAsync(
+            List,
+            static row => new SigningKey(
+                row.Text(0), row.Text(1), row.Text(2), row.Octets(3),
+                DateTimeOffset.FromUnixTimeMilliseconds(row.Number(4)), row.Number(5) != 0),
+            domain, (long)KeysPerDomain);
+
+    // It is a part of a name in the DNS, which has no case (RFC 4343 §3).
+    private static string Selector(string selector) => DomainName.Fold(selector);
+
+    private Task<DirectoryChange> ChangeAsync(
+        string sql, CancellationToken cancellationToken, params object[] values) =>
+        engine.ChangeAsync(session => session.ChangeRowAsync(sql, values), cancellationToken);
+}

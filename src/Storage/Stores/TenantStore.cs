@@ -1,0 +1,142 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <param name="awaitIndexWrites">
+/// A statement that waits for the writes to the index of tenant $1; null where the engine has only one writer.
+/// </param>
+internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = null) : ITenantStore
+{
+    public async ValueTask<TenantState?> FindAsync(string name, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(session => FindAsync(session, name), cancellationToken).ConfigureAwait(false);
+
+    public async ValueTask<DmarcAction> DmarcActionOfAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(
+            session => session.ListAsync(TenantSql.Dmarc, static row => (DmarcAction)row.Number(0), tenant.Value),
+            cancellationToken).ConfigureAwait(false) is [var action]
+            ? action
+            : DmarcAction.Junk;
+
+    public async ValueTask<bool> HasSearchIndexAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(
+            session => session.ListAsync(TenantSql.SearchIndex, static row => row.Number(0) != 0, mailbox.Value),
+            cancellationToken).ConfigureAwait(false) is not [false];
+
+    public async Task ForgetWordsAsync(TenantId tenant, CancellationToken cancellationToken)
+    {
+        if (awaitIndexWrites is not null)
+        {
+            _ = await engine.WriteAsync(session => session.RunAsync(awaitIndexWrites, tenant.Value), cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        await new TextIndexPurge(engine).RunAsync(tenant, cancellationToken).ConfigureAwait(false);
+    }
+
+    public ValueTask<ImmutableArray<TenantState>> ListAsync(
+        string? after, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(TenantSql.List, State, Folded.Tenant(after ?? ""), (long)limit),
+            cancellationToken);
+
+    public Task<DirectoryChange> AddAsync(string name, TenantTerms terms, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            async session =>
+            {
+                if (await FindAsync(session, name).ConfigureAwait(false) is not null)
+                {
+                    return DirectoryChange.AlreadyExists;
+                }
+
+                _ = await session.InsertTenantAsync(name).ConfigureAwait(false);
+                await SetAsync(session, name, terms).ConfigureAwait(false);
+                return DirectoryChange.Done;
+            },
+            cancellationToken);
+
+    public Task<DirectoryChange> ChangeAsync(
+        string name, Func<TenantTerms, TenantTerms> change, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            async session =>
+            {
+                if (await FindAsync(session, name).ConfigureAwait(false) is not { } found)
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                await SetAsync(session, name, change(found.Terms)).ConfigureAwait(false);
+                return DirectoryChange.Done;
+            },
+            cancellationToken);
+
+    public Task<DirectoryChange> RemoveAsync(string name, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            async session =>
+            {
+                if (await FindAsync(session, name).ConfigureAwait(false) is not { } found)
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                if (found.Domains > 0)
+                {
+                    return DirectoryChange.Conflict;
+                }
+
+                _ = await session.RunAsync(TenantSql.Remove, found.Id.Value).ConfigureAwait(false);
+                return DirectoryChange.Done;
+            },
+            cancellationToken);
+
+    public ValueTask<ImmutableArray<string>> ListDomainsAsync(
+        TenantId tenant, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(TenantSql.ListDomains, row => row.Text(0), tenant.Value, (long)limit),
+            cancellationToken);
+
+    public ValueTask<ImmutableArray<UsageRow>> ListUsageAsync(
+        UsageScope scope, string? after, int month, int limit, CancellationToken cancellationToken)
+    {
+        after ??= "";
+        return scope switch
+        {
+            UsageScope.Tenants => ListAsync(TenantSql.UsageOfTenants, Folded.Tenant(after)),
+            UsageScope.DomainsOf tenant =>
+                ListAsync(TenantSql.UsageOfDomains, Folded.Domain(after), Folded.Tenant(tenant.Tenant)),
+            UsageScope.UsersOf domain =>
+                ListAsync(TenantSql.UsageOfUsers, Folded.LocalPart(after), Folded.Domain(domain.Domain)),
+            _ => throw new UnreachableException(),
+        };
+
+        ValueTask<ImmutableArray<UsageRow>> ListAsync(string sql, params string[] names) => engine.ReadAsync(
+            session => session.ListAsync(sql, Usage, [(long)month, (long)limit, .. names]), cancellationToken);
+    }
+
+    private static async ValueTask<TenantState?> FindAsync(ISqlSession session, string name) =>
+        await session.ListAsync(TenantSql.Find, State, Folded.Tenant(name)).ConfigureAwait(false) is [var found]
+            ? found
+            : null;
+
+    private static async ValueTask SetAsync(ISqlSession session, string name, TenantTerms terms) =>
+        _ = await session.RunAsync(
+            TenantSql.Set, terms.IsSuspended ? 1L : 0L, terms.TotalOctets ?? -1, (long)(terms.UsersMax ?? -1),
+            (long)terms.Dmarc, terms.HasSearchIndex ? 1L : 0L, Folded.Tenant(name)).ConfigureAwait(false);
+
+    private static TenantState State(ISqlRow row) => new(
+        new TenantId(row.Number(0)),
+        row.Text(1),
+        new TenantTerms(
+            row.Number(2) != 0,
+            row.Number(3) is >= 0 and var octets ? octets : null,
+            row.Number(4) is >= 0 and var users ? (int)users : null,
+            (DmarcAction)row.Number(5),
+            row.Number(6) != 0),
+        row.Number(7));
+
+    private static UsageRow Usage(ISqlRow row) => new(
+        row.Text(0), row.Number(1), row.Number(2), row.Number(3),
+        new MailTraffic(row.Number(4), row.Number(5), row.Number(6), row.Number(7)));
+}

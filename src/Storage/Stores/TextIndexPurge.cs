@@ -1,0 +1,138 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>
+/// Removes the index of tenants who have turned it off, in small writes. No progress is stored: the rows that are left
+/// show what is still to do, so any node can finish what another began.
+/// </summary>
+internal sealed class TextIndexPurge(ISqlEngine engine)
+{
+    /// <summary>Tenants, mailboxes or messages that one statement looks at.</summary>
+    internal const int PageRows = 1000;
+
+    private const long TextsPerWrite = 256;
+
+    private const string TenantsWithoutIndex =
+        "SELECT id, id FROM tenant WHERE search_index = 0 AND id > $1 ORDER BY id LIMIT $2";
+
+    // The second column is null where the mailbox has nothing in the index. min() is one look into the primary key.
+    private const string Mailboxes =
+        "SELECT a.id, (SELECT min(body) FROM indexed_text WHERE mailbox = a.id) FROM account a "
+        + "WHERE a.tenant = $3 AND a.id > $1 ORDER BY a.id LIMIT $2";
+
+    private const string FirstText = "SELECT body FROM indexed_text WHERE mailbox = $1 ORDER BY body LIMIT 1";
+
+    private const string ForgetTexts =
+        "DELETE FROM indexed_text WHERE mailbox = $1 "
+        + "AND body IN (SELECT body FROM indexed_text WHERE mailbox = $1 ORDER BY body LIMIT $2)";
+
+    // Signatures are what nodes that are not updated yet keep in place of the index.
+    private const string IsSignature = "kind IN (6, 9, 12)";
+
+    // The second column is null where the message has no signature.
+    private const string Messages =
+        $"SELECT m.number, (SELECT max(kind) FROM message_cache WHERE body = m.body AND {IsSignature}) FROM message m "
+        + "WHERE m.mailbox = $3 AND m.number > $1 ORDER BY m.number LIMIT $2";
+
+    private const string ForgetSignatures =
+        $"DELETE FROM message_cache WHERE {IsSignature} "
+        + "AND body IN (SELECT body FROM message WHERE mailbox = $1 AND number BETWEEN $2 AND $3)";
+
+    /// <summary>The tenants that the last complete sweep has purged.</summary>
+    private ImmutableHashSet<long> _swept = [];
+
+    /// <summary>Also for the tenant's removed users.</summary>
+    public Task RunAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        PurgeAsync(tenant.Value, withSignatures: true, cancellationToken);
+
+    /// <summary>
+    /// Finishes the purges that were interrupted. With nothing to do it writes nothing: it reads the list of tenants,
+    /// and the list of mailboxes of those without an index.
+    /// </summary>
+    public async Task SweepAsync(CancellationToken cancellationToken)
+    {
+        var swept = ImmutableHashSet.CreateBuilder<long>();
+        await foreach (var tenants in PagesAsync(TenantsWithoutIndex, [], cancellationToken).ConfigureAwait(false))
+        {
+            foreach (var (tenant, _) in tenants)
+            {
+                // Finding signatures takes a look at every message, so a node does it once for each tenant.
+                await PurgeAsync(tenant, !_swept.Contains(tenant), cancellationToken).ConfigureAwait(false);
+                swept.Add(tenant);
+            }
+        }
+
+        _swept = swept.ToImmutable();
+    }
+
+    private async Task PurgeAsync(long tenant, bool withSignatures, CancellationToken stop)
+    {
+        // Removed users stand under the tenant's negative number, and removed messages under the mailbox's.
+        foreach (var number in (long[])[tenant, -tenant])
+        {
+            await foreach (var mailboxes in PagesAsync(Mailboxes, [number], stop).ConfigureAwait(false))
+            {
+                foreach (var (mailbox, hasTexts) in mailboxes)
+                {
+                    for (var isMore = hasTexts; isMore;)
+                    {
+                        isMore = await engine.WriteAsync(session => ForgetSomeTextsAsync(session, mailbox), stop)
+                            .ConfigureAwait(false);
+                    }
+
+                    if (withSignatures)
+                    {
+                        await ForgetSignaturesAsync(mailbox, stop).ConfigureAwait(false);
+                        await ForgetSignaturesAsync(-mailbox, stop).ConfigureAwait(false);
+                    }
+                }
+            }
+        }
+    }
+
+    /// <summary>True: rows are left. Deleting none does not tell: another node may have taken the same.</summary>
+    private static async ValueTask<bool> ForgetSomeTextsAsync(ISqlSession session, long mailbox)
+    {
+        _ = await session.RunAsync(ForgetTexts, mailbox, TextsPerWrite).ConfigureAwait(false);
+        return await session.ListAsync(FirstText, static row => row.Number(0), mailbox).ConfigureAwait(false) is [_];
+    }
+
+    private async Task ForgetSignaturesAsync(long mailbox, CancellationToken stop)
+    {
+        await foreach (var messages in PagesAsync(Messages, [mailbox], stop).ConfigureAwait(false))
+        {
+            if (messages.Any(static message => message.HasRows))
+            {
+                _ = await engine.WriteAsync(
+                    session => session.RunAsync(ForgetSignatures, mailbox, messages[0].Key, messages[^1].Key), stop)
+                    .ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <param name="sql">
+    /// Lists at most $2 keys after the key $1, each with a second column that is null where there is nothing to remove.
+    /// </param>
+    /// <param name="values">From $3 on.</param>
+    private async IAsyncEnumerable<ImmutableArray<(long Key, bool HasRows)>> PagesAsync(
+        string sql, object[] values, [EnumeratorCancellation] CancellationToken stop)
+    {
+        for (var after = 0L; ;)
+        {
+            object[] all = [after, (long)PageRows, .. values];
+            var page = await engine.ReadAsync(
+                session => session.ListAsync(sql, static row => (Key: row.Number(0), !row.IsNull(1)), all), stop)
+                .ConfigureAwait(false);
+            yield return page;
+            if (page.Length < PageRows)
+            {
+                yield break;
+            }
+
+            after = page[^1].Key;
+        }
+    }
+}

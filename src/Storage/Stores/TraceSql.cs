@@ -1,0 +1,59 @@
+namespace MailCluster.Storage.Stores;
+
+/// <summary>
+/// Statements of the message trace that both engines understand. SQLite numbers $1, $2, … in the order in which they
+/// first appear.
+/// </summary>
+internal static class TraceSql
+{
+    /// <summary>Blocks that one transaction removes: some megabytes.</summary>
+    public const int BlocksPerTrim = 128;
+
+    public const string WriteBlock =
+        "INSERT INTO trace_block (id, events, keys, octets) VALUES ($1, $2, $3, $4) "
+        + "ON CONFLICT (id) DO UPDATE SET events = excluded.events, keys = excluded.keys, octets = excluded.octets";
+
+    /// <summary>Month, mailbox, then the four counts to be added.</summary>
+    public const string AddTraffic =
+        "INSERT INTO traffic (month, tenant, domain, mailbox, received, received_octets, fetched, fetched_octets) "
+        + "SELECT $1, a.tenant, a.domain, a.id, $2, $3, $4, $5 FROM account a WHERE a.id = $6 "
+        + "ON CONFLICT (month, tenant, domain, mailbox) DO UPDATE SET received = traffic.received + excluded.received, "
+        + "received_octets = traffic.received_octets + excluded.received_octets, "
+        + "fetched = traffic.fetched + excluded.fetched, "
+        + "fetched_octets = traffic.fetched_octets + excluded.fetched_octets";
+
+    public const string ListKeys =
+        "SELECT id, events, keys FROM trace_block WHERE id >= $1 AND id < $2 ORDER BY id DESC LIMIT $3";
+
+    public const string ReadBlock = "SELECT id, events, keys, octets FROM trace_block WHERE id = $1";
+
+    /// <summary>The newest block behind which there are events enough; none: 0.</summary>
+    public const string FindSurplus =
+        "SELECT coalesce(max(id), 0) FROM (SELECT id, sum(events) OVER (ORDER BY id DESC) AS total FROM trace_block) b "
+        + "WHERE total > $1";
+
+    public const string Trim =
+        "DELETE FROM trace_block WHERE id IN (SELECT id FROM trace_block WHERE id < $1 ORDER BY id LIMIT $2)";
+
+    public const string TrimTraffic = "DELETE FROM traffic WHERE month < $1";
+
+    public const string FindBody = "SELECT octets FROM body WHERE id = $1";
+
+    public const string FindCopies =
+        "SELECT mailbox, internal_date FROM message WHERE body = $1 AND removed IS NULL ORDER BY mailbox LIMIT 1000";
+
+    /// <summary>Removed messages are kept for a while and refer to their body until then.</summary>
+    public const string FindUnreferenced =
+        "SELECT since FROM (SELECT since FROM unreferenced WHERE body = $1 UNION ALL "
+        + "SELECT removed FROM message WHERE body = $1 AND removed IS NOT NULL) gone ORDER BY since DESC LIMIT 1";
+
+    /// <summary>Traffic is kept for two years: what was charged for can be looked up.</summary>
+    private const int MonthsKept = 24;
+
+    /// <summary>The first month whose traffic is kept, such as 202412.</summary>
+    public static long FirstMonth(DateTimeOffset now)
+    {
+        var first = now.AddMonths(-MonthsKept);
+        return (first.Year * 100L) + first.Month;
+    }
+}

@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <param name="spooled">Rows of the spool that belong to a message.</param>
+internal sealed class TraceStore(
+    ISqlEngine engine, Func<BodyId, CancellationToken, ValueTask<ImmutableArray<SpoolRow>>> spooled) : ITraceStore
+{
+    public async Task WriteAsync(
+        ImmutableArray<TraceBlock> blocks, int month, ImmutableArray<KeyValuePair<long, MailTraffic>> traffic,
+        CancellationToken cancellationToken)
+    {
+        _ = await engine.WriteAsync(
+            async session =>
+            {
+                foreach (var block in blocks)
+                {
+                    _ = await WriteAsync(session, block).ConfigureAwait(false);
+                }
+
+                foreach (var (mailbox, more) in traffic)
+                {
+                    _ = await session.RunAsync(
+                        TraceSql.AddTraffic, (long)month, more.Received, more.ReceivedOctets, more.Fetched,
+                        more.FetchedOctets, mailbox).ConfigureAwait(false);
+                }
+
+                return true;
+            },
+            cancellationToken).ConfigureAwait(false);
+    }
+
+    public ValueTask<ImmutableArray<TraceBlockKeys>> ListAsync(
+        long from, long before, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(
+                TraceSql.ListKeys, row => new TraceBlockKeys(row.Number(0), (int)row.Number(1), row.Octets(2)), from,
+                before, (long)limit),
+            cancellationToken);
+
+    public ValueTask<ImmutableArray<TraceBlock>> ReadAsync(
+        ImmutableArray<long> ids, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            async session =>
+            {
+                var blocks = ImmutableArray.CreateBuilder<TraceBlock>(ids.Length);
+                foreach (var id in ids)
+                {
+                    blocks.AddRange(await session.ListAsync(
+                        TraceSql.ReadBlock,
+                        row => new TraceBlock(row.Number(0), (int)row.Number(1), row.Octets(2), row.Octets(3)), id)
+                        .ConfigureAwait(false));
+                }
+
+                return blocks.ToImmutable();
+            },
+            cancellationToken);
+
+    public Task<bool> TrimAsync(long before, long eventsMax, CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            async session =>
+            {
+                var surplus = await session.ListAsync(TraceSql.FindSurplus, row => row.Number(0), eventsMax)
+                    .ConfigureAwait(false);
+                _ = await session.RunAsync(TraceSql.TrimTraffic, TraceSql.FirstMonth(TracePacking.StartOf(before)))
+                    .ConfigureAwait(false);
+                before = Math.Max(before, surplus[0] + 1);
+                var blocks = await session.RunAsync(TraceSql.Trim, before, (long)TraceSql.BlocksPerTrim)
+                    .ConfigureAwait(false);
+                return blocks == TraceSql.BlocksPerTrim;
+            },
+            cancellationToken);
+
+    public async ValueTask<StoredMessage?> FindMessageAsync(BodyId message, CancellationToken cancellationToken)
+    {
+        var (octets, copies, unreferenced) = await engine.ReadAsync(
+            async session => (
+                await session.ListAsync(TraceSql.FindBody, row => row.Number(0), message.Value).ConfigureAwait(false),
+                await session.ListAsync(
+                    TraceSql.FindCopies, row => new StoredCopy(new MailboxId(row.Number(0)), Date(row.Number(1))),
+                    message.Value).ConfigureAwait(false),
+                await session.ListAsync(TraceSql.FindUnreferenced, row => Date(row.Number(0)), message.Value)
+                    .ConfigureAwait(false)),
+            cancellationToken).ConfigureAwait(false);
+        return octets is not [var size]
+            ? null
+            : new StoredMessage(
+                size, copies, await spooled(message, cancellationToken).ConfigureAwait(false),
+                copies.IsEmpty && unreferenced is [var since] ? since : null);
+    }
+
+    /// <summary>In a transaction of somebody else's.</summary>
+    public static ValueTask<int> WriteAsync(ISqlSession session, TraceBlock block) => session.RunAsync(
+        TraceSql.WriteBlock, block.Id, (long)block.Events, block.Keys.ToArray(), block.Octets.ToArray());
+
+    private static DateTimeOffset Date(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+}

@@ -1,0 +1,89 @@
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>Imports users and aliases inside one change of the directory: all of them, or none.</summary>
+internal static class UserImport
+{
+    private const string ListUsers =
+        $"SELECT folded, CAST({PasswordStore.HasNoPassword} AS integer) FROM account "
+        + "WHERE domain = $1 AND folded = ANY ($2)";
+
+    private const string SetPostmaster =
+        "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = $5, "
+        + "suspended = $6, credential_version = credential_version + 1 WHERE domain = $7 AND folded = $8";
+
+    public static async ValueTask<ImportResult> RunAsync(
+        ISqlSession session, DirectoryImport import, DateTimeOffset now)
+    {
+        var plan = new ImportPlan(import);
+        foreach (var domain in plan.Domains)
+        {
+            await ReadExistingAsync(session, domain).ConfigureAwait(false);
+        }
+
+        plan.UsersLeft = await session.NumberAsync(TenantSql.UsersLeftOfName, Folded.Tenant(plan.Tenant))
+            .ConfigureAwait(false) ?? long.MaxValue;
+        var result = plan.Judge();
+        if (result.Faults.IsEmpty && !import.IsDryRun)
+        {
+            var tenant = plan.Tenant;
+            foreach (var domain in plan.Domains)
+            {
+                await WriteAsync(session, domain, tenant, now).ConfigureAwait(false);
+            }
+        }
+
+        return result;
+    }
+
+    private static async ValueTask ReadExistingAsync(ISqlSession session, PlannedDomain domain)
+    {
+        domain.Record = await session.FindDomainAsync(domain.Name).ConfigureAwait(false)
+            ?? await session.FindDomainAsync(ImportPlan.OtherForm(domain.Name)).ConfigureAwait(false);
+        if (domain.Record is not { } existing)
+        {
+            return;
+        }
+
+        domain.Tenant = (await session.FindTenantAsync(existing.Tenant).ConfigureAwait(false))?.Name;
+        foreach (var names in domain.Names.Chunk(DirectoryInserts.BatchRows))
+        {
+            foreach (var (name, hasNoPassword) in await session.ListAsync(
+                ListUsers, static row => (row.Text(0), row.Number(1) != 0), existing.Id.Value, names)
+                .ConfigureAwait(false))
+            {
+                domain.AddExisting(name, hasNoPassword);
+            }
+
+            domain.Aliases.UnionWith(await session.ListAsync(
+                "SELECT folded FROM alias WHERE domain = $1 AND folded = ANY ($2)", static row => row.Text(0),
+                existing.Id.Value, names).ConfigureAwait(false));
+        }
+    }
+
+    private static async ValueTask WriteAsync(
+        ISqlSession session, PlannedDomain domain, string tenant, DateTimeOffset now)
+    {
+        var record = domain.Record ?? await session.InsertDomainAsync(tenant, domain.Name, now).ConfigureAwait(false);
+
+        // Only the postmaster can exist already: it came with the domain and has no password yet.
+        var users = domain.NewUsers.ToLookup(user => domain.Users.ContainsKey(Folded.LocalPart(user.LocalPart)));
+        foreach (var user in users[true])
+        {
+            _ = await session.RunAsync(
+                SetPostmaster, user.Keys?.Salt.ToArray(), user.Keys?.Iterations, user.Keys?.StoredKey.ToArray(),
+                user.Keys?.ServerKey.ToArray(), user.ForeignHash, user.Suspended, record.Id.Value,
+                ImportPlan.Postmaster).ConfigureAwait(false);
+        }
+
+        await session.InsertAccountsAsync(
+            record,
+            users[false].Select(
+                static user => new NewAccount(user.LocalPart, user.Keys, user.ForeignHash, user.Suspended)),
+            now).ConfigureAwait(false);
+        await session.InsertAliasesAsync(
+            record.Id, domain.NewAliases.Select(static alias => (alias.LocalPart, alias.Targets)))
+            .ConfigureAwait(false);
+    }
+}
