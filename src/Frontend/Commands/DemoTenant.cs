@@ -1,6 +1,5 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Frontend.Options;
-using MailCluster.Shared.Smtp;
 using MailCluster.Storage;
 using Spectre.Console;
 

@@ -6,7 +6,7 @@ namespace MailCluster.Frontend.Options;
 /// <summary>IMAP; one set of limits for all bindings, as for POP3.</summary>
 public sealed record ImapOptions(
     ImmutableArray<AccessBindingOptions> Bindings,
-    LoginType LoginType,
+    Shared.Sasl.LoginType LoginType,
     TimeSpan PreAuthenticatedConnectionTimeout,
     TimeSpan AuthenticatedConnectionTimeout,
     int MaxCommandSize)
@@ -42,7 +42,7 @@ public sealed record ImapOptions(
             reader.Sections("Bindings", "[]",
                 "The IMAP listeners. None by default; `serve --demo` opens imap 2143 and imaps 2993 (implicit TLS) on 127.0.0.1 and [::1].",
                 [], item => AccessBindingOptions.Read(item, "imap", 2143)),
-            reader.Choice("LoginType", LoginType.SecureLogin, "As for POP3."),
+            reader.Choice("LoginType", Shared.Sasl.LoginType.SecureLogin, "As for POP3."),
             reader.Duration(
                 "PreAuthenticatedConnectionTimeout", TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(1), day,
                 "Without a command before login; Exchange's default."),

@@ -32,7 +32,7 @@ public sealed record Pop3Options
 
     public ImmutableArray<string> AuthMechanisms { get; init; } = SmtpBindingOptions.PresetMechanisms;
 
-    public LoginType LoginType { get; init; } = LoginType.SecureLogin;
+    public Shared.Sasl.LoginType LoginType { get; init; } = Shared.Sasl.LoginType.SecureLogin;
 
     public TimeSpan PreAuthenticatedConnectionTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
@@ -68,7 +68,7 @@ public sealed record Pop3Options
             AuthMechanisms = reader.Words("AuthMechanisms", preset.AuthMechanisms, SaslMechanisms.Names,
                 "Offered in CAPA in this order, as far as they can be had (STANXPOP3-E0002), by bindings that have no list of their own; "
                     + "as for SMTP. USER and PASS are beside it."),
-            LoginType = reader.Choice("LoginType", LoginType.SecureLogin,
+            LoginType = reader.Choice("LoginType", Shared.Sasl.LoginType.SecureLogin,
                 "SecureLogin: no login without TLS; PlainTextAuthentication: without TLS only mechanisms that show no password; "
                     + "PlainTextLogin: anything. Passwords in the clear are nobody's wish, hence the default (and Exchange's)."),
             PreAuthenticatedConnectionTimeout = reader.Duration("PreAuthenticatedConnectionTimeout",

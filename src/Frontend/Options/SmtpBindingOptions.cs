@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
 using MailCluster.Shared.Sasl;
-using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Options;
 
@@ -18,7 +17,7 @@ public sealed record SmtpBindingOptions
 
     public required string Name { get; init; }
 
-    public required SmtpRole Role { get; init; }
+    public required Shared.Smtp.SmtpRole Role { get; init; }
 
     /// <summary>Limits count over all of them.</summary>
     public required ImmutableArray<IPEndPoint> Endpoints { get; init; }
@@ -95,7 +94,8 @@ public sealed record SmtpBindingOptions
     /// <summary>Filters that look at each message before it is accepted, asked in this order.</summary>
     public ImmutableArray<MilterOptions> Milters { get; init; } = [];
 
-    internal static SmtpBindingOptions Demo(string name, SmtpRole role, BindingTls tls, int port) => new()
+    internal static SmtpBindingOptions Demo(
+        string name, Shared.Smtp.SmtpRole role, BindingTls tls, int port) => new()
     {
         Name = name,
         Role = role,
@@ -103,14 +103,14 @@ public sealed record SmtpBindingOptions
         Tls = tls,
         RemoteIPRanges = [IPNetwork.Parse("0.0.0.0/0"), IPNetwork.Parse("::/0")],
         ConnectionTimeout = ConnectionTimeoutOf(role),
-        MessageRateLimit = role == SmtpRole.Relay ? null : 600,
+        MessageRateLimit = role == Shared.Smtp.SmtpRole.Relay ? null : 600,
         MessageRateSource = RateSourceOf(role),
     };
 
     internal static SmtpBindingOptions Read(OptionReader reader)
     {
         var name = reader.Text("Name", "smtp", "Names the listener in logs, metrics and the ready file; unique.");
-        var role = reader.Choice("Role", SmtpRole.Gateway,
+        var role = reader.Choice("Role", Shared.Smtp.SmtpRole.Gateway,
             "Gateway takes mail for our domains from anybody, Relay from hosts of our own, Submission from users who log in.");
         var preset = Demo(name, role, BindingTls.StartTls, 2525);
         var binding = preset with
@@ -241,13 +241,13 @@ public sealed record SmtpBindingOptions
         return binding;
     }
 
-    private static TimeSpan ConnectionTimeoutOf(SmtpRole role) =>
-        role == SmtpRole.Gateway ? FiveMinutes : TimeSpan.FromMinutes(10);
+    private static TimeSpan ConnectionTimeoutOf(Shared.Smtp.SmtpRole role) =>
+        role == Shared.Smtp.SmtpRole.Gateway ? FiveMinutes : TimeSpan.FromMinutes(10);
 
-    private static MessageRateSource RateSourceOf(SmtpRole role) => role switch
+    private static MessageRateSource RateSourceOf(Shared.Smtp.SmtpRole role) => role switch
     {
-        SmtpRole.Gateway => MessageRateSource.IPAddress,
-        SmtpRole.Submission => MessageRateSource.User,
+        Shared.Smtp.SmtpRole.Gateway => MessageRateSource.IPAddress,
+        Shared.Smtp.SmtpRole.Submission => MessageRateSource.User,
         _ => MessageRateSource.None,
     };
 }

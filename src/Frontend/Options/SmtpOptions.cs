@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Options;
 
@@ -13,9 +12,9 @@ public sealed record SmtpOptions(ImmutableArray<SmtpBindingOptions> Bindings)
         "The SMTP listeners. Without a file: gateway 2525, submission 2587 and submissions 2465 (implicit TLS) on 127.0.0.1 and [::1], "
             + "unprivileged and reachable by nobody else, so that a first start does no harm. A list that is given replaces all three.",
         [
-            SmtpBindingOptions.Demo("gateway", SmtpRole.Gateway, BindingTls.StartTls, 2525),
-            SmtpBindingOptions.Demo("submission", SmtpRole.Submission, BindingTls.StartTls, 2587),
-            SmtpBindingOptions.Demo("submissions", SmtpRole.Submission, BindingTls.Implicit, 2465),
+            SmtpBindingOptions.Demo("gateway", Shared.Smtp.SmtpRole.Gateway, BindingTls.StartTls, 2525),
+            SmtpBindingOptions.Demo("submission", Shared.Smtp.SmtpRole.Submission, BindingTls.StartTls, 2587),
+            SmtpBindingOptions.Demo("submissions", Shared.Smtp.SmtpRole.Submission, BindingTls.Implicit, 2465),
         ],
         SmtpBindingOptions.Read))
     {

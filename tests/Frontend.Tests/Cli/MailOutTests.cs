@@ -9,7 +9,6 @@ using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Remote;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
-using MailCluster.Shared.Smtp;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

@@ -52,7 +52,10 @@ public sealed class LinkContractTests : IDisposable
         },
         {
             "r", "080410021803",
-            new Actors.Cluster.Wire.Refusal { Reason = RefusalReason.Version, OldestWireVersion = 2, NewestWireVersion = 3 }
+            new Actors.Cluster.Wire.Refusal
+            {
+                Reason = RefusalReason.Version, OldestWireVersion = 2, NewestWireVersion = 3,
+            }
         },
         { "g", "080110ac02", new Goodbye { Reason = GoodbyeReason.Leaving, Session = 300 } },
     };

@@ -3,7 +3,6 @@ using MailCluster.Frontend.Edge.Clocks;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Shared;
-using MailCluster.Shared.Smtp;
 using MailCluster.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
@@ -99,6 +98,7 @@ public sealed class ConnectionTimerTests(RunningNode node) : IClassFixture<Runni
     public async Task An_error_is_held_back_for_the_interval_and_what_is_pipelined_waits()
     {
         var client = await ConnectAsync(SmtpRole.Gateway);
+        await client.SettleAsync();
         await client.SendAsync("NOOP\r\nFOO\r\nNOOP\r\n");
         Assert.Equal("250 2.0.0 OK\r\n", client.TakeText());
 

@@ -12,7 +12,6 @@ using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Shared;
-using MailCluster.Shared.Sasl;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

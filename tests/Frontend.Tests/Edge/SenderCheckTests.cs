@@ -8,7 +8,6 @@ using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Shared.Accounts;
-using MailCluster.Shared.Smtp;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

@@ -4,7 +4,6 @@ using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
-using MailCluster.Shared.Sasl;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
