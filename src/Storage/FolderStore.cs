@@ -98,6 +98,12 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         },
         cancellationToken);
 
+    public async ValueTask<bool> IsCurrentAsync(
+        MailboxId mailbox, FolderView view, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(session => HeadAsync(session, mailbox, view.Folder), cancellationToken)
+            .ConfigureAwait(false) is [var head]
+        && (head.Validity, head.Next, head.Highest) == (view.UidValidity, view.UidNext, view.HighestModSeq);
+
     public ValueTask<ImmutableArray<Uid>?> FindRemovedAsync(
         MailboxId mailbox, FolderId folder, ModSeq since, CancellationToken cancellationToken) =>
         engine.ReadAsync<ImmutableArray<Uid>?>(async session =>

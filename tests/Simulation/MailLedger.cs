@@ -9,7 +9,7 @@ namespace MailCluster.Simulation;
 
 /// <summary>
 /// What senders and readers were told and what the database took, compared at every commit and every answer: I1 (kept),
-/// I2 (once), I3 (one writer), I4 (numbers), I5 (nothing unmarked), I9 (nobody else's).
+/// I2 (once), I3 (one writer), I4 (numbers), I5 (nothing unmarked), I9 (nobody else's), I11 for POP3.
 /// </summary>
 internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
 {
@@ -70,38 +70,24 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
                 throw new InvariantBrokenException(
                     "POP3", $"QUIT of mailbox {mailbox.Value} was answered +OK and message {number.Value} is there.");
             }
-        }
-    }
 
-    /// <summary>The answer to a commit has reached who made it.</summary>
-    public void Heard(CommitUnit unit)
-    {
-        foreach (var insert in unit.Operations.OfType<StoreOperation.InsertMessage>())
-        {
-            if (_boxes[insert.Mailbox.Value].Given.TryGetValue(insert.Number.Value, out var row))
-            {
-                row.IsHeard = true;
-            }
+            _boxes[mailbox.Value].KnownRemoved.Add(number.Value);
         }
     }
 
     /// <summary>
-    /// Before a maildrop is opened: what has to be in it, as it was shown before or acknowledged when it went straight
-    /// into its mailbox. While its home has not heard of the commit, the message may be missing: who sent it may have
-    /// found it in the database before.
+    /// Returns what a maildrop that is opened now must reflect (I11): the messages that were shown before or
+    /// acknowledged without the spool, and the removals that were acknowledged.
     /// </summary>
-    public ImmutableArray<long> Expected(MailboxId mailbox)
+    public (ImmutableArray<long> Present, ImmutableArray<long> Removed) Expected(MailboxId mailbox)
     {
-        var home = shards(ShardId.Of(mailbox)).Owner;
-        return
-        [
-            .. _boxes[mailbox.Value].Present
-                .Where(row => row.Value.IsKnown && (row.Value.IsHeard || row.Value.Writer != home))
-                .Select(row => row.Key),
-        ];
+        var box = _boxes[mailbox.Value];
+        return ([.. box.Present.Where(row => row.Value.IsKnown).Select(row => row.Key)], [.. box.KnownRemoved]);
     }
 
-    public void OpenAnswered(MailboxId mailbox, ImmutableArray<long> expected, MaildropSnapshot snapshot)
+    public void OpenAnswered(
+        MailboxId mailbox, (ImmutableArray<long> Present, ImmutableArray<long> Removed) expected,
+        MaildropSnapshot snapshot)
     {
         var box = _boxes[mailbox.Value];
         events.Add($"answer open {mailbox.Value} {snapshot.Messages.Length}");
@@ -122,12 +108,17 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
             shown.Add(last);
         }
 
-        foreach (var number in expected)
+        if (shown.Overlaps(expected.Removed))
+        {
+            throw new InvariantBrokenException("I11", $"Mailbox {mailbox.Value} shows a message that was removed.");
+        }
+
+        foreach (var number in expected.Present)
         {
             if (!shown.Contains(number) && box.Present.ContainsKey(number))
             {
                 throw new InvariantBrokenException(
-                    "I1", $"Mailbox {mailbox.Value} does not show message {number}, which was there before.");
+                    "I11", $"Mailbox {mailbox.Value} does not show message {number}, which was there before.");
             }
         }
     }
@@ -141,11 +132,14 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
             {
                 case StoreOperation.InsertMessage insert:
                     CheckWriter(writer, unit, insert.Mailbox);
-                    Insert(insert, writer);
+                    Insert(insert);
                     break;
                 case StoreOperation.DeleteMessages delete:
                     CheckWriter(writer, unit, delete.Mailbox);
                     Delete(delete);
+                    break;
+                case StoreOperation.SetFlags set:
+                    CheckWriter(writer, unit, set.Mailbox);
                     break;
                 case StoreOperation.InsertSpool spooled:
                     Spool(spooled.Row);
@@ -226,7 +220,7 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         }
     }
 
-    private void Insert(StoreOperation.InsertMessage insert, NodePeer writer)
+    private void Insert(StoreOperation.InsertMessage insert)
     {
         var box = _boxes[insert.Mailbox.Value];
         var number = insert.Number.Value;
@@ -249,7 +243,7 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         }
 
         (box.LastNumber, box.ModSeq, box.LastUid) = (number, insert.ModSeq.Value, insert.Uid.Value);
-        var row = new Row(insert.Body.Value, writer);
+        var row = new Row(insert.Body.Value);
         box.Given.Add(number, row);
         box.Present.Add(number, row);
         Delivered++;
@@ -325,6 +319,9 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
 
         public HashSet<long> Marked { get; } = [];
 
+        /// <summary>Messages whose removal was acknowledged.</summary>
+        public HashSet<long> KnownRemoved { get; } = [];
+
         public long LastNumber { get; set; }
 
         public long ModSeq { get; set; }
@@ -332,16 +329,11 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         public uint LastUid { get; set; }
     }
 
-    private sealed class Row(long body, NodePeer writer)
+    private sealed class Row(long body)
     {
         public long Body => body;
 
-        public NodePeer Writer => writer;
-
         /// <summary>A client knows that it is there.</summary>
         public bool IsKnown { get; set; }
-
-        /// <summary>Its writer has heard of the commit.</summary>
-        public bool IsHeard { get; set; }
     }
 }

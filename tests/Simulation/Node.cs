@@ -3,6 +3,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
@@ -180,6 +181,8 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
 
     public Maildrops Maildrops { get; private set; } = null!;
 
+    public OpenFolders Folders { get; private set; } = null!;
+
     public SourceLimits Limits { get; private set; } = null!;
 
     public bool IsStarted { get; private set; }
@@ -199,6 +202,7 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
         var region = new MailboxRegion(
             shards, Store, Store.Committer, new MailboxOptions(), new MailboxMetrics(meters), log, null, Member.Homes);
         Maildrops = new Maildrops(region, asks, new MaildropLinkOptions(), new MaildropMetrics(meters));
+        Folders = new OpenFolders(new NodeFolderStore(Store, _world.Database.Rows), region, asks);
         var spool = new Spool(system, region, Store, SpoolPaces, new SpoolMetrics(meters), log, asks);
         Acceptor = new MessageAcceptor(
             region, spool, Store, new DeliveryOptions(), time, new DeliveryMetrics(meters), log, asks);

@@ -16,4 +16,7 @@ internal enum Planted
 
     /// <summary>The store takes a body twice: that of a message whose home did not answer, and the spool's.</summary>
     BodyTakenTwice,
+
+    /// <summary>An IMAP command relies on the owner's notifications instead of asking the store.</summary>
+    TrustedNotifications,
 }

@@ -61,11 +61,14 @@ internal static class SimulationRun
         Start(world.Plan.Senders, world.Clients.SendAsync);
         Start(world.Plan.Readers, world.Clients.ReadAsync);
         Start(world.Plan.Callers, world.Clients.CallAsync);
+        Start(2, world.FolderClients.WorkAsync);
+        Start(1, world.FolderClients.IdleAsync);
         await world.Faults.RunAsync(chance.Split());
         await world.Faults.HealAsync();
         await Task.WhenAll(clients);
         await world.WaitAsync(Settling);
         world.Mail.CheckEnd();
+        await world.FolderClients.CheckIdlersAsync();
         await world.Clients.CheckPermitsAsync(chance);
     }
 }

@@ -30,6 +30,7 @@ public sealed class SimulationTests
 
         Assert.True(summary.Totals["delivered"] > 20 * seeds && summary.Totals["spooled"] > 10 * seeds);
         Assert.True(summary.Totals["removed"] > 5 * seeds && summary.Totals["refused"] > 2 * seeds);
+        Assert.True(summary.Totals["folder reads"] > 20 * seeds && summary.Totals["flag changes"] > 2 * seeds);
     }
 
     [Fact]
@@ -45,6 +46,7 @@ public sealed class SimulationTests
     [InlineData("LeakedPermit", "I6")]
     [InlineData("SpoolClaimedTwice", "I2")]
     [InlineData("BodyTakenTwice", "I2")]
+    [InlineData("TrustedNotifications", "I11")]
     public void A_planted_bug_is_found(string name, string invariant)
     {
         var planted = Enum.Parse<Planted>(name);

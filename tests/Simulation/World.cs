@@ -37,7 +37,6 @@ internal sealed class World
         Permits = new PermitLedger(Events);
         Database = new MailDatabase(Scheduler, Tables, Chance.Split(), Committed, Break)
         {
-            Heard = Mail.Heard,
             HasNoFence = planted == Planted.NoFence,
             Rows = new MailRows
             {
@@ -58,6 +57,7 @@ internal sealed class World
 
         Network = new SimulatedNetwork(Scheduler, Chance.Between(1, 1_000_000));
         Clients = new Clients(this);
+        FolderClients = new FolderClients(this);
         Faults = new Faults(this);
     }
 
@@ -88,6 +88,8 @@ internal sealed class World
     public IMeterFactory Meters { get; } = new SilentMeters();
 
     public Clients Clients { get; }
+
+    public FolderClients FolderClients { get; }
 
     public Faults Faults { get; }
 

@@ -151,6 +151,10 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
             _mailbox.Add();
             Session.Changed(_effects);
         }
+        else if (what == "the next read fails")
+        {
+            _failsToRefresh = true;
+        }
         else if (what == "keep-alive")
         {
             Session.Changed(_effects, isKeepAlive: true);
@@ -252,6 +256,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
                 break;
             case ImapEffect.Refresh when _failsToRefresh:
                 _failsToRefresh = false;
+                Session.HasNews = _settings.ContainsKey("hears");
                 Session.Unavailable(_effects);
                 CarryOut();
                 break;

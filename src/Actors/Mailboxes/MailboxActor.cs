@@ -55,6 +55,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     /// <summary>On the committer's thread.</summary>
     public void Ended(CommitUnit unit, CommitOutcome outcome)
     {
+        _parts.News.Tell(_mailbox, MailboxNews.Committed);
         _self.Answer(new MailboxProtocol.CommitEnded(unit, outcome));
         _parts.Outstanding.End(_mailbox, unit);
     }
@@ -242,7 +243,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
                 Sender.Tell(new MailboxProtocol.Prepared(MailboxReadiness.Ready));
                 break;
             case MailboxProtocol.TakeSnapshot:
-                Sender.Tell(new MailboxProtocol.Snapshot(ledger.Snapshot()));
+                ledger.SendSnapshot(Sender);
                 break;
             case MailboxProtocol.Remove remove:
                 ledger.Remove(remove.Command, Sender, Now);
@@ -348,6 +349,11 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         {
             // Makes up for a quota warning lost in a crash. After a store failure the next write brings it.
             _ledger.WarnIfDue(Now);
+        }
+        else if (image.ModSeq != MailboxNews.Committed)
+        {
+            // Writes behind the failed one may have been committed without a notification.
+            _parts.News.Tell(_mailbox, image.ModSeq);
         }
 
         _isAfterFailure = false;

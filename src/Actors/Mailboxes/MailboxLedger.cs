@@ -31,7 +31,21 @@ internal sealed class MailboxLedger(
     /// </summary>
     public bool IsOutOfOrder => _pending.IsOutOfOrder;
 
-    public MaildropSnapshot Snapshot() => state.Snapshot();
+    /// <summary>
+    /// In a cluster, the node that forwarded a delivery may find it in the database and acknowledge it before this
+    /// node learns of the commit. The snapshot therefore waits for the deliveries that are pending now (I11).
+    /// </summary>
+    public void SendSnapshot(IActorRef reader)
+    {
+        if (home.Epoch != 0 && _pending.LastDelivery() is { } delivery)
+        {
+            (delivery.Readers ??= []).Add(reader);
+        }
+        else
+        {
+            reader.Answer(new MailboxProtocol.Snapshot(state.Snapshot()));
+        }
+    }
 
     public MaildropTotals Totals() => new(state.Count, state.Octets);
 
@@ -248,8 +262,11 @@ internal sealed class MailboxLedger(
             }
             else if (!TryAbandon(write))
             {
+                write.InterruptReaders();
                 return false;
             }
+
+            write.Readers?.ForEach(reader => reader.Answer(new MailboxProtocol.Snapshot(state.Snapshot())));
         }
 
         return true;

@@ -6,6 +6,12 @@ namespace MailCluster.Actors.Mailboxes;
 /// <summary>Who wants to know that a mailbox has changed. Told after each commit, on the mailbox's turn.</summary>
 internal sealed class MailboxNews
 {
+    /// <summary>
+    /// Sent in place of a MODSEQ on the committer's thread. A delivery can be acknowledged before the mailbox's actor
+    /// handles its commit, and views on this node must be out of date by then (I11).
+    /// </summary>
+    public static readonly ModSeq Committed = new(0);
+
     private readonly ConcurrentDictionary<MailboxId, Action<ModSeq>> _listeners = new();
 
     public void Add(MailboxId mailbox, Action<ModSeq> listener) =>

@@ -57,6 +57,8 @@ public sealed class MailboxRegion
 
     internal IShardHomes Homes => _parts.Homes;
 
+    internal TimeProvider Time => _parts.Time;
+
     /// <summary>For the shard actors, which start them.</summary>
     internal Props MailboxProps { get; }
 

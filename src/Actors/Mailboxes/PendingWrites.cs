@@ -22,6 +22,9 @@ internal sealed class PendingWrites
 
     public void Add(PendingWrite write) => _writes.Add(write);
 
+    /// <summary>Returns null if no delivery is pending.</summary>
+    public PendingWrite? LastDelivery() => _writes.FindLast(static write => write?.Event is MailboxEvent.MessageAdded);
+
     /// <summary>False: not one of this instance, or given up.</summary>
     public bool TryEnd(CommitUnit unit, CommitOutcome outcome)
     {
@@ -70,6 +73,7 @@ internal sealed class PendingWrites
         for (var i = _head; i < _writes.Count; i++)
         {
             _writes[i].Asker.Refuse(why);
+            _writes[i].InterruptReaders();
         }
 
         _writes.Clear();
@@ -117,4 +121,10 @@ internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActor
     public bool MayConflict { get; init; }
 
     public CommitOutcome? Outcome { get; set; }
+
+    /// <summary>Requests for a snapshot that wait until this write has ended.</summary>
+    public List<IActorRef>? Readers { get; set; }
+
+    /// <summary>Makes the readers repeat their requests, which then wait for the mailbox to be loaded again.</summary>
+    public void InterruptReaders() => Readers?.ForEach(static reader => reader.Refuse(AskFailure.Interrupted));
 }

@@ -25,4 +25,8 @@ public interface IFolderStore
     /// <summary>Null: it cannot be told any more what was removed, or the folder is gone: load it anew.</summary>
     ValueTask<FolderDelta?> ReadChangesAsync(
         MailboxId mailbox, FolderView since, CancellationToken cancellationToken);
+
+    /// <summary>Returns true only if the folder has not changed since the view was read.</summary>
+    ValueTask<bool> IsCurrentAsync(MailboxId mailbox, FolderView view, CancellationToken cancellationToken) =>
+        new(false);
 }

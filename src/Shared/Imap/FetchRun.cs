@@ -7,11 +7,11 @@ namespace MailCluster.Shared.Imap;
 /// Pipelined commands "UID FETCH n (BODY.PEEK[])" for one message each, as mbsync downloads a folder. They are
 /// answered together (RFC 9051 §5.5), so that their messages share reads and sends as those of one command do.
 /// </summary>
-/// <param name="Tags">One for each of <paramref name="Places"/>.</param>
-/// <param name="Places">In the view, ascending.</param>
+/// <param name="Tags">One for each of <paramref name="Uids"/>.</param>
+/// <param name="Uids">Ascending.</param>
 /// <param name="FollowingOctets">Octets of the commands behind the first, with their CRLFs.</param>
 internal sealed record FetchRun(
-    FetchPlan Plan, ImmutableArray<string> Tags, ImmutableArray<int> Places, int FollowingOctets)
+    FetchPlan Plan, ImmutableArray<string> Tags, ImmutableArray<Uid> Uids, int FollowingOctets)
 {
     private const int CommandsMost = 64;
 
@@ -43,7 +43,8 @@ internal sealed record FetchRun(
             rest = rest[(end + 2)..];
         }
 
-        return tags.Count < 2 ? null : new(plan, [.. tags], [.. places], following.Length - rest.Length);
+        return tags.Count < 2 ? null
+            : new(plan, [.. tags], [.. places.Select(each => view[each].Uid)], following.Length - rest.Length);
     }
 
     private static bool TryReadCommand(

@@ -39,4 +39,14 @@ internal delegate void ImapExecutor(ImapSession session, ref ImapArguments argum
 /// <param name="SendsFetch">Its own FETCH responses come before those that tell of changed flags.</param>
 internal sealed record ImapCommandSpec(
     string Verb, ImapStates States, ImapNews News, ImapExecutor Execute, ImapExecutor? UidExecute = null,
-    ImapNews NewsBeforeUid = ImapNews.All, bool SendsFetch = false);
+    ImapNews NewsBeforeUid = ImapNews.All, bool SendsFetch = false)
+{
+    /// <summary>
+    /// The command answers from the session's view, so the view is updated first even without "UID" (I11). STORE, COPY
+    /// and MOVE do not: their "*" must not reach a message that the client has not been told of.
+    /// </summary>
+    public bool ReadsView { get; init; }
+
+    /// <summary>The command's only result is the folder's changes, so it fails if they cannot be read (I11).</summary>
+    public bool Polls { get; init; }
+}

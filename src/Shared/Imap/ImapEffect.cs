@@ -108,7 +108,7 @@ public sealed record TlsStarted(ChannelBinding? Binding);
 public sealed record CompressionStarted;
 
 /// <param name="View">Null: the folder is not there any more.</param>
-/// <param name="IsExact">It has every acknowledged change; in a cluster the news of one may be on its way.</param>
+/// <param name="IsExact">It has every write that was acknowledged before the command began.</param>
 /// <param name="RecentFrom">No other session has been shown the messages from this UID on; null: none are new.</param>
 public sealed record OpenedFolder(FolderView? View, bool IsExact = false, Uid? RecentFrom = null);
 

@@ -11,6 +11,9 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
 
     public FolderView View { get; private set; } = view;
 
+    /// <summary>The folder as it was last read, without the removed messages that the view still has.</summary>
+    public FolderView Latest { get; private set; } = view;
+
     /// <summary>The view has messages that are gone, and a HIGHESTMODSEQ from before they went.</summary>
     public bool HasUntoldRemovals { get; private set; }
 
@@ -56,6 +59,7 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
             return;
         }
 
+        Latest = next;
         var difference = next.Since(View);
         if (news == ImapNews.All && difference.Removed.Count > 0)
         {

@@ -21,6 +21,9 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     private ImapCommandSpec? _row;
     private int _errorsInARow;
 
+    /// <summary>The selected folder has been read since the current command began.</summary>
+    private bool _hasReadFolder;
+
     public ImapExpects Expects => State == ImapStates.Closed
         ? ImapExpects.Nothing
         : _then is null ? ImapExpects.Line : ImapExpects.Answer;
@@ -135,7 +138,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         ReadOnlySpan<byte> line, ReadOnlySpan<byte> following, List<ImapEffect> effects)
     {
         Demand(ImapExpects.Line);
-        if (State != ImapStates.Selected || IsInCommand || HasNews
+        if (State != ImapStates.Selected || IsInCommand
             || FetchRun.Read(line, following, Selection!.View, LineOctetsMax) is not { } run)
         {
             return (0, 0);
@@ -144,7 +147,15 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Begin(effects);
         _row = Commands.Fetch.Spec with { News = ImapNews.All };
         (CommandName, _errorsInARow) = (_row.Verb, 0);
-        Commands.Fetch.Execute(this, run);
+        if (HasNews)
+        {
+            this.RunAfterNews(run);
+        }
+        else
+        {
+            Commands.Fetch.Execute(this, run);
+        }
+
         return (run.Tags.Length, run.FollowingOctets);
     }
 
@@ -170,6 +181,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         _then = null;
         if (answer is OpenedFolder opened)
         {
+            _hasReadFolder = true;
             Selection?.TakeRecent(opened);
         }
 
@@ -189,7 +201,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         }
         else
         {
-            No("UNAVAILABLE", "Try again later");
+            TryLater();
         }
 
         Flush();
@@ -255,7 +267,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
                     Tell("OK", withModSeq ? $"HIGHESTMODSEQ {Selection!.View.HighestModSeq.Value}" : code, text);
                 }
             },
-            () => Tell("OK", code, text));
+            _row.Polls && !_hasReadFolder ? TryLater : () => Tell("OK", code, text));
     }
 
     /// <summary>The UID command that runs names sequence numbers: it tells no removals (RFC 7162 §3.2.10).</summary>
@@ -269,6 +281,8 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Tag = ImapCommandText.TryReadTag(command, out var tag, out _) ? tag : "*";
 
     internal void No(string? code, string text) => Tell("NO", code, text);
+
+    internal void TryLater() => No("UNAVAILABLE", "Try again later");
 
     /// <summary>A protocol error: counted, and the last one when there were too many in a row.</summary>
     internal void Bad(string text)
@@ -320,7 +334,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     {
         var errors = ProtocolErrors;
         var isTagged = ImapCommandText.TryReadTag(command, out var tag, out var rest);
-        Tag = tag;
+        (Tag, _hasReadFolder) = (tag, false);
         if (!isTagged)
         {
             Bad("A command begins with a tag");
@@ -342,9 +356,9 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         {
             Bad(State == ImapStates.NotAuthenticated ? "Log in first" : "Not in this state");
         }
-        else if (isUid && HasNews)
+        else if (HasNews && (isUid || _row.ReadsView))
         {
-            this.RunAfterNews(command.ToArray(), _row);
+            this.RunAfterNews(command.ToArray(), _row, isUid);
             return;
         }
         else

@@ -31,20 +31,43 @@ internal static class SessionNews
         return true;
     }
 
-    /// <summary>A client may know a UID from another connection before this one has announced the message.</summary>
-    public static void RunAfterNews(this ImapSession session, byte[] command, ImapCommandSpec row)
+    /// <summary>
+    /// Updates the view and then runs the command, or answers NO (I11). A client may know a UID from another
+    /// connection before this one has announced the message.
+    /// </summary>
+    public static void RunAfterNews(this ImapSession session, byte[] command, ImapCommandSpec row, bool isUid)
+    {
+        session.HasNews = false;
+        session.Ask(new ImapEffect.Refresh(default), opened =>
+        {
+            var news = isUid ? row.NewsBeforeUid : ImapNews.WithoutRemovals;
+            if (row.SendsFetch ? session.TryAdvance(opened, news) : session.TakeNews(opened, news))
+            {
+                session.Run(command);
+            }
+        });
+    }
+
+    /// <summary>The same for pipelined downloads. All of them have arrived, so one read serves them all.</summary>
+    public static void RunAfterNews(this ImapSession session, FetchRun run)
     {
         session.HasNews = false;
         session.Ask(
             new ImapEffect.Refresh(default),
             opened =>
             {
-                var news = row.NewsBeforeUid;
-                if (row.SendsFetch ? session.TryAdvance(opened, news) : session.TakeNews(opened, news))
+                if (session.TryAdvance(opened, ImapNews.All))
                 {
-                    session.Run(command);
+                    Commands.Fetch.Execute(session, run);
                 }
             },
-            () => session.Run(command));
+            () =>
+            {
+                foreach (var tag in run.Tags)
+                {
+                    session.Tag = tag;
+                    session.TryLater();
+                }
+            });
     }
 }

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tests.Mailboxes;
 using MailCluster.Shared;
+using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Testing.Cluster;
 using Xunit;
@@ -9,7 +11,7 @@ using static MailCluster.Actors.Tests.Cluster.MailClusterRun;
 
 namespace MailCluster.Actors.Tests.Cluster;
 
-/// <summary>A folder that is open at one node while its mailbox has its home at another.</summary>
+/// <summary>Readers see every write that was acknowledged before they began, at any node (I11).</summary>
 public sealed class FolderWatchTests
 {
     [Fact]
@@ -37,12 +39,138 @@ public sealed class FolderWatchTests
         });
     }
 
+    [Fact]
+    public void A_command_and_a_new_SELECT_see_a_delivery_whose_notification_is_still_on_its_way()
+    {
+        var run = new MailClusterRun();
+        var store = new Inboxes(run.Database);
+        using var home = new OpenFolders(store, run.One.Region, run.One.Asks);
+        using var elsewhere = new OpenFolders(store, run.Two.Region, run.Two.Asks);
+        run.Scheduler.Run(async () =>
+        {
+            var selected = Select(elsewhere, run.Scheduler.Time);
+            await run.WaitAsync(TimeSpan.FromMilliseconds(100));
+            Assert.Equal(0, await CountAsync(selected));
+            run.Network.Latency = TimeSpan.FromSeconds(1);
+
+            await run.One.DeliverAsync(Alice);
+            Assert.Equal(1, await CountAsync(selected));
+            await run.One.DeliverAsync(Alice);
+            Assert.Equal(2, await CountAsync(Select(elsewhere, run.Scheduler.Time)));
+        });
+    }
+
+    [Fact]
+    public void On_a_single_node_a_command_sees_an_acknowledged_delivery_and_reads_only_after_a_change()
+    {
+        for (var seed = 1UL; seed <= 30; seed++)
+        {
+            using var run = new MailboxRun(seed);
+            var store = new Inboxes(run.Store);
+            using var folders = new OpenFolders(store, run.Region, null);
+            run.Scheduler.Run(async () =>
+            {
+                var selected = Select(folders, run.Scheduler.Time);
+                Assert.Equal(0, await CountAsync(selected));
+                await run.DeliverAsync(Alice, Bob);
+                Assert.True(selected.HasChanged);
+                Assert.Equal(1, await CountAsync(selected));
+
+                await Task.Delay(TimeSpan.FromSeconds(1), run.Scheduler.Time);
+                await CountAsync(selected);
+                store.IsDown = true;
+                Assert.Equal(1, await CountAsync(selected));
+            });
+        }
+    }
+
+    [Fact]
+    public void After_a_failed_read_the_folder_stays_changed_and_wakes_an_idling_session_again()
+    {
+        using var run = new MailboxRun();
+        var store = new Inboxes(run.Store);
+        using var folders = new OpenFolders(store, run.Region, null);
+        run.Scheduler.Run(async () =>
+        {
+            var selected = Select(folders, run.Scheduler.Time);
+            await CountAsync(selected);
+            await run.DeliverAsync(Alice);
+            await Task.Delay(TimeSpan.FromSeconds(1), run.Scheduler.Time);
+            store.IsDown = true;
+            var wakes = 0;
+            selected.Watch(() => wakes++);
+            for (var failures = 1; failures <= 8; failures++)
+            {
+                await Assert.ThrowsAsync<StoreUnavailableException>(() => CountAsync(selected));
+                Assert.True(selected.HasChanged);
+                await Task.Delay(TimeSpan.FromSeconds(9), run.Scheduler.Time);
+                Assert.Equal(failures, wakes);
+            }
+
+            store.IsDown = false;
+            Assert.Equal(1, await CountAsync(selected));
+            Assert.False(selected.HasChanged);
+        });
+    }
+
+    [Fact]
+    public void An_idling_session_is_woken_while_the_owner_cannot_be_reached()
+    {
+        var run = new MailClusterRun();
+        var store = new Inboxes(run.Database);
+        using var home = new OpenFolders(store, run.One.Region, run.One.Asks);
+        using var elsewhere = new OpenFolders(store, run.Two.Region, run.Two.Asks);
+        run.Scheduler.Run(async () =>
+        {
+            var selected = Select(elsewhere, run.Scheduler.Time);
+            await run.WaitAsync(TimeSpan.FromSeconds(21));
+            await CountAsync(selected);
+            run.Network.Partition(run.One.Self.Id, run.Two.Self.Id);
+            await run.One.DeliverAsync(Alice);
+            await run.WaitAsync(TimeSpan.FromSeconds(20));
+
+            Assert.True(selected.HasChanged);
+        });
+    }
+
+    [Fact]
+    public void A_POP3_login_in_a_cluster_waits_for_a_delivery_that_is_being_committed()
+    {
+        var run = new MailClusterRun();
+        run.Scheduler.Run(async () =>
+        {
+            await run.One.OpenAsync(Alice);
+            run.Database.IsHeld = true;
+            var delivery = run.Two.DeliverAsync(Alice);
+            await run.WaitAsync(TimeSpan.FromMilliseconds(100));
+            var login = run.Three.OpenAsync(Alice);
+            await run.WaitAsync(TimeSpan.FromMilliseconds(100));
+            run.Database.Resume();
+
+            Assert.Single((await login)!.Messages);
+            await delivery;
+        });
+    }
+
+    private static SelectedFolder Select(OpenFolders folders, TimeProvider time) =>
+        new(folders, new RecentMarks(time), Alice, new ImapEffect.OpenFolder(FolderId.Inbox, IsReadOnly: true));
+
+    /// <summary>Reads the folder as a new command does.</summary>
+    private static async Task<int> CountAsync(SelectedFolder selected)
+    {
+        selected.RequireSynchronization();
+        return (await selected.RefreshAsync(default))!.View!.Count;
+    }
+
     /// <summary>Shows how many messages the simulated database has.</summary>
     private sealed class Inboxes(SimulatedMailDatabase database) : IFolderStore
     {
+        public bool IsDown { get; set; }
+
         public ValueTask<FolderView?> LoadAsync(
-            MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
-            new(new FolderView(
+            MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) => IsDown
+            ? throw new StoreUnavailableException("The database is down.")
+            : new(new FolderView(
                 folder, default, default, default, [],
                 [.. database.Rows(mailbox).Select(_ => default(FolderMessage))]));
 

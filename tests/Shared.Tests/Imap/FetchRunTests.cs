@@ -36,8 +36,7 @@ public sealed class FetchRunTests
         Assert.Equal(
             "a OK FETCH completed\r\nb NO [EXPUNGEISSUED] Some of the messages have been removed\r\n"
                 + "c OK [DOWNGRADED 4] FETCH completed\r\nd OK FETCH completed\r\n",
-            string.Concat(
-                _effects.OfType<ImapEffect.Respond>().Select(said => Encoding.ASCII.GetString(said.Octets.Span))));
+            Responses());
         Assert.Equal(new ImapVerdicts(Ok: 3, No: 1, Bad: 0), _session.Verdicts);
     }
 
@@ -68,10 +67,32 @@ public sealed class FetchRunTests
     }
 
     [Fact]
-    public void News_of_the_folder_come_first()
+    public void A_run_reads_the_folder_once_and_skips_messages_that_were_expunged()
+    {
+        var mailbox = new ScriptedMailbox(100);
+        mailbox.ChangeElsewhere("removes", new Uid(1));
+        var opened = new OpenedFolder(mailbox.View(FolderId.Inbox));
+        _session.HasNews = true;
+
+        Assert.Equal((2, Second.Length), Take(First, Second));
+        Assert.IsType<ImapEffect.Refresh>(Assert.Single(_effects));
+        _session.Answer(opened, _effects);
+        var fetch = Assert.IsType<ImapEffect.Fetch>(_effects[^1]);
+        _session.Answer(new Fetched(null), _effects);
+        _session.Answer(opened, _effects);
+
+        Assert.Equal([2u], fetch.Places.Select(place => fetch.View[place].Uid.Value));
+        Assert.Equal("* 1 EXPUNGE\r\na OK FETCH completed\r\nb OK FETCH completed\r\n", Responses());
+    }
+
+    [Fact]
+    public void Each_command_of_a_run_fails_when_the_folder_cannot_be_read()
     {
         _session.HasNews = true;
-        Assert.Equal((0, 0), Take(First, Second));
+        Take(First, Second);
+        _session.Unavailable(_effects);
+
+        Assert.Equal("a NO [UNAVAILABLE] Try again later\r\nb NO [UNAVAILABLE] Try again later\r\n", Responses());
     }
 
     [Fact]
@@ -81,6 +102,9 @@ public sealed class FetchRunTests
             Enumerable.Range(2, 99).Select(uid => FormattableString.Invariant($"t UID FETCH {uid} (BODY.PEEK[])\r\n")));
         Assert.Equal(64, Take(First, following).Commands);
     }
+
+    private string Responses() => string.Concat(
+        _effects.OfType<ImapEffect.Respond>().Select(said => Encoding.ASCII.GetString(said.Octets.Span)));
 
     private (int Commands, int Octets) Take(string line, string following) =>
         _session.TakeRun(Encoding.ASCII.GetBytes(line), Encoding.ASCII.GetBytes(following), _effects);

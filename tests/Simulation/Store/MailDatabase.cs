@@ -42,9 +42,6 @@ internal sealed class MailDatabase : INodeLocks
 
     public MailRows Rows { get; init; } = new();
 
-    /// <summary>Told when the answer to a commit has reached who made it.</summary>
-    public Action<CommitUnit> Heard { get; init; } = static _ => { };
-
     /// <summary>A planted bug: the check of the fence is not made.</summary>
     public bool HasNoFence { get; init; }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Testing.Cluster;
 
 namespace MailCluster.Simulation.Store;
@@ -68,6 +69,9 @@ internal sealed class MailRows
                 case StoreOperation.DeleteMessages delete:
                     _boxes[delete.Mailbox.Value].Delete(delete);
                     break;
+                case StoreOperation.SetFlags set:
+                    _boxes[set.Mailbox.Value].SetFlags(set);
+                    break;
                 case StoreOperation.InsertSpool inserted:
                     _spool.Add(inserted.Row.Id.Value, inserted.Row);
                     break;
@@ -100,6 +104,8 @@ internal sealed class MailRows
 
     public MailboxImage? Load(MailboxId mailbox) =>
         _boxes.TryGetValue(mailbox.Value, out var box) ? box.Image(mailbox) : null;
+
+    public FolderView Inbox(MailboxId mailbox) => _boxes[mailbox.Value].View;
 
     public SpoolMailboxes Due(MailboxId? from, DateTimeOffset now, int limit)
     {
@@ -159,29 +165,31 @@ internal sealed class MailRows
 
     private sealed class Box
     {
-        private readonly List<MessageEntry> _rows = [];
+        public FolderView View { get; private set; } =
+            new(FolderId.Inbox, new UidValidity(1), new Uid(1), default, [], []);
 
         public long LastNumber { get; private set; }
 
         public uint LastUid { get; private set; }
 
-        public long ModSeq { get; private set; }
+        public long ModSeq => View.HighestModSeq.Value;
 
-        public bool Has(MessageNumber number) => _rows.Exists(row => row.Number == number);
+        public bool Has(MessageNumber number) => View.Find(number) is not null;
 
         public void Insert(StoreOperation.InsertMessage message)
         {
-            _rows.Add(new MessageEntry(message.Number, message.Body, message.Octets, message.WireOctets));
-            LastNumber = message.Number.Value;
-            LastUid = message.Uid.Value;
-            ModSeq = message.ModSeq.Value;
+            (LastNumber, LastUid) = (message.Number.Value, message.Uid.Value);
+            Write(message.ModSeq, View.Messages().Append(new FolderMessage(
+                message.Number, message.Uid, message.ModSeq, message.Body, message.Octets, message.WireOctets, 0,
+                message.Traits, message.Flags, 0)));
         }
 
-        public void Delete(StoreOperation.DeleteMessages delete)
-        {
-            _rows.RemoveAll(row => delete.Numbers.Contains(row.Number));
-            ModSeq = delete.ModSeq.Value;
-        }
+        public void Delete(StoreOperation.DeleteMessages delete) =>
+            Write(delete.ModSeq, View.Messages().Where(row => !delete.Numbers.Contains(row.Number)));
+
+        public void SetFlags(StoreOperation.SetFlags set) => Write(set.ModSeq, View.Messages().Select(
+            row => set.Numbers.Contains(row.Number)
+                ? row with { Flags = (row.Flags & ~set.Removed) | set.Added, ModSeq = set.ModSeq } : row));
 
         public MailboxImage Image(MailboxId mailbox) => new(
             mailbox,
@@ -189,6 +197,9 @@ internal sealed class MailRows
             new MessageNumber(LastNumber),
             new ModSeq(ModSeq),
             [new FolderImage(FolderId.Inbox, "INBOX", new UidValidity(1), new Uid(LastUid + 1), new ModSeq(ModSeq))],
-            [.. _rows]);
+            [.. View.Messages().Select(row => new MessageEntry(row.Number, row.Body, row.Octets, row.WireOctets))]);
+
+        private void Write(ModSeq modSeq, IEnumerable<FolderMessage> rows) =>
+            View = new(View.Folder, View.UidValidity, new Uid(LastUid + 1), modSeq, [], [.. rows]);
     }
 }

@@ -210,11 +210,6 @@ internal sealed class NodeCommitter(NodeStore store, SimulatedProcess process) :
             _lanes[lane].Units.Remove(unit);
         }
 
-        if (outcome == CommitOutcome.Committed)
-        {
-            store.Heard(unit);
-        }
-
         unit.End(outcome);
     }
 

@@ -41,9 +41,6 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
 
     private bool IsReachable => !IsCutOff && !_database.IsAway;
 
-    /// <summary>This node knows that the unit is committed.</summary>
-    public void Heard(CommitUnit unit) => _database.Heard(unit);
-
     /// <summary>Every connection is reset.</summary>
     public void Disconnect()
     {
@@ -136,6 +133,9 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
+    /// <summary>One query, which may be slow or fail.</summary>
+    public ValueTask<T> ReadAsync<T>(Func<T> read) => new(_process.Outside(() => QueryAsync(read)));
+
     private TimeSpan Way() => _chance.OneIn(20) ? _chance.Milliseconds(0, 5) : _chance.Milliseconds(0, 1);
 
     private async Task<TransactionAnswer> SendAsync(Transaction transaction)
@@ -170,8 +170,6 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         await _database.DelayAsync(Way());
         return IsReachable ? isCommitted : null;
     }
-
-    private ValueTask<T> ReadAsync<T>(Func<T> read) => new(_process.Outside(() => QueryAsync(read)));
 
     private async Task<T> QueryAsync<T>(Func<T> read)
     {

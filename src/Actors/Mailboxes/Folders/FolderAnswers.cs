@@ -87,7 +87,8 @@ internal sealed class FolderAnswers
             }
         }
 
-        Tell(tell.From, mailbox, default);
+        // Repeats the last notification, which is dropped when the link's queue is full.
+        Tell(tell.From, mailbox, known?.Last ?? default);
     }
 
     private void Tell(NodePeer peer, MailboxId mailbox, ModSeq modSeq) => _asks.Tell(
@@ -132,16 +133,26 @@ internal sealed class FolderAnswers
         }
     }
 
-    private sealed class Watch(Action<ModSeq> told)
+    private sealed class Watch(Action<ModSeq> send)
     {
         private long _since;
+        private long _last;
 
-        public Action<ModSeq> Told => told;
+        public ModSeq Last => new(Volatile.Read(ref _last));
 
         public long Since
         {
             get => Volatile.Read(ref _since);
             set => Volatile.Write(ref _since, value);
+        }
+
+        public void Told(ModSeq modSeq)
+        {
+            if (modSeq != MailboxNews.Committed)
+            {
+                Volatile.Write(ref _last, modSeq.Value);
+                send(modSeq);
+            }
         }
     }
 }

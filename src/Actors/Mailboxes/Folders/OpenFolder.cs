@@ -5,23 +5,31 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Mailboxes.Folders;
 
 /// <summary>
-/// A folder that sessions of this node have selected: one view for all of them, brought up to date by what the store
-/// has since its MODSEQ. So a move or the death of its home costs nobody anything.
+/// A folder that sessions of this node have selected. They share one view, which is updated with what the store has
+/// since its MODSEQ, so sessions are not affected when the mailbox's owner moves or dies.
 /// </summary>
 public sealed class OpenFolder
 {
+    private static readonly TimeSpan RetryDelayMin = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RetryDelayMax = TimeSpan.FromSeconds(8);
+
     private readonly Lock _gate = new();
     private readonly OpenFolders _folders;
     private readonly IFolderStore _store;
     private readonly MailboxId _mailbox;
     private readonly FolderId _folder;
     private FolderView? _view;
-    private Task<FolderView?> _reading = Task.FromResult<FolderView?>(null);
-    private Task<FolderView?>? _next;
 
-    // MODSEQs of the mailbox: up to where it has changed as far as was heard, and up to where it was read.
-    private long _told = 1;
-    private long _known;
+    /// <summary>Completed by the next read, which starts after everyone who waits for it has asked.</summary>
+    private TaskCompletionSource<FolderView?>? _nextRead;
+    private bool _isReading;
+    private long _highestNotified;
+    private long _version = 1;
+
+    /// <summary>The <see cref="Version"/> at the start of the last successful read.</summary>
+    private long _readVersion;
+    private TimeSpan _retryDelay = RetryDelayMin;
+    private bool _isRetryPending;
 
     /// <param name="view">The view from when it was open before; null: it has to be read whole.</param>
     internal OpenFolder(
@@ -31,14 +39,14 @@ public sealed class OpenFolder
         Told = OnTold;
     }
 
-    /// <summary>The mailbox has changed; whoever waits for that looks at the folder. On any thread, at once.</summary>
+    /// <summary>The mailbox may have changed, or a failed read should be repeated. Raised on any thread.</summary>
     public event Action? Changed;
 
     internal MailboxId Mailbox => _mailbox;
 
     internal FolderId Folder => _folder;
 
-    /// <summary>As it was read last; null: it was not, or it is gone.</summary>
+    /// <summary>The view of the last read; null if there was none or the folder is gone.</summary>
     internal FolderView? View
     {
         get
@@ -50,7 +58,10 @@ public sealed class OpenFolder
         }
     }
 
-    /// <summary>Callback for the mailbox's new MODSEQ after a change, on this node or another.</summary>
+    /// <summary>Increases whenever this node learns that the mailbox may have changed.</summary>
+    internal long Version => Volatile.Read(ref _version);
+
+    /// <summary>The listener for <see cref="MailboxNews"/> and for notifications from other nodes.</summary>
     internal Action<ModSeq> Told { get; }
 
     internal int Sessions { get; set; }
@@ -58,73 +69,149 @@ public sealed class OpenFolder
     /// <summary>Epoch of the mailbox's home when it was looked at last.</summary>
     internal long Epoch { get; set; }
 
-    /// <summary>As it is now, with the change of that MODSEQ. Null: the folder is gone.</summary>
+    /// <summary>
+    /// Returns a view with every change that this node was notified of, and the change of that MODSEQ. In a cluster,
+    /// notifications may be late or lost. Null: the folder is gone.
+    /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
-    public ValueTask<FolderView?> RefreshAsync(ModSeq atLeast)
+    public ValueTask<FolderView?> RefreshAsync(ModSeq atLeast) => GetAsync(atLeast, asksStore: false);
+
+    /// <summary>
+    /// Returns a view with every write that was acknowledged, at any node, before this call (I11). In a cluster this
+    /// always costs a query. Null: the folder is gone.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    internal ValueTask<FolderView?> SynchronizeAsync(ModSeq atLeast = default) =>
+        GetAsync(atLeast, asksStore: !_folders.AreExact);
+
+    /// <summary>Notifications may have been missed: the store is read before the view is used again.</summary>
+    internal void Doubt()
     {
+        Interlocked.Increment(ref _version);
+        Changed?.Invoke();
+    }
+
+    private ValueTask<FolderView?> GetAsync(ModSeq atLeast, bool asksStore)
+    {
+        Task<FolderView?> read;
         lock (_gate)
         {
-            _told = Math.Max(_told, atLeast.Value);
-            if (_view is not null && _known >= _told && _folders.HearsOf(_mailbox))
+            Note(atLeast);
+            if (!asksStore && _view is not null && _readVersion == Version && _folders.HearsOf(_mailbox))
             {
                 return new(_view);
             }
 
-            // A read that is under way may have begun before the change: then the next one counts.
-            if (_reading.IsCompleted)
+            // A read in progress may have started before the change, so only the next one counts.
+            read = (_nextRead ??= new()).Task;
+            if (_isReading)
             {
-                return new(_reading = ReadAsync());
+                return new(read);
             }
 
-            return new(_next ??= ReadNextAsync(_reading));
+            _isReading = true;
         }
+
+        _ = ReadWhileRequestedAsync();
+        return new(read);
     }
 
-    private async Task<FolderView?> ReadNextAsync(Task<FolderView?> before)
+    /// <summary>Runs one read at a time, so that a view is never replaced by an older one.</summary>
+    private async Task ReadWhileRequestedAsync()
     {
-        await before.ContinueWith(
-            static _ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
-        lock (_gate)
+        for (var isRequested = true; isRequested;)
         {
-            (_reading, _next) = (_next!, null);
-        }
+            TaskCompletionSource<FolderView?> waiting;
+            lock (_gate)
+            {
+                (waiting, _nextRead) = (_nextRead!, null);
+            }
 
-        return await ReadAsync();
+            var read = ReadAsync();
+            await ((Task)read).ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            lock (_gate)
+            {
+                isRequested = _isReading = _nextRead is not null;
+            }
+
+            if (!read.IsCompletedSuccessfully)
+            {
+                _ = RetryLaterAsync();
+            }
+
+            waiting.SetFromTask(read);
+        }
     }
 
     private async Task<FolderView?> ReadAsync()
     {
-        var (view, told) = (_view, Volatile.Read(ref _told));
-        var delta = view is null
-            ? null : await _store.ReadChangesAsync(_mailbox, view, CancellationToken.None);
-        var read = delta is null ? await _store.LoadAsync(_mailbox, _folder, CancellationToken.None)
-            : view!.With(delta);
-        lock (_gate)
+        var (view, version) = (_view, Version);
+
+        // Without a notification the folder is usually unchanged, and one cheap query confirms that.
+        if (view is null || version != _readVersion
+            || !await _store.IsCurrentAsync(_mailbox, view, CancellationToken.None))
         {
-            (_view, _known) = (read, told);
+            var delta = view is null ? null : await _store.ReadChangesAsync(_mailbox, view, CancellationToken.None);
+            view = delta is null ? await _store.LoadAsync(_mailbox, _folder, CancellationToken.None)
+                : view!.With(delta);
         }
 
-        return read;
+        lock (_gate)
+        {
+            (_view, _readVersion, _retryDelay) = (view, version, RetryDelayMin);
+        }
+
+        return view;
     }
 
-    /// <summary>Changes may have been missed: the store is asked before the view is believed again.</summary>
-    internal void Doubt()
+    /// <summary>Idling sessions read only when they are woken, so they are woken again after a failure.</summary>
+    private async Task RetryLaterAsync()
     {
+        TimeSpan delay;
         lock (_gate)
         {
-            _known = 0;
+            if (_isRetryPending)
+            {
+                return;
+            }
+
+            (delay, _isRetryPending) = (_retryDelay, true);
+            _retryDelay = delay * 2 < RetryDelayMax ? delay * 2 : RetryDelayMax;
         }
 
-        Changed?.Invoke();
+        await Task.Delay(delay, _folders.Time);
+        lock (_gate)
+        {
+            _isRetryPending = false;
+        }
+
+        Doubt();
     }
 
     private void OnTold(ModSeq modSeq)
     {
+        if (modSeq == MailboxNews.Committed)
+        {
+            // Sessions are woken by the notification with the MODSEQ, which follows.
+            Interlocked.Increment(ref _version);
+            return;
+        }
+
         lock (_gate)
         {
-            _told = Math.Max(_told, modSeq.Value);
+            Note(modSeq);
         }
 
         Changed?.Invoke();
+    }
+
+    private void Note(ModSeq committed)
+    {
+        if (committed.Value > _highestNotified)
+        {
+            _highestNotified = committed.Value;
+            Interlocked.Increment(ref _version);
+        }
     }
 }

@@ -47,6 +47,8 @@ public sealed class OpenFolders : IDisposable
     /// <summary>On a lone node, open folders hear of each change before it is acknowledged.</summary>
     public bool AreExact => _asks is null;
 
+    internal TimeProvider Time => _region.Time;
+
     /// <summary>Folders that sessions have selected.</summary>
     public int Count
     {
@@ -160,9 +162,10 @@ public sealed class OpenFolders : IDisposable
         foreach (var folder in folders)
         {
             Watch(folder.Mailbox);
-            if (_asks!.Homes.Find(ShardId.Of(folder.Mailbox)).Epoch is var epoch && epoch != folder.Epoch)
+            var epoch = _asks!.Homes.Find(ShardId.Of(folder.Mailbox)).Epoch;
+            if (epoch != folder.Epoch || !HearsOf(folder.Mailbox))
             {
-                // What the home before this one did last, nobody may have told.
+                // The previous owner may not have sent its last notifications, or this one cannot be reached.
                 folder.Epoch = epoch;
                 folder.Doubt();
             }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using MailCluster.Actors;
 using MailCluster.Actors.Limits;
+using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Imap;
@@ -61,14 +62,14 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     {
         Commands++;
         session.Now = now;
-        session.HasNews = _folder is { HasChanged: true };
+        BeginCommand();
         session.Line(line, _effects.List);
         EndStep();
     }
 
     public int TakeRun(ReadOnlySpan<byte> line, ReadOnlySpan<byte> following)
     {
-        session.HasNews = _folder is { HasChanged: true };
+        BeginCommand();
         var (commands, octets) = session.TakeRun(line, following, _effects.List);
         Commands += commands;
         return octets;
@@ -96,6 +97,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     public void KeepAlive()
     {
         _isKeepAliveDue = true;
+        _folder?.RequireSynchronization();
         turns.Wake();
     }
 
@@ -147,6 +149,12 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         {
             services.Limits.Release(binding.Edge.Scope, account, turns.Connection.Id);
         }
+    }
+
+    private void BeginCommand()
+    {
+        _folder?.RequireSynchronization();
+        session.HasNews = _folder is { HasChanged: true };
     }
 
     private void CarryOut(ImapEffect effect)
@@ -217,6 +225,8 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
                 Ask(() => _folder!.RefreshAsync(refresh.AtLeast));
                 break;
             case ImapEffect.Change change:
+                // The rest of the command must see this change, or the one that it conflicts with.
+                _folder?.RequireSynchronization();
                 Ask(() => ChangeAsync(mailbox, change));
                 break;
             case ImapEffect.Fetch fetch:
@@ -261,7 +271,12 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         }
         catch (Exception e) when (e is StoreUnavailableException or AskFailedException)
         {
-            MessagesLog.StoreUnavailable(services.Log, e.Message);
+            // Idling sessions retry every few seconds, which would flood the log during an outage.
+            if (session.State != ImapStates.Idle)
+            {
+                MessagesLog.StoreUnavailable(services.Log, e.Message);
+            }
+
             return null;
         }
     }
@@ -391,7 +406,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         var folder = services.Folders.Open(mailbox, id);
         try
         {
-            return new(await folder.RefreshAsync(default).ConfigureAwait(false));
+            return new(await folder.SynchronizeAsync().ConfigureAwait(false));
         }
         finally
         {

@@ -8,19 +8,24 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Fetch
 {
     public static readonly ImapCommandSpec Spec =
-        new("FETCH", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, SendsFetch: true);
+        new("FETCH", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, SendsFetch: true)
+        {
+            ReadsView = true,
+        };
 
     private const int SectionsMost = 100;
 
     /// <summary>Sends the messages of all commands; then each gets the tagged reply that it would get alone.</summary>
     public static void Execute(ImapSession session, FetchRun run)
     {
-        var fetch = EffectOf(session, run.Plan, run.Places);
+        var view = session.Selection!.View;
+        var fetch = EffectOf(
+            session, run.Plan, [.. run.Uids.Select(view.IndexOf).Where(static place => place >= 0)]);
         session.Ask(fetch, fetched =>
         {
             for (var i = 0; i < run.Tags.Length; i++)
             {
-                var uid = fetch.View[run.Places[i]].Uid.Value;
+                var uid = run.Uids[i].Value;
                 session.Tag = run.Tags[i];
                 Reply(
                     session, new(Only(uid, fetched.Gone), Downgraded: Only(uid, fetched.Downgraded)),

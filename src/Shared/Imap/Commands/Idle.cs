@@ -3,7 +3,8 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>IDLE. RFC 2177 §3: changes are told as they happen, until the client says DONE.</summary>
 internal static class Idle
 {
-    public static readonly ImapCommandSpec Spec = new("IDLE", ImapStates.LoggedIn, ImapNews.All, Execute);
+    public static readonly ImapCommandSpec Spec =
+        new("IDLE", ImapStates.LoggedIn, ImapNews.All, Execute) { Polls = true };
 
     /// <summary>A line other than DONE ends it too, with BAD.</summary>
     public static void End(ImapSession session, ReadOnlySpan<byte> line)
@@ -36,7 +37,7 @@ internal static class Idle
         TellNews(session);
     }
 
-    /// <summary>When the store does not answer, it is asked again at the next change or keep-alive.</summary>
+    /// <summary>After a failed read, the open folder wakes the session again.</summary>
     private static void TellNews(ImapSession session)
     {
         if (session.Selection is not null)

@@ -3,7 +3,8 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>NOOP. RFC 9051 §6.1.2: the way to hear of changes without IDLE.</summary>
 internal static class Noop
 {
-    public static readonly ImapCommandSpec Spec = new("NOOP", ImapStates.Any, ImapNews.All, Execute);
+    public static readonly ImapCommandSpec Spec =
+        new("NOOP", ImapStates.Any, ImapNews.All, Execute) { Polls = true };
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) => session.Ok("NOOP completed");
 }

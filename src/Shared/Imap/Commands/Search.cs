@@ -8,7 +8,10 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Search
 {
     public static readonly ImapCommandSpec Spec =
-        new("SEARCH", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals);
+        new("SEARCH", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals)
+        {
+            ReadsView = true,
+        };
 
     [Flags]
     private enum Results
@@ -119,6 +122,12 @@ internal static class Search
         if (reader.HasNumbers)
         {
             session.KeepNumbers();
+        }
+
+        if (session.Selection is { HasUntoldRemovals: true, Latest: var latest })
+        {
+            // Expunged messages keep their numbers until the client is told, but are not found (RFC 2180 §4.3).
+            keys = new(keys.Keys.Add(new SearchKey.Of((_, _, message) => latest.IndexOf(message.Uid) >= 0)));
         }
 
         return (keys, reader.AsksModSeq);

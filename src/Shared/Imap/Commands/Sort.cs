@@ -6,7 +6,10 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Sort
 {
     public static readonly ImapCommandSpec Spec =
-        new("SORT", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals);
+        new("SORT", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals)
+        {
+            ReadsView = true,
+        };
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
         Execute(session, ref arguments, isUid: false);

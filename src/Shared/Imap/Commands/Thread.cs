@@ -4,7 +4,10 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Thread
 {
     public static readonly ImapCommandSpec Spec =
-        new("THREAD", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals);
+        new("THREAD", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals)
+        {
+            ReadsView = true,
+        };
 
     /// <summary>Forks behind each other that are written; deeper ones are left out.</summary>
     private const int DepthMost = 1000;

@@ -1,8 +1,7 @@
-using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Actors.Mailboxes.Folders;
 
 /// <summary>One session's hold on a folder: it hears of changes, and takes new messages as its recent ones.</summary>
 internal sealed class SelectedFolder
@@ -13,7 +12,8 @@ internal sealed class SelectedFolder
     private readonly OpenFolder _folder;
     private readonly bool _isReadOnly;
     private volatile Action? _wake;
-    private volatile bool _hasChanged;
+    private long _version;
+    private bool _isSynchronized;
     private Uid _uidNext;
 
     public SelectedFolder(OpenFolders folders, RecentMarks marks, MailboxId mailbox, ImapEffect.OpenFolder open)
@@ -23,23 +23,30 @@ internal sealed class SelectedFolder
         _folder.Changed += OnChanged;
     }
 
-    /// <summary>The mailbox has changed since the last <see cref="RefreshAsync"/>.</summary>
-    public bool HasChanged => _hasChanged;
+    /// <summary>The mailbox may have changed since the last successful <see cref="RefreshAsync"/>.</summary>
+    public bool HasChanged => !_isSynchronized || _version != _folder.Version;
+
+    /// <summary>
+    /// Makes the next refresh include every write that has been acknowledged by now (I11). On a single node every
+    /// refresh does.
+    /// </summary>
+    public void RequireSynchronization() => _isSynchronized &= _folders.AreExact;
 
     /// <param name="wake">Called at each change, on any thread; null: nobody waits.</param>
     public void Watch(Action? wake) => _wake = wake;
 
     public async ValueTask<OpenedFolder?> RefreshAsync(ModSeq atLeast)
     {
-        _hasChanged = false;
-        var view = await _folder.RefreshAsync(atLeast).ConfigureAwait(false);
+        var version = _folder.Version;
+        var view = await (_isSynchronized ? _folder.RefreshAsync(atLeast) : _folder.SynchronizeAsync(atLeast));
+        (_version, _isSynchronized) = (version, true);
         if (view is null || view.UidNext == _uidNext)
         {
-            return new(view, _folders.AreExact);
+            return new(view, IsExact: true);
         }
 
         _uidNext = view.UidNext;
-        return new(view, _folders.AreExact, _marks.Take(_mailbox, view, _isReadOnly));
+        return new(view, IsExact: true, _marks.Take(_mailbox, view, _isReadOnly));
     }
 
     public void Close()
@@ -48,9 +55,5 @@ internal sealed class SelectedFolder
         _folders.Close(_folder);
     }
 
-    private void OnChanged()
-    {
-        _hasChanged = true;
-        _wake?.Invoke();
-    }
+    private void OnChanged() => _wake?.Invoke();
 }

@@ -2,7 +2,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Actors.Mailboxes.Folders;
 
 /// <summary>
 /// Up to which UID the sessions of this node have been shown each folder, so that a message is \Recent in only one of
