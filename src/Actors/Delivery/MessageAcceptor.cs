@@ -139,6 +139,11 @@ public sealed class MessageAcceptor
     private async ValueTask TellAsync(
         AcceptedMessage message, bool isSpooled, ImmutableArray<MailboxId> mailboxes)
     {
+        if (_trace is { IsOn: true } && MessageIdText.FromMessage(message.Head.Span) is { Length: > 0 } id)
+        {
+            _trace.Add(new TraceEvent(default, TraceKind.MessageId, message.Body, Reason: id));
+        }
+
         if (!isSpooled && _trace is not null)
         {
             Trace(_trace, message, mailboxes);

@@ -145,7 +145,7 @@ public sealed class MailTrace : IAsyncDisposable
 
     private void Close()
     {
-        if (_open is { Writer.Count: > 0 } block)
+        if (_open is { } block)
         {
             _full.Enqueue(block);
         }
@@ -201,7 +201,7 @@ public sealed class MailTrace : IAsyncDisposable
         Block[] closed;
         Block? grown = null;
         TraceBlock? copy = null;
-        var (grownTo, events) = (0, 0);
+        var (grownTo, events) = ((0, 0), 0);
         lock (_gate)
         {
             if (_open?.IsOver(now) == true)
@@ -210,10 +210,10 @@ public sealed class MailTrace : IAsyncDisposable
             }
 
             closed = [.. _full];
-            if (_open is { } open && open.Writer.Count > open.Written)
+            if (_open is { } open && open.Writer.Octets.Length > open.Written.Octets)
             {
-                (grown, grownTo) = (open, open.Writer.Count);
-                events = grownTo - open.Written;
+                (grown, grownTo) = (open, (open.Writer.Count, open.Writer.Octets.Length));
+                events = open.Writer.Count - open.Written.Events;
                 copy = TracePacking.Unpacked(open.Id, open.Writer);
             }
 
@@ -232,7 +232,7 @@ public sealed class MailTrace : IAsyncDisposable
         foreach (var block in closed)
         {
             blocks.Add(TracePacking.Block(block.Id, block.Writer));
-            events += block.Writer.Count - block.Written;
+            events += block.Writer.Count - block.Written.Events;
         }
 
         return new(blocks.ToImmutable(), traffic, closed.Length, grown, grownTo, events);
@@ -300,7 +300,7 @@ public sealed class MailTrace : IAsyncDisposable
     /// <param name="Events">Events that were not written before.</param>
     private readonly record struct Batch(
         ImmutableArray<TraceBlock> Blocks, Dictionary<long, MailTraffic> Traffic, int Closed, Block? Grown,
-        int GrownTo, int Events);
+        (int Events, int Octets) GrownTo, int Events);
 
     private sealed class Block
     {
@@ -314,8 +314,8 @@ public sealed class MailTrace : IAsyncDisposable
 
         public TraceBlockWriter Writer { get; }
 
-        /// <summary>Events that are in the store.</summary>
-        public int Written { get; set; }
+        /// <summary>How much of the block is in the store. An index entry adds bytes but no event.</summary>
+        public (int Events, int Octets) Written { get; set; }
 
         public bool IsOver(DateTimeOffset now) => Writer.IsFull || now - Writer.Start >= BlockSpan;
     }

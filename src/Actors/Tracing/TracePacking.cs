@@ -24,7 +24,8 @@ public static class TracePacking
     private const int OctetsMax = 4 * TraceBlockWriter.OctetsFull;
 
     /// <summary>The least id of a block that begins then.</summary>
-    public static long IdOf(DateTimeOffset start) => Math.Max(start.ToUnixTimeMilliseconds(), 0) << SaltBits;
+    public static long IdOf(DateTimeOffset start) =>
+        Math.Clamp(start.ToUnixTimeMilliseconds(), 0, long.MaxValue >> SaltBits) << SaltBits;
 
     public static long NewId(DateTimeOffset start) => IdOf(start) | (long)RandomNumberGenerator.GetInt32(1 << SaltBits);
 

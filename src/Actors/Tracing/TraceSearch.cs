@@ -29,6 +29,10 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
     private const int BlocksPerPage = 50_000;
 
     private const int EventsPerReport = 10_000_000;
+
+    /// <summary>A sender can reuse a Message-ID without limit. A search covers the newest messages with it.</summary>
+    private const int MessagesPerIdMax = 200;
+
     private const int KeysPerRead = 512;
     private const int BlocksPerRead = 32;
 
@@ -39,6 +43,37 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
         TraceFilter filter, TracePlace? before, int limit, CancellationToken cancellationToken)
     {
         await trace.FlushAsync(cancellationToken);
+        if (filter.MessageId is not null)
+        {
+            filter = filter with { MessageId = null, Messages = await FindMessagesAsync(filter, cancellationToken) };
+        }
+
+        return filter.Messages is [] ? new([], null) : await SearchAsync(filter, before, limit, cancellationToken);
+    }
+
+    /// <summary>Resolves a Message-ID header. The message may have been accepted before the filter's start.</summary>
+    private async Task<ImmutableArray<BodyId>> FindMessagesAsync(
+        TraceFilter filter, CancellationToken cancellationToken)
+    {
+        var entries = new TraceFilter
+        {
+            Kind = TraceKind.MessageId, MessageId = filter.MessageId, Message = filter.Message,
+        };
+        var messages = ImmutableArray.CreateBuilder<BodyId>();
+        TracePlace? before = null;
+        do
+        {
+            var page = await SearchAsync(entries, before, MessagesPerIdMax - messages.Count, cancellationToken);
+            messages.AddRange(page.Events.Select(static entry => entry.Message));
+            before = page.Next;
+        }
+        while (before is not null && messages.Count < MessagesPerIdMax);
+        return messages.ToImmutable();
+    }
+
+    private async Task<TracePage> SearchAsync(
+        TraceFilter filter, TracePlace? before, int limit, CancellationToken cancellationToken)
+    {
         var found = new Found(before ?? TracePlace.Last, limit);
         var from = TracePacking.IdOf((filter.Since ?? DateTimeOffset.UnixEpoch.AddDays(1)) - MailTrace.BlockSpan);
         var next = BeforeId(filter.Until, before);
@@ -78,9 +113,12 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
             }
         }
 
-        if (filter.Message is { } message && before is null)
+        if (before is null && filter.Kind != TraceKind.MessageId)
         {
-            await AddStoredAsync(message, filter, found, cancellationToken);
+            foreach (var message in filter.Messages ?? (filter.Message is { } one ? [one] : []))
+            {
+                await AddStoredAsync(message, filter, found, cancellationToken);
+            }
         }
 
         return found.Page();
@@ -150,7 +188,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
 
         foreach (var copy in stored.Copies)
         {
-            if (!found.Has(TraceKind.Delivered, copy.Mailbox))
+            if (!found.Has(TraceKind.Delivered, message, copy.Mailbox))
             {
                 Add(new TraceEvent(copy.Since, TraceKind.Delivered, message, copy.Mailbox, stored.Octets));
             }
@@ -158,7 +196,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
 
         foreach (var row in stored.Waiting)
         {
-            if (!found.Has(TraceKind.Waiting, row.Mailbox))
+            if (!found.Has(TraceKind.Waiting, message, row.Mailbox))
             {
                 Add(new TraceEvent(
                     row.Queued, TraceKind.Waiting, message, row.Mailbox, row.Octets, "", row.Envelope.Sender,
@@ -166,7 +204,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
             }
         }
 
-        if (stored.UnreferencedSince is { } since && !found.Has(TraceKind.Removed))
+        if (stored.UnreferencedSince is { } since && !found.Has(TraceKind.Removed, message))
         {
             Add(new TraceEvent(
                 since, TraceKind.Removed, message, default, stored.Octets, Reason: "No mailbox has it any more."));
@@ -174,7 +212,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
 
         void Add(TraceEvent what)
         {
-            if (filter.Takes(what))
+            if (filter.MayTake(what.Time.ToUnixTimeMilliseconds(), what.Kind, message) && filter.Takes(what))
             {
                 found.Add(0, 0, what);
             }
@@ -186,10 +224,9 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
     {
         private readonly List<(TracePlace Place, TraceEvent Event)> _events = [];
 
-        public bool Has(TraceKind kind) => _events.Exists(one => one.Event.Kind == kind);
-
-        public bool Has(TraceKind kind, MailboxId mailbox) =>
-            _events.Exists(one => one.Event.Kind == kind && one.Event.Mailbox == mailbox);
+        public bool Has(TraceKind kind, BodyId message, MailboxId? mailbox = null) => _events.Exists(one =>
+            one.Event.Kind == kind && one.Event.Message == message
+            && (mailbox is null || one.Event.Mailbox == mailbox));
 
         public void Add(long block, int index, TraceEvent what)
         {

@@ -20,6 +20,7 @@ public sealed class TraceBlockWriter(DateTimeOffset start)
 
     public DateTimeOffset Start => start;
 
+    /// <summary>The number of events, not counting <see cref="TraceKind.MessageId"/> entries.</summary>
     public int Count { get; private set; }
 
     public TraceKeys Keys { get; } = new();
@@ -42,12 +43,17 @@ public sealed class TraceBlockWriter(DateTimeOffset start)
         Text(what.Recipient);
         Text(what.User);
         Text(what.Reason);
-        Count++;
+        Count += what.Kind == TraceKind.MessageId ? 0 : 1;
         AddKeys(what);
     }
 
     private void AddKeys(in TraceEvent what)
     {
+        if (what.Kind == TraceKind.MessageId)
+        {
+            Keys.Add(TraceKeys.Of(what.Reason));
+        }
+
         if (what.Message != default)
         {
             Keys.Add(TraceKeys.Of(what.Message));

@@ -29,6 +29,12 @@ public enum TraceKind
 
     /// <summary>It went back to its sender, or nobody was to hear of it; the reason says why.</summary>
     Returned = 9,
+
+    /// <summary>
+    /// An index entry, not an event: the reason is the Message-ID header of an accepted message. A search returns it
+    /// only when it asks for this kind.
+    /// </summary>
+    MessageId = 32,
 }
 
 /// <summary>One outcome of one recipient, or of one login.</summary>

@@ -30,22 +30,35 @@ public sealed record TraceFilter
     /// <summary>A part of the reason, letters compared without case.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>
+    /// A Message-ID header as <see cref="MessageIdText"/> returns it. Only index entries carry it, so a search first
+    /// resolves it to <see cref="Messages"/>.
+    /// </summary>
+    internal string? MessageId { get; init; }
+
+    /// <summary>The event must belong to one of these messages.</summary>
+    internal ImmutableArray<BodyId>? Messages { get; init; }
+
     /// <summary>False: no event of the block is taken.</summary>
     public bool MayTakeOf(TraceKeys keys) =>
         (Message is not { } message || keys.MayHave(TraceKeys.Of(message)))
+        && (MessageId is null || keys.MayHave(TraceKeys.Of(MessageId)))
+        && (Messages is not { } messages || messages.Any(one => keys.MayHave(TraceKeys.Of(one))))
         && (Address is null || keys.MayHave(TraceKeys.Of(Address))
             || (Mailbox is { } mailbox && keys.MayHave(TraceKeys.Of(mailbox))))
         && (Domains is not { } domains || domains.Any(domain => keys.MayHave(TraceKeys.Of(domain))));
 
     /// <summary>By what costs nothing to look at.</summary>
     internal bool MayTake(long time, TraceKind kind, BodyId message) =>
-        (Kind is null || Kind == kind) && (Message is null || Message == message)
+        (Kind is null ? kind != TraceKind.MessageId : Kind == kind) && (Message is null || Message == message)
+        && (Messages is not { } messages || messages.AsSpan().Contains(message))
         && (Since is not { } since || time >= since.ToUnixTimeMilliseconds())
         && (Until is not { } until || time < until.ToUnixTimeMilliseconds());
 
     public bool Takes(in TraceEvent what) =>
         (Address is null || (Mailbox is { } mailbox && mailbox == what.Mailbox) || Names(what, Address))
         && (Domains is not { } domains || IsOf(what, domains))
+        && (MessageId is null || MessageId.Equals(what.Reason, StringComparison.OrdinalIgnoreCase))
         && (Reason is null || what.Reason.Contains(Reason, StringComparison.OrdinalIgnoreCase));
 
     private static bool Names(in TraceEvent what, string name) =>

@@ -1,0 +1,59 @@
+using System.Text;
+
+namespace MailCluster.Shared.Tracing;
+
+/// <summary>The form in which the trace stores and compares a Message-ID: without the angle brackets.</summary>
+internal static class MessageIdText
+{
+    private const string FieldName = "Message-ID:";
+
+    /// <summary>Bounds the work for a field that is folded over many lines.</summary>
+    private const int ValueOctetsMax = 2048;
+
+    /// <summary>Accepts the id with or without angle brackets, or the whole header line.</summary>
+    public static string FromInput(string text)
+    {
+        var value = text.AsSpan().Trim();
+        return Normalize(
+            value.StartsWith(FieldName, StringComparison.OrdinalIgnoreCase) ? value[FieldName.Length..] : value);
+    }
+
+    /// <summary>Returns the first Message-ID field of a message (RFC 5322 §3.6.4), or "" if it has none.</summary>
+    /// <param name="message">The start of the message. Lines end in CRLF or LF.</param>
+    public static string FromMessage(ReadOnlySpan<byte> message)
+    {
+        var name = "Message-ID"u8;
+        while (message is not ([] or [(byte)'\n', ..] or [(byte)'\r', (byte)'\n', ..]))
+        {
+            // The obsolete syntax allows white space before the colon (RFC 5322 §4.5.4).
+            if (message.Length > name.Length && Ascii.EqualsIgnoreCase(message[..name.Length], name)
+                && message[name.Length..].TrimStart(" \t"u8) is [(byte)':', .. var rest])
+            {
+                var value = rest[..Math.Min(rest.Length, ValueOctetsMax)];
+                var end = LineLength(value);
+                while (value[end..] is [(byte)' ' or (byte)'\t', ..])
+                {
+                    end += LineLength(value[end..]);
+                }
+
+                return Normalize(Encoding.UTF8.GetString(value[..end]));
+            }
+
+            message = message[LineLength(message)..];
+        }
+
+        return "";
+    }
+
+    private static int LineLength(ReadOnlySpan<byte> text) =>
+        text.IndexOf((byte)'\n') is >= 0 and var end ? end + 1 : text.Length;
+
+    /// <summary>Drops the brackets, comments outside them, and folding. Keeps as much as a trace event holds.</summary>
+    private static string Normalize(ReadOnlySpan<char> value)
+    {
+        value = value[(value.IndexOf('<') + 1)..];
+        var id = (value.IndexOf('>') is >= 0 and var end ? value[..end] : value).Trim().ToString();
+        id = id.AsSpan().ContainsAny(" \t\r\n") ? string.Concat(id.Split([' ', '\t', '\r', '\n'])) : id;
+        return id[..Math.Min(id.Length, TraceEvent.TextLengthMax)];
+    }
+}
