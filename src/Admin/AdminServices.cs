@@ -1,16 +1,28 @@
 namespace MailCluster.Frontend.Admin;
 
+/// <summary>Registers the admin operations and their HTTP API.</summary>
 internal static class AdminServices
 {
-    /// <summary>Registers the admin API. Creates the token file if it does not exist.</summary>
+    /// <summary>Creates the token file if it does not exist.</summary>
     public static void AddAdmin(this IServiceCollection services, string tokenFile)
     {
+        services.AddSingleton<CallerDirectory>();
+        foreach (var feature in AdminFeatures.All)
+        {
+            foreach (var service in feature.Services)
+            {
+                services.AddSingleton(service);
+            }
+        }
+
         services.AddSingleton(AdminToken.LoadOrMake(tokenFile));
-        services.AddSingleton<MessageUpload>();
+        services.AddScoped<RequestCaller>();
+        services.AddScoped(static provider => provider.GetRequiredService<RequestCaller>().Caller
+            ?? throw new InvalidOperationException("The request has not been authenticated."));
         services.AddRoutingCore();
         services.AddProblemDetails().AddExceptionHandler<FaultHandler>();
         services.Configure<RouteHandlerOptions>(routes => routes.ThrowOnBadRequest = true);
-        services.ConfigureHttpJsonOptions(json => AdminEndpoints.ReadStrictly(json.SerializerOptions));
+        services.ConfigureHttpJsonOptions(json => AdminJsonResolver.Configure(json.SerializerOptions));
         services.AddAdminDocument();
     }
 }

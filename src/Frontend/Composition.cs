@@ -124,7 +124,7 @@ internal static class Composition
         services.AddSingleton(store.SigningKeys).AddSingleton(store.AutoReplies).AddSingleton(store.Bodies);
         services.AddSingleton(store.Quotas);
         services.AddSingleton(store.Tenants).AddSingleton(store.Trace);
-        services.AddSingleton(store.Removed).AddSingleton<MessageRestorer>();
+        services.AddSingleton(store.Removed);
         services.AddSingleton(store.Committer);
         if (cluster is not null)
         {

@@ -11,7 +11,6 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
-using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote;
@@ -101,7 +100,7 @@ internal static class RemoteMail
             provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<SourceLimits>()));
         services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
-        services.AddSingleton<QueueWrites>().AddSingleton<QueueTroubles>().AddSingleton(RecordsOf);
+        services.AddSingleton(RecordsOf);
         services.AddSingleton(new MailHosts(
             mail.Exchangers.IsEmpty ? [hostName] : [.. mail.Exchangers.Select(DomainName.ToAscii)], [])
         {

@@ -94,7 +94,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
                 Path,
                 new WantedFolders([.. folders.Where(static folder => !folder.IsInbox).Select(static folder =>
                     new WantedFolder(folder.Name, folder.SpecialUse, folder.IsSubscribed))]),
-                AdminJson.Default.WantedFolders, AdminJson.Default.FolderViews, cancellationToken),
+                UploadJson.Default.WantedFolders, UploadJson.Default.FolderViews, cancellationToken),
             cancellationToken)).Folders;
 
     /// <summary>True: the folder here has the UIDs that it has there.</summary>
@@ -110,7 +110,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
             async () =>
             {
                 await client.SendAsync(
-                    HttpMethod.Post, $"{Path}/ended", new EndedFolders([number]), AdminJson.Default.EndedFolders,
+                    HttpMethod.Post, $"{Path}/ended", new EndedFolders([number]), UploadJson.Default.EndedFolders,
                     cancellationToken);
                 return true;
             },

@@ -163,7 +163,7 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
     private async Task<IReadOnlyList<string>> FindKnownAsync(string[] keys, CancellationToken cancellationToken)
     {
         var answer = await client.PostAsync(
-            $"{Path}/known", new MessageKeys(keys), AdminJson.Default.MessageKeys, AdminJson.Default.MessageKeys,
+            $"{Path}/known", new MessageKeys(keys), UploadJson.Default.MessageKeys, UploadJson.Default.MessageKeys,
             cancellationToken);
         return answer.Keys;
     }
@@ -190,7 +190,7 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
         }
 
         var answer = await client.PostAsync(
-            Path, content, sent.Sum(one => one.Octets), AdminJson.Default.UploadAnswer, cancellationToken);
+            Path, content, sent.Sum(one => one.Octets), UploadJson.Default.UploadAnswer, cancellationToken);
         for (var index = 0; index < answer.Results.Count; index++)
         {
             Take(sent[index].Message, sent[index].Octets, answer.Results[index]);

@@ -213,7 +213,7 @@ public sealed class ImportTests : IDisposable
             $"{node.Http}admin/v1/mailboxes/{Node.User(1)}/messages");
 
         Assert.Contains("\"status\":503", said, StringComparison.Ordinal);
-        Assert.Contains("takes no messages now", said, StringComparison.Ordinal);
+        Assert.Contains("is not accepting messages", said, StringComparison.Ordinal);
     }
 
     [Fact]

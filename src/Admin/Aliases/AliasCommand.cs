@@ -8,16 +8,8 @@ internal static class AliasCommand
 {
     private const string CatchAll = AliasRecord.CatchAll + "@";
 
-    public static Command Make(Terminal terminal)
-    {
-        var command = new Command("alias", "Aliases of a running node");
-        var target = new AdminTarget();
-        target.AddTo(command);
-        command.Add(Add(terminal, target));
-        command.Add(List(terminal, target));
-        command.Add(Remove(terminal, target));
-        return command;
-    }
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "alias", "Manages aliases and catch-all addresses", Add, List, Remove);
 
     private static Command Add(Terminal terminal, AdminTarget target)
     {
@@ -31,13 +23,16 @@ internal static class AliasCommand
             Arity = ArgumentArity.OneOrMore,
         };
         var command = new Command("add", "Adds an alias for one or more addresses") { address, targets };
+        command.SetExamples(
+            "alias add info@example.test ann@example.test bob@example.test",
+            "alias add '*@example.test' ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var alias = new AliasView(
                 Spell(arguments.GetRequiredValue(address)), [.. arguments.GetRequiredValue(targets).Select(Spell)]);
             var added = await client.PostAsync(
-                "aliases", alias, AdminJson.Default.AliasView, AdminJson.Default.AliasView, cancellationToken);
+                "aliases", alias, AliasJson.Default.AliasView, AliasJson.Default.AliasView, cancellationToken);
             terminal.Line(alias.Address.StartsWith(CatchAll, StringComparison.Ordinal)
                 ? $"Alias {alias.Address} was added: it gets the mail of all names there that are no user or alias."
                 : $"Alias {alias.Address} was added.");
@@ -57,14 +52,15 @@ internal static class AliasCommand
         var domain = new Argument<string>("domain");
         var json = new Option<bool>("--json") { Description = "One JSON list" };
         var command = new Command("list", "Lists the aliases of a domain") { domain, json };
+        command.SetExamples("alias list example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var path = $"domains/{AdminClient.Escape(arguments.GetRequiredValue(domain))}/aliases";
-            var aliases = await client.ListAsync(path, AdminJson.Default.PageAliasView, cancellationToken);
+            var aliases = await client.ListAsync(path, AliasJson.Default.PageAliasView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(aliases, ListJson.Default.ListAliasView);
+                terminal.JsonList(aliases, AliasJson.Default.AliasView);
                 return;
             }
 
@@ -80,6 +76,7 @@ internal static class AliasCommand
     {
         var address = new Argument<string>("address");
         var command = new Command("remove", "Removes an alias") { address };
+        command.SetExamples("alias remove info@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);

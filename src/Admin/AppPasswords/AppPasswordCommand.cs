@@ -7,17 +7,8 @@ namespace MailCluster.Frontend.Commands;
 /// <summary>"app-password": passwords for one device each.</summary>
 internal static class AppPasswordCommand
 {
-    public static Command Make(Terminal terminal)
-    {
-        var command = new Command(
-            "app-password", "Passwords of a user for one device each: a lost one is revoked, the others go on");
-        var target = new AdminTarget();
-        target.AddTo(command);
-        command.Add(Add(terminal, target));
-        command.Add(List(terminal, target));
-        command.Add(Revoke(terminal, target));
-        return command;
-    }
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "app-password", "Manages passwords for single devices, which can be revoked one by one", Add, List, Revoke);
 
     private static Argument<string> Address() => new("address") { Description = "The user, name@domain" };
 
@@ -28,13 +19,14 @@ internal static class AppPasswordCommand
         var address = Address();
         var name = new Argument<string>("name") { Description = "Of the device or program, such as phone" };
         var command = new Command("add", "Makes a password and shows it, this once") { address, name };
+        command.SetExamples("app-password add ann@example.test phone");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var user = arguments.GetRequiredValue(address);
             var made = await client.PostAsync(
-                PathOf(user), new NewAppPassword(arguments.GetRequiredValue(name)), AdminJson.Default.NewAppPassword,
-                AdminJson.Default.MadeAppPassword, cancellationToken);
+                PathOf(user), new NewAppPassword(arguments.GetRequiredValue(name)),
+                AppPasswordJson.Default.NewAppPassword, AppPasswordJson.Default.MadeAppPassword, cancellationToken);
             terminal.Line($"The app password {made.Name} of {user} is {made.Password}");
         });
         return command;
@@ -45,14 +37,16 @@ internal static class AppPasswordCommand
         var address = Address();
         var json = new Option<bool>("--json") { Description = "One JSON list" };
         var command = new Command("list", "Lists them with their last use") { address, json };
+        command.SetExamples("app-password list ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var passwords = await client.ListAsync(
-                PathOf(arguments.GetRequiredValue(address)), AdminJson.Default.PageAppPasswordView, cancellationToken);
+                PathOf(arguments.GetRequiredValue(address)), AppPasswordJson.Default.PageAppPasswordView,
+                cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(passwords, ListJson.Default.ListAppPasswordView);
+                terminal.JsonList(passwords, AppPasswordJson.Default.AppPasswordView);
                 return;
             }
 
@@ -69,6 +63,7 @@ internal static class AppPasswordCommand
         var address = Address();
         var name = new Argument<string>("name") { Description = "As the list shows it" };
         var command = new Command("revoke", "Refuses a password from now on") { address, name };
+        command.SetExamples("app-password revoke ann@example.test phone");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);

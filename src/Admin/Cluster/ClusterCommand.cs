@@ -7,27 +7,21 @@ namespace MailCluster.Frontend.Commands;
 /// <summary>Looks at a cluster and takes a node out of it, through any node that runs.</summary>
 internal static class ClusterCommand
 {
-    public static Command Make(Terminal terminal)
-    {
-        var command = new Command("cluster", "Nodes, shards and leases, as a running node sees them");
-        var target = new AdminTarget();
-        target.AddTo(command);
-        command.Add(Status(terminal, target));
-        command.Add(Drain(terminal, target));
-        return command;
-    }
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "cluster", "Shows the nodes of a cluster and drains them", Status, Drain);
 
     private static Command Status(Terminal terminal, AdminTarget target)
     {
         var json = new Option<bool>("--json") { Description = "One JSON object" };
         var command = new Command("status", "Shows who is there and who has what") { json };
+        command.SetExamples("cluster status");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
-            var view = await client.GetAsync("cluster", AdminJson.Default.ClusterView, cancellationToken);
+            var view = await client.GetAsync("cluster", ClusterJson.Default.ClusterView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(view, AdminJson.Default.ClusterView);
+                terminal.Json(view, ClusterJson.Default.ClusterView);
                 return;
             }
 
@@ -46,12 +40,13 @@ internal static class ClusterCommand
         var node = new Argument<string>("node") { Description = "Its name, as the status shows it" };
         var command = new Command(
             "drain", "Has a node hand its shards over, let its sessions finish, and end") { node };
+        command.SetExamples("cluster drain mx2.example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(node);
             var view = await client.PostAsync(
-                $"cluster/nodes/{AdminClient.Escape(name)}/drain", AdminJson.Default.ClusterView, cancellationToken);
+                $"cluster/nodes/{AdminClient.Escape(name)}/drain", ClusterJson.Default.ClusterView, cancellationToken);
             var state = view.Nodes.FirstOrDefault(
                 other => other.Name.Equals(name, StringComparison.OrdinalIgnoreCase))?.State;
             terminal.Line($"{name} is told to drain (now: {state ?? "gone"}). \"mailcluster cluster status\" shows it.");

@@ -52,7 +52,7 @@ internal sealed class AdminClient : IDisposable
         do
         {
             var query = after is null ? "" : $"&after={Escape(after)}";
-            var page = await GetAsync($"{path}?limit={AdminEndpoints.PageSizeMax}{query}", type, cancellationToken);
+            var page = await GetAsync($"{path}?limit={PageRequest.RowsMax}{query}", type, cancellationToken);
             items.AddRange(page.Items);
             after = page.Next;
         }
@@ -184,7 +184,7 @@ internal sealed class AdminClient : IDisposable
     {
         try
         {
-            var problem = await answer.Content.ReadFromJsonAsync(AdminJson.Default.ProblemDetails, cancellationToken);
+            var problem = await answer.Content.ReadFromJsonAsync(ProblemJson.Default.ProblemDetails, cancellationToken);
             if (problem?.Title is { } title)
             {
                 return problem.Detail is { } detail ? $"{title}: {detail}" : title;

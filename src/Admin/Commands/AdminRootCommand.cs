@@ -12,4 +12,12 @@ internal sealed class AdminRootCommand(string description, Func<string?, NodeSet
     : RootCommand(description)
 {
     public NodeSettings LoadSettings(string? configurationFile) => loadSettings(configurationFile);
+
+    public void Add(AdminCommands commands)
+    {
+        foreach (var command in commands.TopLevel)
+        {
+            Add(command);
+        }
+    }
 }

@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Spectre.Console;
@@ -63,6 +65,24 @@ internal sealed class Terminal
     }
 
     public void Json<T>(T value, JsonTypeInfo<T> type) => Output.WriteLine(JsonSerializer.Serialize(value, type));
+
+    /// <summary>Writes the items of all pages as one indented JSON array.</summary>
+    public void JsonList<T>(IEnumerable<T> items, JsonTypeInfo<T> type)
+    {
+        var text = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(text, new JsonWriterOptions { Indented = true }))
+        {
+            writer.WriteStartArray();
+            foreach (var item in items)
+            {
+                JsonSerializer.Serialize(writer, item, type);
+            }
+
+            writer.WriteEndArray();
+        }
+
+        Output.WriteLine(Encoding.UTF8.GetString(text.WrittenSpan));
+    }
 
     /// <summary>Asks without showing what is typed; null where nobody can be asked.</summary>
     public string? Secret(string prompt) =>

@@ -7,21 +7,24 @@ namespace MailCluster.Frontend.Commands;
 /// <summary>What a domain publishes in DNS, and the keys that sign its mail.</summary>
 internal static class DomainRecordCommands
 {
-    public static Command Records(Terminal terminal, AdminTarget target)
+    public static void AddTo(AdminCommands commands) => commands.AddToGroup("domain", Records, Keys);
+
+    private static Command Records(Terminal terminal, AdminTarget target)
     {
         var name = Name();
         var json = new Option<bool>("--json") { Description = "One JSON object" };
         var command = new Command(
             "dns", "Prints the records that a domain should publish, and says which are there and right") { name, json };
+        command.SetExamples("domain dns example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var found = await client.PostAsync(
                 $"domains/{AdminClient.Escape(arguments.GetRequiredValue(name))}/dns",
-                AdminJson.Default.DomainRecordsView, cancellationToken);
+                DomainRecordJson.Default.DomainRecordsView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(found, AdminJson.Default.DomainRecordsView);
+                terminal.Json(found, DomainRecordJson.Default.DomainRecordsView);
                 return;
             }
 
@@ -39,7 +42,7 @@ internal static class DomainRecordCommands
         return command;
     }
 
-    public static Command Keys(Terminal terminal, AdminTarget target)
+    private static Command Keys(Terminal terminal, AdminTarget target)
     {
         var command = new Command("key", "Keys that sign mail of a domain (DKIM)");
         command.Add(List(terminal, target));
@@ -53,14 +56,15 @@ internal static class DomainRecordCommands
         var name = Name();
         var json = new Option<bool>("--json") { Description = "One JSON object" };
         var command = new Command("list", "Lists them, newest first") { name, json };
+        command.SetExamples("domain key list example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var found = await client.GetAsync(
-                Path(arguments.GetRequiredValue(name)), AdminJson.Default.SigningKeysView, cancellationToken);
+                Path(arguments.GetRequiredValue(name)), DomainRecordJson.Default.SigningKeysView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(found, AdminJson.Default.SigningKeysView);
+                terminal.Json(found, DomainRecordJson.Default.SigningKeysView);
                 return;
             }
 
@@ -73,11 +77,12 @@ internal static class DomainRecordCommands
     {
         var name = Name();
         var command = new Command("add", "Makes new ones; they sign once 'domain dns' has found their records") { name };
+        command.SetExamples("domain key add example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             Print(terminal, await client.PostAsync(
-                Path(arguments.GetRequiredValue(name)), AdminJson.Default.SigningKeysView, cancellationToken));
+                Path(arguments.GetRequiredValue(name)), DomainRecordJson.Default.SigningKeysView, cancellationToken));
         });
         return command;
     }
@@ -87,6 +92,7 @@ internal static class DomainRecordCommands
         var name = Name();
         var selector = new Argument<string>("selector") { Description = "As the list shows it" };
         var command = new Command("remove", "Removes one; leave its record in DNS for some days") { name, selector };
+        command.SetExamples("domain key remove example.test rsa20260101-000000");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);

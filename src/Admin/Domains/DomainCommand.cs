@@ -6,18 +6,8 @@ namespace MailCluster.Frontend.Commands;
 
 internal static class DomainCommand
 {
-    public static Command Make(Terminal terminal)
-    {
-        var command = new Command("domain", "Mail domains of a running node");
-        var target = new AdminTarget();
-        target.AddTo(command);
-        command.Add(Add(terminal, target));
-        command.Add(List(terminal, target));
-        command.Add(Remove(terminal, target));
-        command.Add(DomainRecordCommands.Records(terminal, target));
-        command.Add(DomainRecordCommands.Keys(terminal, target));
-        return command;
-    }
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "domain", "Manages mail domains, their DNS records and their DKIM keys", Add, List, Remove);
 
     private static Command Add(Terminal terminal, AdminTarget target)
     {
@@ -25,13 +15,14 @@ internal static class DomainCommand
         var tenant = new Option<string?>(
             "--tenant") { Description = "The customer; made when it is new. Default: the domain's own name." };
         var command = new Command("add", "Adds a domain with its postmaster mailbox") { name, tenant };
+        command.SetExamples("domain add example.test --tenant 'Example Ltd'");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var domain = arguments.GetRequiredValue(name);
             await client.SendAsync(
                 HttpMethod.Post, "domains", new NewDomain(domain, arguments.GetValue(tenant)),
-                AdminJson.Default.NewDomain, cancellationToken);
+                DomainJson.Default.NewDomain, cancellationToken);
             terminal.Line($"Domain {domain} was added; mail to its users is taken from now on.");
         });
         return command;
@@ -41,13 +32,14 @@ internal static class DomainCommand
     {
         var json = new Option<bool>("--json") { Description = "One JSON list" };
         var command = new Command("list", "Lists the domains") { json };
+        command.SetExamples("domain list", "domain list --json");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
-            var domains = await client.ListAsync("domains", AdminJson.Default.PageDomainView, cancellationToken);
+            var domains = await client.ListAsync("domains", DomainJson.Default.PageDomainView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(domains, ListJson.Default.ListDomainView);
+                terminal.JsonList(domains, DomainJson.Default.DomainView);
                 return;
             }
 
@@ -65,6 +57,7 @@ internal static class DomainCommand
         var confirmation = new Confirmation();
         var command = new Command("remove", "Removes a domain") { name, withUsers, dryRun };
         confirmation.AddTo(command);
+        command.SetExamples("domain remove example.test", "domain remove example.test --with-users --dry-run");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -73,7 +66,7 @@ internal static class DomainCommand
             if (arguments.GetValue(dryRun) || confirmation.IsAsked(arguments, terminal))
             {
                 var users = await client.ListAsync(
-                    $"domains/{AdminClient.Escape(domain)}/users", AdminJson.Default.PageUserView, cancellationToken);
+                    $"domains/{AdminClient.Escape(domain)}/users", UserJson.Default.PageUserView, cancellationToken);
                 if (users.Count > 1 && !arguments.GetValue(withUsers))
                 {
                     throw new CommandException(

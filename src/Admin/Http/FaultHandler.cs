@@ -6,11 +6,25 @@ using Microsoft.AspNetCore.Mvc;
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>
-/// A request that cannot be read is 400 and says where; a store that cannot answer is 503, for which clients try again;
-/// anything else that is thrown is our fault and 500.
+/// Answers 400 for a request that cannot be read, and 503 when the store is unavailable. Any other exception is a bug
+/// and becomes 500.
 /// </summary>
 internal sealed class FaultHandler(IProblemDetailsService problems) : IExceptionHandler
 {
+    /// <summary>Says what is wrong with a JSON body, and where.</summary>
+    public static string Describe(JsonException fault)
+    {
+        // For a value of the wrong type, the serializer's message names the .NET type of the enclosing object.
+        if (fault.InnerException is InvalidOperationException or FormatException
+            || fault.Message.StartsWith("The JSON value could not be converted", StringComparison.Ordinal))
+        {
+            return $"The value at {fault.Path} has the wrong type or format. /openapi/v1.json describes the request.";
+        }
+
+        return fault.Path is { Length: > 1 } path && !fault.Message.Contains(path, StringComparison.Ordinal)
+            ? $"{fault.Message} Path: {path}" : fault.Message;
+    }
+
     public ValueTask<bool> TryHandleAsync(
         HttpContext httpContext, Exception exception, CancellationToken cancellationToken)
     {
@@ -20,13 +34,13 @@ internal sealed class FaultHandler(IProblemDetailsService problems) : IException
             {
                 Status = bad.StatusCode,
                 Title = "The request cannot be read",
-                Detail = bad.InnerException is JsonException json ? json.Message : bad.Message,
+                Detail = bad.InnerException is JsonException json ? Describe(json) : bad.Message,
             },
             StoreUnavailableException => new ProblemDetails
             {
                 Status = StatusCodes.Status503ServiceUnavailable,
                 Title = "The store does not answer",
-                Detail = "Whether the change was made is not known; look, then try again.",
+                Detail = "The change may or may not have been made. Check before you try again.",
             },
             _ => null,
         };

@@ -6,20 +6,23 @@ namespace MailCluster.Frontend.Commands;
 
 internal static class MailboxCommand
 {
-    public static Command Make(Terminal terminal)
+    public static void AddTo(AdminCommands commands) =>
+        commands.AddGroup("mailbox", "Shows mailboxes and restores removed messages", Show);
+
+    private static Command Show(Terminal terminal, AdminTarget target)
     {
         var address = new Argument<string>("address") { Description = "name@domain" };
         var json = new Option<bool>("--json") { Description = "One JSON object" };
-        var show = new Command("show", "Shows how much is in a mailbox") { address, json };
-        var target = new AdminTarget();
-        show.SetAction(async (arguments, cancellationToken) =>
+        var command = new Command("show", "Shows how much is in a mailbox") { address, json };
+        command.SetExamples("mailbox show ann@example.test");
+        command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var path = $"mailboxes/{AdminClient.Escape(arguments.GetRequiredValue(address))}";
-            var mailbox = await client.GetAsync(path, AdminJson.Default.MailboxView, cancellationToken);
+            var mailbox = await client.GetAsync(path, MailboxJson.Default.MailboxView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(mailbox, AdminJson.Default.MailboxView);
+                terminal.Json(mailbox, MailboxJson.Default.MailboxView);
                 return;
             }
 
@@ -33,11 +36,6 @@ internal static class MailboxCommand
                 ["Newest", Write(mailbox.Newest)],
             ], "");
         });
-        var command = new Command("mailbox", "Mailboxes of a running node")
-        {
-            show, RemovedCommands.ListMessages(terminal, target), RemovedCommands.RestoreMessages(terminal, target),
-        };
-        target.AddTo(command);
         return command;
     }
 

@@ -1,30 +1,12 @@
-using MailCluster.Actors.Mailboxes;
-using MailCluster.Actors.Storage;
-using Microsoft.AspNetCore.Http.HttpResults;
-
 namespace MailCluster.Frontend.Admin;
 
+/// <summary>The routes of <see cref="MailboxOperations"/>.</summary>
 internal static class MailboxEndpoints
 {
     public static void Map(RouteGroupBuilder admin) =>
-        admin.MapGet("/mailboxes/{address}", FindAsync).WithTags("Mailboxes").WithName("getMailbox")
-            .WithSummary("How much is in a mailbox")
-                .WithDescription("Counted from the store at the time of the request; no content is shown.")
-            .ProducesProblem(StatusCodes.Status404NotFound);
-
-    private static async Task<Results<Ok<MailboxView>, ProblemHttpResult>> FindAsync(
-        string address, IDirectoryStore directory, MailboxQuotas quotas, CancellationToken cancellationToken)
-    {
-        if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
-            || await directory.FindAccountAsync(localPart, domain, cancellationToken) is not { } account
-            || await directory.TotalsAsync(account.Id.Mailbox, cancellationToken) is not { } totals
-            || await quotas.FindAsync(account.Id.Mailbox, cancellationToken) is not { } quota)
-        {
-            return AdminProblem.NotFound("mailbox", address);
-        }
-
-        return TypedResults.Ok(new MailboxView(
-            account.Address, account.Suspended, totals.Messages, totals.Octets, totals.Oldest, totals.Newest,
-            quota.Limits.Storage.Value, QuotaEndpoints.Percent(totals.Octets, quota.Limits)));
-    }
+        admin.Tagged("Mailboxes").MapGet("/mailboxes/{address}",
+                (string address, Caller caller, MailboxOperations mailboxes, CancellationToken cancel) =>
+                    mailboxes.FindAsync(caller, address, cancel).OkAsync())
+            .Describe("getMailbox", "Shows the number and size of the messages in a mailbox", 404)
+            .WithDescription("The totals are read from the store for each request. No message content is returned.");
 }

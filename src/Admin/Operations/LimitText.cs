@@ -1,16 +1,19 @@
 using System.Globalization;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>Limits as an administrator writes them: a number, "none" or "inherit".</summary>
+/// <summary>
+/// Parses a limit: a quantity, "none" (the value is <see cref="MailboxLimits.None"/>) or "inherit" (the value is null).
+/// </summary>
 internal static class LimitText
 {
-    private const string None = "none";
-    private const string Inherit = "inherit";
-    private const string Suffixes = "KMGTPE";
+    public const string SizeForms = "A size such as 500M, 5GB or 1.5GiB (powers of 1024; bytes without a unit)";
 
-    /// <summary>A number of octets, or one of a power of 1024: "500M", "10G".</summary>
+    /// <summary>Includes the words that the commands print for a missing limit.</summary>
+    private static readonly string[] NoLimit = ["none", "unlimited", "forever"];
+
     public static bool TryStorage(string text, out long? value)
     {
         if (TryWord(text, out value))
@@ -18,16 +21,9 @@ internal static class LimitText
             return true;
         }
 
-        var unit = text.Length == 0 ? -1 : Suffixes.IndexOf(char.ToUpperInvariant(text[^1]), StringComparison.Ordinal);
-        var digits = unit < 0 ? text : text[..^1];
-        if (!long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            || number > MailboxLimits.StorageOctetsMax >> (10 * (unit + 1)))
-        {
-            return false;
-        }
-
-        value = number << (10 * (unit + 1));
-        return true;
+        var isSize = Quantity.TryParseSize(text, out var octets);
+        value = octets;
+        return isSize && octets <= MailboxLimits.StorageOctetsMax;
     }
 
     public static bool TryNumber(string text, int max, out long? value)
@@ -37,14 +33,31 @@ internal static class LimitText
             return true;
         }
 
-        var isNumber = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number);
+        var isNumber = int.TryParse(text.Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var number);
         value = number;
         return isNumber && number >= 1 && number <= max;
     }
 
+    /// <summary>Accepts "90" and "90%".</summary>
+    public static bool TryPercent(string text, out long? value) =>
+        TryNumber(text.Trim() is [.. var number, '%'] ? number : text, 100, out value);
+
+    /// <summary>Accepts a number of days, or a duration of whole days such as "30d" or "4 weeks".</summary>
+    public static bool TryDays(string text, int max, out long? value)
+    {
+        if (!Quantity.TryParseDuration(text, out var duration))
+        {
+            return TryNumber(text, max, out value);
+        }
+
+        value = duration.Days;
+        return duration == TimeSpan.FromDays(duration.Days) && duration.Days >= 1 && duration.Days <= max;
+    }
+
     private static bool TryWord(string text, out long? value)
     {
-        value = text.Equals(None, StringComparison.OrdinalIgnoreCase) ? MailboxLimits.None : null;
-        return value is not null || text.Equals(Inherit, StringComparison.OrdinalIgnoreCase);
+        text = text.Trim();
+        value = NoLimit.Contains(text, StringComparer.OrdinalIgnoreCase) ? MailboxLimits.None : null;
+        return value is not null || text.Equals("inherit", StringComparison.OrdinalIgnoreCase);
     }
 }

@@ -85,6 +85,18 @@ internal static class MailAddressText
         return fault.Length == 0;
     }
 
+    /// <summary>Like <see cref="TrySplit"/>, but also refuses wildcards. Used for new addresses.</summary>
+    public static bool TrySplitNew(
+        string address, bool mayBeCatchAll, out string localPart, out string domain, out string fault)
+    {
+        if (TrySplit(address, out localPart, out domain, out fault))
+        {
+            fault = PatternFault(localPart, mayBeCatchAll) ?? "";
+        }
+
+        return fault.Length == 0;
+    }
+
     /// <summary>atext of RFC 5322 §3.2.3, and the dot.</summary>
     private static bool IsAtomText(char character) =>
         char.IsAsciiLetterOrDigit(character) || "!#$%&'*+-/=?^_`{|}~.".Contains(character);

@@ -1,24 +1,40 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
-using Microsoft.AspNetCore.Http.HttpResults;
+using System.Globalization;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>Which page of a list: bound from the query.</summary>
-internal readonly record struct PageRequest(
-    [property: Description("The \"next\" of the page before; absent: from the start")] string? After,
-    [property: Description("1 to 1000 rows; absent: 100")] int? Limit)
-{
-    /// <summary>Asks for one row more than wanted, which tells whether there is a next page.</summary>
-    public int Asked => (Limit ?? AdminEndpoints.PageSize) + 1;
+/// <param name="Next">Pass it as "after" to get the next page. Null on the last page.</param>
+public sealed record Page<T>(IReadOnlyList<T> Items, string? Next);
 
-    public ProblemHttpResult? Fault => Limit is < 1 or > AdminEndpoints.PageSizeMax
-        ? AdminProblem.Invalid("\"limit\"", $"It is a number from 1 to {AdminEndpoints.PageSizeMax}.")
+/// <summary>Selects one page of a list.</summary>
+internal readonly record struct PageRequest(
+    [property: Description("The \"next\" value of the previous page. Omit it for the first page")] string? After,
+    [property: Description("Rows per page, 1 to 1000. Default: 100")] int? Limit)
+{
+    public const int DefaultRows = 100;
+
+    public const int RowsMax = 1000;
+
+    public static Refusal InvalidAfter =>
+        Refusal.Invalid("\"after\"", "Use the \"next\" value of the previous page.");
+
+    public int Rows => Limit ?? DefaultRows;
+
+    /// <summary>One more than <see cref="Rows"/>. The extra row shows that there is a next page.</summary>
+    public int RowsToRead => Rows + 1;
+
+    public Refusal? Fault => Limit is < 1 or > RowsMax
+        ? Refusal.Invalid("\"limit\"", $"Use a number from 1 to {RowsMax}.")
         : null;
 
-    public Page<TView> Of<TRow, TView>(ImmutableArray<TRow> rows, Func<TRow, TView> view, Func<TRow, string> name)
+    /// <summary>Reads <see cref="After"/> for a list ordered by number. The first page starts after 0.</summary>
+    public bool TryAfterNumber(out long after) =>
+        long.TryParse(After ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out after);
+
+    public Page<TView> Of<TRow, TView>(ImmutableArray<TRow> rows, Func<TRow, TView> view, Func<TRow, string> key)
     {
-        var count = Math.Min(rows.Length, Asked - 1);
-        return new([.. rows.Take(count).Select(view)], rows.Length > count ? name(rows[count - 1]) : null);
+        var count = Math.Min(rows.Length, Rows);
+        return new([.. rows.Take(count).Select(view)], rows.Length > count ? key(rows[count - 1]) : null);
     }
 }

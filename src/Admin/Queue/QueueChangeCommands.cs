@@ -7,60 +7,55 @@ namespace MailCluster.Frontend.Commands;
 /// <summary>Why a message waits, and holding, letting go and dropping it.</summary>
 internal static class QueueChangeCommands
 {
-    public static void AddTo(Command queue, Terminal terminal, AdminTarget target)
-    {
-        queue.Add(Why(terminal, target));
-        queue.Add(Hold(terminal, target));
-        queue.Add(Release(terminal, target));
-        queue.Add(Remove(terminal, target));
-    }
-
-    private static Command Why(Terminal terminal, AdminTarget target)
+    public static Command Why(Terminal terminal, AdminTarget target)
     {
         var id = Id();
         var command = new Command("why", "Says why one of them is still here") { id };
+        command.SetExamples("queue why 42");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var reason = await client.GetAsync(
-                $"queue/{AdminClient.Escape(arguments.GetRequiredValue(id))}/why", AdminJson.Default.QueueReasonView,
+                $"queue/{AdminClient.Escape(arguments.GetRequiredValue(id))}/why", QueueJson.Default.QueueReasonView,
                 cancellationToken);
             terminal.Line(reason.Why);
         });
         return command;
     }
 
-    private static Command Hold(Terminal terminal, AdminTarget target)
+    public static Command Hold(Terminal terminal, AdminTarget target)
     {
         var id = Id();
         var command = new Command("hold", "Keeps one that is for another host from being sent") { id };
+        command.SetExamples("queue hold 42");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var done = await client.PostAsync(
-                $"queue/{AdminClient.Escape(arguments.GetRequiredValue(id))}/hold", AdminJson.Default.QueueChangeView,
+                $"queue/{AdminClient.Escape(arguments.GetRequiredValue(id))}/hold", QueueJson.Default.QueueChangeView,
                 cancellationToken);
             terminal.Line(Count(done, "held"));
         });
         return command;
     }
 
-    private static Command Release(Terminal terminal, AdminTarget target)
+    public static Command Release(Terminal terminal, AdminTarget target)
     {
         var which = new HeldOptions();
         var command = new Command("release", "Lets go what is held");
         which.AddTo(command);
+        command.SetExamples("queue release 42", "queue release --user ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var done = await client.PostAsync(
-                which.Path(arguments, "release"), AdminJson.Default.QueueChangeView, cancellationToken);
+                which.Path(arguments, "release"), QueueJson.Default.QueueChangeView, cancellationToken);
             terminal.Line(Count(done, "released"));
         });
         return command;
     }
 
-    private static Command Remove(Terminal terminal, AdminTarget target)
+    public static Command Remove(Terminal terminal, AdminTarget target)
     {
         var which = new HeldOptions();
         var isReturned = new Option<bool>("--return")
@@ -71,13 +66,14 @@ internal static class QueueChangeCommands
         var command = new Command("remove", "Drops one of them, or what is held") { isReturned };
         which.AddTo(command);
         confirmation.AddTo(command);
+        command.SetExamples("queue remove 42 --return", "queue remove --user ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             confirmation.Require(arguments, terminal, "Nobody will get these messages. Remove them?");
             using var client = target.Connect(arguments);
             var done = await client.PostAsync(
                 which.Path(arguments, "remove", arguments.GetValue(isReturned) ? "return=true" : null),
-                AdminJson.Default.QueueChangeView, cancellationToken);
+                QueueJson.Default.QueueChangeView, cancellationToken);
             terminal.Line(Count(done, "removed"));
         });
         return command;

@@ -7,18 +7,9 @@ namespace MailCluster.Frontend.Commands;
 
 internal static class QueueCommand
 {
-    public static Command Make(Terminal terminal)
-    {
-        var command = new Command(
-            "queue", "Accepted messages that wait for their mailbox or for another host, on a running node");
-        var target = new AdminTarget();
-        target.AddTo(command);
-        command.Add(List(terminal, target));
-        command.Add(Show(terminal, target));
-        command.Add(Retry(terminal, target));
-        QueueChangeCommands.AddTo(command, terminal, target);
-        return command;
-    }
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "queue", "Manages messages that wait for local or remote delivery", List, Show, Retry,
+        QueueChangeCommands.Why, QueueChangeCommands.Hold, QueueChangeCommands.Release, QueueChangeCommands.Remove);
 
     /// <summary>The id of a command that can also be for all rows.</summary>
     public static Argument<string?> OptionalId()
@@ -58,6 +49,7 @@ internal static class QueueCommand
             {
                 mailbox, recipient, domain, held, user, limit, after, json,
             };
+        command.SetExamples("queue list", "queue list --domain example.test --limit 20");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -71,7 +63,7 @@ internal static class QueueCommand
                 client, query.ToString(), arguments.GetValue(limit), arguments.GetValue(after), cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(rows, ListJson.Default.ListQueuedView);
+                terminal.JsonList(rows, QueueJson.Default.QueuedView);
                 return;
             }
 
@@ -88,15 +80,16 @@ internal static class QueueCommand
         var id = new Argument<string>("id") { Description = "As the list shows it" };
         var json = new Option<bool>("--json") { Description = "One JSON object" };
         var command = new Command("show", "Shows one of them") { id, json };
+        command.SetExamples("queue show 42");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var row = await client.GetAsync(
-                $"queue/{AdminClient.Escape(arguments.GetRequiredValue(id))}", AdminJson.Default.QueuedView,
+                $"queue/{AdminClient.Escape(arguments.GetRequiredValue(id))}", QueueJson.Default.QueuedView,
                 cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(row, AdminJson.Default.QueuedView);
+                terminal.Json(row, QueueJson.Default.QueuedView);
                 return;
             }
 
@@ -129,6 +122,7 @@ internal static class QueueCommand
                 result.AddError("Name one id, or --all.");
             }
         });
+        command.SetExamples("queue retry 42", "queue retry --all");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -136,7 +130,7 @@ internal static class QueueCommand
             {
                 var waiting = arguments.GetValue(id) is { } named
                     ? [await client.GetAsync(
-                        $"queue/{AdminClient.Escape(named)}", AdminJson.Default.QueuedView, cancellationToken)]
+                        $"queue/{AdminClient.Escape(named)}", QueueJson.Default.QueuedView, cancellationToken)]
                     : await ReadAsync(client, "", null, null, cancellationToken);
                 var count = waiting.Count(static row => row.Held is null);
                 terminal.Line(string.Create(
@@ -145,7 +139,7 @@ internal static class QueueCommand
             }
 
             var path = arguments.GetValue(id) is { } one ? $"queue/{AdminClient.Escape(one)}/retry" : "queue/retry";
-            var done = await client.PostAsync(path, AdminJson.Default.RetriedView, cancellationToken);
+            var done = await client.PostAsync(path, QueueJson.Default.RetriedView, cancellationToken);
             terminal.Line(
                 string.Create(CultureInfo.InvariantCulture, $"{done.Retried} queued messages are tried again."));
         });
@@ -158,10 +152,10 @@ internal static class QueueCommand
         var rows = new List<QueuedView>();
         do
         {
-            var count = Math.Min(AdminEndpoints.PageSizeMax, (limit ?? int.MaxValue) - rows.Count);
+            var count = Math.Min(PageRequest.RowsMax, (limit ?? int.MaxValue) - rows.Count);
             var path = new StringBuilder($"queue?limit={count}").Append(query);
             Add(path, "after", after);
-            var page = await client.GetAsync(path.ToString(), AdminJson.Default.PageQueuedView, cancellationToken);
+            var page = await client.GetAsync(path.ToString(), QueueJson.Default.PageQueuedView, cancellationToken);
             rows.AddRange(page.Items);
             after = page.Next;
         }

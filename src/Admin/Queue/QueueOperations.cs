@@ -1,137 +1,172 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
+using System.Globalization;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using Microsoft.AspNetCore.Http.HttpResults;
+using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>Whose held messages are meant: bound from the query.</summary>
-internal readonly record struct HeldRequest(
-    [property: Description("Who logged in to send them; absent: everybody's")] string? User,
-    [property: Description("The sender is told that nobody tries any more; absent: he hears nothing")] bool? Return);
-
-/// <summary>Holding, letting go and dropping what waits, and why it does.</summary>
-internal static class QueueOperations
+/// <summary>Manages accepted messages that have not yet reached their mailbox or their remote server.</summary>
+internal sealed class QueueOperations(
+    CallerDirectory lookup, ISpoolStore spool, IOutboundStore outbound, QueueWrites writes, QueueTroubles troubles,
+    OutboundOptions options, TimeProvider time)
 {
     public const SpoolMarks Held = SpoolMarks.HeldByLimit | SpoolMarks.HeldByOperator;
 
-    private const int PageRows = 500;
+    /// <summary>A change to many entries commits this many at a time, so that other mail is not held up.</summary>
+    private const int RowsPerCommit = 500;
 
-    public static void Map(RouteGroupBuilder admin, string tag)
+    public async Task<Outcome<Page<QueuedView>>> ListAsync(
+        Caller caller, QueueRequest request, PageRequest page, CancellationToken cancellationToken)
     {
-        admin.MapGet("/queue/{id}/why", WhyAsync).WithTags(tag).WithName("explainQueued")
-            .WithSummary("Why it is still here").ProducesProblem(StatusCodes.Status404NotFound);
-        admin.MapPost("/queue/{id}/hold", HoldAsync).WithTags(tag).WithName("holdQueued")
-            .WithSummary("Keeps one that is for another host from being sent")
-            .ProducesProblem(StatusCodes.Status404NotFound);
-        admin.MapPost("/queue/{id}/release", ReleaseAsync).WithTags(tag).WithName("releaseQueued")
-            .WithSummary("Lets one go that is held").ProducesProblem(StatusCodes.Status404NotFound);
-        admin.MapPost("/queue/{id}/remove", RemoveAsync).WithTags(tag).WithName("removeQueued")
-            .WithSummary("Drops one of them").ProducesProblem(StatusCodes.Status404NotFound);
-        admin.MapPost("/queue/release", ReleaseAllAsync).WithTags(tag).WithName("releaseQueue")
-            .WithSummary("Lets all go that are held").AddEndpointFilter(Only("user", "return"));
-        admin.MapPost("/queue/remove", RemoveAllAsync).WithTags(tag).WithName("removeQueue")
-            .WithSummary("Drops all that are held").AddEndpointFilter(Only("user", "return"));
+        if ((caller.IsHost ? page.Fault : Refusal.HostOnly) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (!page.TryAfterNumber(out var after))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        MailboxId? mailbox = null;
+        if (request.Mailbox is { } address)
+        {
+            if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+            {
+                return Refusal.NotFound("mailbox", address);
+            }
+
+            mailbox = account.Id.Mailbox;
+        }
+
+        var filter = new SpoolFilter(mailbox, request.Recipient, request.Domain, request.User, request.Held == true);
+        var rows = await spool.ListAsync(filter, new SpoolId(after), page.RowsToRead, cancellationToken);
+        var found = await troubles.FindAsync(rows, cancellationToken);
+        return page.Of(rows, row => View(row, found.GetValueOrDefault(row.Id.Value)), row => Text(row.Id));
     }
 
-    /// <summary>A filter that is unknown or empty is refused: without it the change would be made to all.</summary>
-    public static Func<EndpointFilterInvocationContext, EndpointFilterDelegate, ValueTask<object?>> Only(
-        params string[] names) => (context, next) => context.HttpContext.Request.Query.Any(parameter =>
-            !names.Contains(parameter.Key, StringComparer.OrdinalIgnoreCase)
-            || parameter.Value is not [{ Length: > 0 }])
-        ? new(AdminProblem.Invalid("The query", "A parameter is empty, repeated, or not one that this change takes."))
-        : next(context);
+    public Task<Outcome<QueuedView>> FindAsync(Caller caller, string id, CancellationToken cancellationToken) =>
+        WithRowAsync<QueuedView>(
+            caller, id, async row => View(row, await TroubleAsync(row, cancellationToken)), cancellationToken);
 
-    private static async Task<Results<Ok<QueueReasonView>, ProblemHttpResult>> WhyAsync(
-        string id, ISpoolStore spool, QueueTroubles troubles, OutboundOptions options, TimeProvider time,
-        CancellationToken cancellationToken)
-    {
-        if (await QueueEndpoints.RowAsync(id, spool, cancellationToken) is not { } row)
+    public Task<Outcome<QueueReasonView>> ExplainAsync(Caller caller, string id, CancellationToken cancellationToken) =>
+        WithRowAsync<QueueReasonView>(
+            caller, id,
+            async row => new QueueReasonView(
+                QueueReason.Of(row, await TroubleAsync(row, cancellationToken), options.IsOn, time.GetUtcNow())),
+            cancellationToken);
+
+    public Task<Outcome<RetriedView>> RetryAsync(Caller caller, string id, CancellationToken cancellationToken) =>
+        WithRowAsync<RetriedView>(caller, id, async row =>
         {
-            return AdminProblem.NotFound("queued message", id);
-        }
+            if (row.Remote is { IsHeld: true })
+            {
+                return Refusal.Invalid("\"id\"", "The message is held; release it instead.");
+            }
 
-        var trouble = (await troubles.FindAsync([row], cancellationToken)).GetValueOrDefault(row.Id.Value);
-        return TypedResults.Ok(new QueueReasonView(QueueReason.Of(row, trouble, options.IsOn, time.GetUtcNow())));
-    }
+            await writes.MakeDueAsync([row]);
+            return new RetriedView(1);
+        }, cancellationToken);
 
-    private static Task<Results<Ok<QueueChangeView>, ProblemHttpResult>> HoldAsync(
-        string id, ISpoolStore spool, QueueWrites writes, CancellationToken cancellationToken) =>
-        ChangeAsync(id, spool, isHeld: false, writes.HoldAsync, cancellationToken);
-
-    private static Task<Results<Ok<QueueChangeView>, ProblemHttpResult>> ReleaseAsync(
-        string id, ISpoolStore spool, QueueWrites writes, CancellationToken cancellationToken) =>
-        ChangeAsync(id, spool, isHeld: true, writes.ReleaseAsync, cancellationToken);
-
-    private static async Task<Results<Ok<QueueChangeView>, ProblemHttpResult>> ChangeAsync(
-        string id, ISpoolStore spool, bool isHeld, Func<ImmutableArray<SpoolRow>, Task> change,
-        CancellationToken cancellationToken)
-    {
-        if (await QueueEndpoints.RowAsync(id, spool, cancellationToken) is not { } row)
+    public Task<Outcome<QueueChangeView>> SetHeldAsync(
+        Caller caller, string id, bool isHeld, CancellationToken cancellationToken) =>
+        WithRowAsync<QueueChangeView>(caller, id, async row =>
         {
-            return AdminProblem.NotFound("queued message", id);
-        }
+            if (row.Remote is not { } remote)
+            {
+                return Refusal.Invalid("\"id\"", "The message is for a local mailbox; only outbound mail can be held.");
+            }
 
-        if (row.Remote is not { } remote)
+            if (remote.IsHeld == isHeld)
+            {
+                return new QueueChangeView(0);
+            }
+
+            await (isHeld ? writes.HoldAsync([row]) : writes.ReleaseAsync([row]));
+            return new QueueChangeView(1);
+        }, cancellationToken);
+
+    public Task<Outcome<QueueChangeView>> RemoveAsync(
+        Caller caller, string id, bool sendsBounce, CancellationToken cancellationToken) =>
+        WithRowAsync<QueueChangeView>(caller, id, async row =>
         {
-            return AdminProblem.Invalid("\"id\"", "It is for a mailbox of ours; only mail for other hosts is held.");
-        }
+            await writes.RemoveAsync([row], sendsBounce);
+            return new QueueChangeView(1);
+        }, cancellationToken);
 
-        if (remote.IsHeld != isHeld)
-        {
-            return TypedResults.Ok(new QueueChangeView(0));
-        }
+    public async Task<Outcome<RetriedView>> RetryAllAsync(Caller caller, CancellationToken cancellationToken) =>
+        !caller.IsHost ? Refusal.HostOnly : new RetriedView(await ChangeAllAsync(
+            after => spool.ListAsync(new SpoolFilter(), after, RowsPerCommit, cancellationToken),
+            static row => row.Remote is not { IsHeld: true }, writes.MakeDueAsync));
 
-        await change([row]);
-        return TypedResults.Ok(new QueueChangeView(1));
-    }
+    /// <param name="user">The sender whose held messages are released, or null for all senders.</param>
+    public Task<Outcome<QueueChangeView>> ReleaseAllAsync(
+        Caller caller, string? user, CancellationToken cancellationToken) =>
+        ChangeHeldAsync(caller, user, writes.ReleaseAsync, cancellationToken);
 
-    private static async Task<Results<Ok<QueueChangeView>, ProblemHttpResult>> RemoveAsync(
-        string id, [AsParameters] HeldRequest request, ISpoolStore spool, QueueWrites writes,
-        CancellationToken cancellationToken)
-    {
-        if (await QueueEndpoints.RowAsync(id, spool, cancellationToken) is not { } row)
-        {
-            return AdminProblem.NotFound("queued message", id);
-        }
+    /// <param name="user">The sender whose held messages are removed, or null for all senders.</param>
+    public Task<Outcome<QueueChangeView>> RemoveAllAsync(
+        Caller caller, string? user, bool sendsBounce, CancellationToken cancellationToken) =>
+        ChangeHeldAsync(caller, user, rows => writes.RemoveAsync(rows, sendsBounce), cancellationToken);
 
-        await writes.RemoveAsync([row], request.Return ?? false);
-        return TypedResults.Ok(new QueueChangeView(1));
-    }
-
-    private static async Task<Ok<QueueChangeView>> ReleaseAllAsync(
-        [AsParameters] HeldRequest request, IOutboundStore outbound, QueueWrites writes,
-        CancellationToken cancellationToken) =>
-        TypedResults.Ok(new QueueChangeView(
-            await EachHeldAsync(request.User, outbound, writes.ReleaseAsync, cancellationToken)));
-
-    private static async Task<Ok<QueueChangeView>> RemoveAllAsync(
-        [AsParameters] HeldRequest request, IOutboundStore outbound, QueueWrites writes,
-        CancellationToken cancellationToken) =>
-        TypedResults.Ok(new QueueChangeView(await EachHeldAsync(
-            request.User, outbound, rows => writes.RemoveAsync(rows, request.Return ?? false), cancellationToken)));
-
-    private static async Task<long> EachHeldAsync(
-        string? user, IOutboundStore outbound, Func<ImmutableArray<SpoolRow>, Task> change,
-        CancellationToken cancellationToken)
+    /// <summary>Reads the queue page by page, changes the selected rows, and returns how many there were.</summary>
+    private static async Task<long> ChangeAllAsync(
+        Func<SpoolId, ValueTask<ImmutableArray<SpoolRow>>> readAfter, Func<SpoolRow, bool> isSelected,
+        Func<ImmutableArray<SpoolRow>, Task> change)
     {
         var changed = 0L;
-        ImmutableArray<SpoolRow> rows;
         var after = default(SpoolId);
-        do
+        while (await readAfter(after) is { IsEmpty: false } rows)
         {
-            rows = await outbound.ListMarkedAsync(
-                Held, user, after, PageRows, cancellationToken);
-            if (!rows.IsEmpty)
+            ImmutableArray<SpoolRow> selected = [.. rows.Where(isSelected)];
+            await change(selected);
+            changed += selected.Length;
+            after = rows[^1].Id;
+            if (rows.Length < RowsPerCommit)
             {
-                await change(rows);
-                changed += rows.Length;
-                after = rows[^1].Id;
+                break;
             }
         }
-        while (rows.Length == PageRows);
+
         return changed;
     }
+
+    private static string Text(SpoolId id) => id.Value.ToString(CultureInfo.InvariantCulture);
+
+    private static QueuedView View(SpoolRow row, DomainTrouble? trouble) => View(QueueTroubles.Apply(row, trouble));
+
+    private static QueuedView View(SpoolRow row) => new(
+        Text(row.Id),
+        row.Body.Value.ToString("X", CultureInfo.InvariantCulture),
+        row.Envelope.Sender,
+        row.Envelope.Recipient,
+        row.Octets,
+        row.Queued,
+        row.Attempts,
+        row.NextAttempt < row.Queued ? row.Queued : row.NextAttempt,
+        row.LastError,
+        row.Remote?.Queue.Domain,
+        row.Remote is not { IsHeld: true } held ? null
+            : row.Traits.HasFlag(MessageTraits.Junk) ? "junk"
+            : (held.Marks & SpoolMarks.HeldByOperator) != 0 ? "operator" : "limit");
+
+    private async Task<Outcome<QueueChangeView>> ChangeHeldAsync(
+        Caller caller, string? user, Func<ImmutableArray<SpoolRow>, Task> change,
+        CancellationToken cancellationToken) =>
+        !caller.IsHost ? Refusal.HostOnly : new QueueChangeView(await ChangeAllAsync(
+            after => outbound.ListMarkedAsync(Held, user, after, RowsPerCommit, cancellationToken),
+            static _ => true, change));
+
+    private async Task<DomainTrouble?> TroubleAsync(SpoolRow row, CancellationToken cancellationToken) =>
+        (await troubles.FindAsync([row], cancellationToken)).GetValueOrDefault(row.Id.Value);
+
+    private async Task<Outcome<T>> WithRowAsync<T>(
+        Caller caller, string id, Func<SpoolRow, Task<Outcome<T>>> action, CancellationToken cancellationToken)
+        where T : class =>
+        !caller.IsHost ? Refusal.HostOnly
+        : long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            && await spool.FindAsync(new SpoolId(number), cancellationToken) is { } row ? await action(row)
+        : Refusal.NotFound("queued message", id);
 }

@@ -17,15 +17,8 @@ internal static class QuotaCommand
 
     private static readonly Option<string?> Tenant = new("--tenant") { Description = "Of this customer instead" };
 
-    public static Command Make(Terminal terminal)
-    {
-        var command = new Command("quota", "What mailboxes of a running node may hold, and for how long");
-        var target = new AdminTarget();
-        target.AddTo(command);
-        command.Add(Show(terminal, target));
-        command.Add(Set(terminal, target));
-        return command;
-    }
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "quota", "Manages storage quotas and retention times", Show, Set);
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
@@ -35,13 +28,14 @@ internal static class QuotaCommand
             Name, Tenant, json,
         };
         RequireOneName(command);
+        command.SetExamples("quota show ann@example.test", "quota show --tenant 'Example Ltd'");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
-            var quota = await client.GetAsync(Path(arguments), AdminJson.Default.QuotaView, cancellationToken);
+            var quota = await client.GetAsync(Path(arguments), QuotaJson.Default.QuotaView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(quota, AdminJson.Default.QuotaView);
+                terminal.Json(quota, QuotaJson.Default.QuotaView);
                 return;
             }
 
@@ -74,13 +68,16 @@ internal static class QuotaCommand
                 result.AddError("Name what to set: --storage, --warning or --retention.");
             }
         });
+        command.SetExamples(
+            "quota set ann@example.test --storage 5G --warning 90",
+            "quota set example.test --retention 365");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var limits = new NewLimits(
                 arguments.GetValue(storage), arguments.GetValue(warning), arguments.GetValue(retention));
             await client.SendAsync(
-                HttpMethod.Patch, Path(arguments), limits, AdminJson.Default.NewLimits, cancellationToken);
+                HttpMethod.Patch, Path(arguments), limits, QuotaJson.Default.NewLimits, cancellationToken);
             terminal.Line($"The limits of {arguments.GetValue(Tenant) ?? arguments.GetValue(Name)} were set.");
         });
         return command;

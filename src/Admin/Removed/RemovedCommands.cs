@@ -7,19 +7,26 @@ namespace MailCluster.Frontend.Commands;
 /// <summary>What brings removed messages and users back, under "mailbox" and "user".</summary>
 internal static class RemovedCommands
 {
-    public static Command ListMessages(Terminal terminal, AdminTarget target)
+    public static void AddTo(AdminCommands commands)
+    {
+        commands.AddToGroup("user", ListUsers, RestoreUser);
+        commands.AddToGroup("mailbox", ListMessages, RestoreMessages);
+    }
+
+    private static Command ListMessages(Terminal terminal, AdminTarget target)
     {
         var address = Address();
         var json = new Option<bool>("--json") { Description = "One JSON list" };
         var command = new Command("removed", "Lists removed messages that can be brought back") { address, json };
+        command.SetExamples("mailbox removed ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var path = $"mailboxes/{AdminClient.Escape(arguments.GetRequiredValue(address))}/removed";
-            var messages = await client.ListAsync(path, AdminJson.Default.PageRemovedMessageView, cancellationToken);
+            var messages = await client.ListAsync(path, RemovedJson.Default.PageRemovedMessageView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(messages, ListJson.Default.ListRemovedMessageView);
+                terminal.JsonList(messages, RemovedJson.Default.RemovedMessageView);
                 return;
             }
 
@@ -35,7 +42,7 @@ internal static class RemovedCommands
         return command;
     }
 
-    public static Command RestoreMessages(Terminal terminal, AdminTarget target)
+    private static Command RestoreMessages(Terminal terminal, AdminTarget target)
     {
         var address = Address();
         var messages = new Argument<string[]>("message")
@@ -49,6 +56,7 @@ internal static class RemovedCommands
         {
             address, messages, since,
         };
+        command.SetExamples("mailbox restore ann@example.test", "mailbox restore ann@example.test --since 2h");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -56,18 +64,19 @@ internal static class RemovedCommands
             var ids = arguments.GetValue(messages) is { Length: > 0 } named ? named : null;
             var answer = await client.PostAsync(
                 $"mailboxes/{AdminClient.Escape(mailbox)}/removed/restore",
-                new WantedMessages(TimeText.Value(arguments, since), ids), AdminJson.Default.WantedMessages,
-                AdminJson.Default.RestoredView, cancellationToken);
+                new WantedMessages(TimeText.Value(arguments, since), ids), RemovedJson.Default.WantedMessages,
+                RemovedJson.Default.RestoredView, cancellationToken);
             terminal.Line(string.Create(
                 CultureInfo.InvariantCulture, $"{answer.Restored:N0} messages come back into {mailbox}."));
         });
         return command;
     }
 
-    public static Command RestoreUser(Terminal terminal, AdminTarget target)
+    private static Command RestoreUser(Terminal terminal, AdminTarget target)
     {
         var address = Address();
         var command = new Command("restore", "Brings a removed user back, with password and mailbox") { address };
+        command.SetExamples("user restore ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -78,19 +87,20 @@ internal static class RemovedCommands
         return command;
     }
 
-    public static Command ListUsers(Terminal terminal, AdminTarget target)
+    private static Command ListUsers(Terminal terminal, AdminTarget target)
     {
         var domain = new Argument<string>("domain");
         var json = new Option<bool>("--json") { Description = "One JSON list" };
         var command = new Command("removed", "Lists removed users who can be brought back") { domain, json };
+        command.SetExamples("user removed example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var path = $"domains/{AdminClient.Escape(arguments.GetRequiredValue(domain))}/removed-users";
-            var users = await client.ListAsync(path, AdminJson.Default.PageRemovedUserView, cancellationToken);
+            var users = await client.ListAsync(path, RemovedJson.Default.PageRemovedUserView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(users, ListJson.Default.ListRemovedUserView);
+                terminal.JsonList(users, RemovedJson.Default.RemovedUserView);
                 return;
             }
 

@@ -9,24 +9,8 @@ internal static class TenantCommand
 {
     private static readonly Argument<string> Name = new("name") { Description = "Of the customer" };
 
-    public static Command Make(Terminal terminal)
-    {
-        var command = new Command(
-            "tenant", "Customers of a running node. Their domains: \"mailcluster domain add NAME --tenant TENANT\"");
-        var target = new AdminTarget();
-        target.AddTo(command);
-        command.Add(Add(terminal, target));
-        command.Add(List(terminal, target));
-        command.Add(Show(terminal, target));
-        command.Add(Set(terminal, target));
-        command.Add(Suspend(terminal, target, "suspend", isSuspended: true,
-            "Nobody of its users logs in, new mail for them is refused; what is there stays",
-            "is suspended: its users cannot log in, and mail for them is refused."));
-        command.Add(Suspend(terminal, target, "resume", isSuspended: false,
-            "Ends a suspension", "is served again."));
-        command.Add(Remove(terminal, target));
-        return command;
-    }
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "tenant", "Manages tenants, the customers who own domains", Add, List, Show, Set, Suspend, Resume, Remove);
 
     private static Option<string?> TotalStorage() => new("--total-storage")
     {
@@ -72,6 +56,7 @@ internal static class TenantCommand
         {
             Name, storage, users, dmarc, index,
         };
+        command.SetExamples("tenant add 'Example Ltd' --total-storage 50G --max-users 20");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -81,7 +66,7 @@ internal static class TenantCommand
                 new NewTenant(
                     name, arguments.GetValue(storage), arguments.GetValue(users), arguments.GetValue(dmarc),
                     IsOn(arguments.GetValue(index))),
-                AdminJson.Default.NewTenant, cancellationToken);
+                TenantJson.Default.NewTenant, cancellationToken);
             terminal.Line($"Tenant {name} was added.");
         });
         return command;
@@ -91,13 +76,14 @@ internal static class TenantCommand
     {
         var json = new Option<bool>("--json") { Description = "One JSON list" };
         var command = new Command("list", "Lists the customers") { json };
+        command.SetExamples("tenant list");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
-            var tenants = await client.ListAsync("tenants", AdminJson.Default.PageTenantView, cancellationToken);
+            var tenants = await client.ListAsync("tenants", TenantJson.Default.PageTenantView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(tenants, ListJson.Default.ListTenantView);
+                terminal.JsonList(tenants, TenantJson.Default.TenantView);
                 return;
             }
 
@@ -117,14 +103,15 @@ internal static class TenantCommand
     {
         var json = new Option<bool>("--json") { Description = "One JSON object" };
         var command = new Command("show", "Shows a customer, its limits and what its domains use") { Name, json };
+        command.SetExamples("tenant show 'Example Ltd'");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(Name);
-            var tenant = await client.GetAsync(Path(name), AdminJson.Default.TenantView, cancellationToken);
+            var tenant = await client.GetAsync(Path(name), TenantJson.Default.TenantView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(tenant, AdminJson.Default.TenantView);
+                terminal.Json(tenant, TenantJson.Default.TenantView);
                 return;
             }
 
@@ -161,6 +148,7 @@ internal static class TenantCommand
                 result.AddError("Name what to set: --total-storage, --max-users, --dmarc or --search-index.");
             }
         });
+        command.SetExamples("tenant set 'Example Ltd' --max-users 30", "tenant set 'Example Ltd' --dmarc refuse");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -170,22 +158,31 @@ internal static class TenantCommand
                 new TenantChange(
                     null, arguments.GetValue(storage), arguments.GetValue(users), arguments.GetValue(dmarc),
                     IsOn(arguments.GetValue(index))),
-                AdminJson.Default.TenantChange, cancellationToken);
+                TenantJson.Default.TenantChange, cancellationToken);
             terminal.Line($"The terms of {name} were set.");
         });
         return command;
     }
 
-    private static Command Suspend(
+    private static Command Suspend(Terminal terminal, AdminTarget target) => SetSuspended(
+        terminal, target, "suspend", isSuspended: true,
+        "Blocks logins and refuses new mail for all users of a tenant; stored mail is kept",
+        "is suspended: its users cannot log in, and mail for them is refused.");
+
+    private static Command Resume(Terminal terminal, AdminTarget target) => SetSuspended(
+        terminal, target, "resume", isSuspended: false, "Ends the suspension of a tenant", "is active again.");
+
+    private static Command SetSuspended(
         Terminal terminal, AdminTarget target, string verb, bool isSuspended, string description, string done)
     {
         var command = new Command(verb, description) { Name };
+        command.SetExamples($"tenant {verb} 'Example Ltd'");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(Name);
             await client.SendAsync(
-                HttpMethod.Patch, Path(name), new TenantChange(isSuspended), AdminJson.Default.TenantChange,
+                HttpMethod.Patch, Path(name), new TenantChange(isSuspended), TenantJson.Default.TenantChange,
                 cancellationToken);
             terminal.Line($"Tenant {name} {done}");
         });
@@ -195,6 +192,7 @@ internal static class TenantCommand
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
         var command = new Command("remove", "Removes a customer that has no domain any more") { Name };
+        command.SetExamples("tenant remove 'Example Ltd'");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);

@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Commands;
 
 internal static class ReportCommand
 {
-    public static Command Make(Terminal terminal)
+    public static Command Make(Terminal terminal, AdminTarget target)
     {
         var daily = new Option<bool>("--daily") { Description = "Of one day: the only report so far, and the default" };
         var day = new Option<string?>("--day") { Description = "Such as 2026-12-18 (UTC). Default: the last 24 hours" };
@@ -24,17 +24,16 @@ internal static class ReportCommand
         {
             daily, day, json,
         };
-        var target = new AdminTarget();
-        target.AddTo(command);
+        command.SetExamples("report --daily");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var report = await client.GetAsync(
-                new UrlQuery("reports/daily").Add("day", arguments.GetValue(day)), AdminJson.Default.ReportView,
+                new UrlQuery("reports/daily").Add("day", arguments.GetValue(day)), TraceJson.Default.ReportView,
                 cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(report, AdminJson.Default.ReportView);
+                terminal.Json(report, TraceJson.Default.ReportView);
                 return;
             }
 

@@ -10,7 +10,13 @@ internal static class TraceCommand
 {
     private const int RowsPreset = 100;
 
-    public static Command Make(Terminal terminal)
+    public static void AddTo(AdminCommands commands)
+    {
+        commands.Add(Make);
+        commands.Add(ReportCommand.Make);
+    }
+
+    private static Command Make(Terminal terminal, AdminTarget target)
     {
         var id = new Option<string?>("--id") { Description = "One message: what the 250 and Received: named" };
         var address = new Option<string?>("--address")
@@ -44,8 +50,7 @@ internal static class TraceCommand
         {
             id, address, tenant, since, until, reason, kind, limit, json, csv,
         };
-        var target = new AdminTarget();
-        target.AddTo(command);
+        command.SetExamples("trace --id 1A2B", "trace --address ann@example.test --since 2h");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -77,10 +82,10 @@ internal static class TraceCommand
         string? after = null;
         do
         {
-            var count = Math.Min(AdminEndpoints.PageSizeMax, limit - events.Count);
+            var count = Math.Min(PageRequest.RowsMax, limit - events.Count);
             var page = await client.GetAsync(
                 query.With("after", after).With("limit", count.ToString(CultureInfo.InvariantCulture)),
-                AdminJson.Default.PageTraceView, cancellationToken);
+                TraceJson.Default.PageTraceView, cancellationToken);
             events.AddRange(page.Items);
             after = page.Next;
         }
@@ -95,7 +100,7 @@ internal static class TraceCommand
     {
         if (asJson)
         {
-            terminal.Json(events, ListJson.Default.ListTraceView);
+            terminal.JsonList(events, TraceJson.Default.TraceView);
             return;
         }
 

@@ -1,17 +1,20 @@
 using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
 public sealed record TraceView(
     DateTimeOffset Time,
-    [property: Description("delivered, waiting, refused, fetched, removed, login-failed or erased")] string Event,
-    [property: Description("As the 250 and Received: named it; null: there is no message")] string? Message,
-    [property: Description("The address of its user; null: none, or it was removed")] string? Mailbox,
-    [property: Description("The client's address; null: the node itself")] string? Source,
-    [property: Description("Empty: the null reverse-path (RFC 5321 §4.5.5); null: there is no message")]
+    [property: Description(TraceRequest.Events)] string Event,
+    [property: Description("The id in the 250 reply and the Received header. Null: the event has no message")]
+    string? Message,
+    [property: Description("The address of the mailbox. Null: there is none, or it was removed")] string? Mailbox,
+    [property: Description("The client's IP address. Null: the node itself")] string? Source,
+    [property: Description("Empty: the null reverse-path (RFC 5321 §4.5.5). Null: the event has no message")]
     string? Sender,
     string? Recipient,
-    [property: Description("Who was logged in, or tried to be")] string? User,
+    [property: Description("The user who was logged in, or who tried to log in")] string? User,
     long? Octets,
     string? Reason);
 
@@ -20,7 +23,7 @@ public sealed record TotalView(string Name, long Count, long Octets);
 public sealed record ReportView(
     DateTimeOffset Since,
     DateTimeOffset Until,
-    [property: Description("There were more events than a report counts: the newest were")] bool IsPartial,
+    [property: Description("True if there were too many events, so that only the newest were counted")] bool IsPartial,
     long Delivered,
     long DeliveredOctets,
     long Waiting,
@@ -32,44 +35,23 @@ public sealed record ReportView(
     IReadOnlyList<TotalView> TopSenders,
     IReadOnlyList<TotalView> TopUsers);
 
-public sealed record TenantView(
-    string Name,
-    bool Suspended,
-    long Domains,
-    [property: Description("What all its mailboxes may hold together; null: no limit")] long? TotalOctets,
-    [property: Description("Without the postmaster of each domain; null: no limit")] int? MaxUsers,
-    [property: Description(TenantView.DmarcDescription)] string Dmarc = "junk",
-    [property: Description(TenantView.SearchIndexDescription)] bool SearchIndex = true)
+/// <summary>Selects trace events. An event must match every value that is not null.</summary>
+internal readonly record struct TraceRequest(
+    [property: Description("The id in the 250 reply and the Received header")] string? Id,
+    [property: Description("The address of a sender, recipient or user, or a whole domain")] string? Address,
+    [property: Description("Mail to or from the domains of this tenant")] string? Tenant,
+    [property: Description("Events at or after this time (RFC 3339)")] DateTimeOffset? Since,
+    [property: Description("Events before this time (RFC 3339)")] DateTimeOffset? Until,
+    [property: Description("Text that the reason contains, such as 5.1.1 or unknown")] string? Reason,
+    [property: Description(TraceRequest.Events)] string? Event,
+    [property: Description("The Message-ID header of an accepted message, with or without angle brackets")]
+    string? MessageId)
 {
-    internal const string SearchIndexDescription =
-        "Whether a filter of the words in its messages is kept, by which IMAP searches need not read each of them";
-
-    internal const string DmarcDescription =
-        "Of messages that DMARC says to quarantine or reject: none (they are only marked), junk (delivered as junk) or refuse "
-            + "(what is to be rejected is refused, the rest is junk)";
+    public const string Events =
+        "delivered, waiting, refused, fetched, removed, login-failed, erased, sent or returned";
 }
 
-public sealed record NewTenant(
-    [property: Description("1 to 255 characters, no control characters")] string Name,
-    [property: Description("Octets, also as 500M or 10G (powers of 1024), or none")] string? TotalStorage = null,
-    [property: Description("A number of users, or none")] string? MaxUsers = null,
-    [property: Description(TenantView.DmarcDescription + ". Absent: junk")] string? Dmarc = null,
-    [property: Description(TenantView.SearchIndexDescription + ". Absent: true")] bool? SearchIndex = null);
-
-public sealed record TenantChange(
-    [property: Description("Nobody logs in, new mail is refused. Absent: stays")] bool? Suspended = null,
-    [property: Description("As for a new one. Absent: stays")] string? TotalStorage = null,
-    [property: Description("As for a new one. Absent: stays")] string? MaxUsers = null,
-    [property: Description("As for a new one. Absent: stays")] string? Dmarc = null,
-    [property: Description("As for a new one. False also removes what is there. Absent: stays")]
-    bool? SearchIndex = null);
-
-public sealed record UsageView(
-    [property: Description("A tenant, a domain or a user's address")] string Name,
-    long Users,
-    long Messages,
-    [property: Description("Of all messages that are there")] long Octets,
-    [property: Description("Messages that came in the month")] long Received,
-    long ReceivedOctets,
-    [property: Description("Messages that clients have read in the month")] long Fetched,
-    long FetchedOctets);
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<TraceView>))]
+[JsonSerializable(typeof(ReportView))]
+internal sealed partial class TraceJson : JsonSerializerContext;

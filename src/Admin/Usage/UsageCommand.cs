@@ -8,7 +8,9 @@ namespace MailCluster.Frontend.Commands;
 
 internal static class UsageCommand
 {
-    public static Command Make(Terminal terminal)
+    public static void AddTo(AdminCommands commands) => commands.Add(Make);
+
+    private static Command Make(Terminal terminal, AdminTarget target)
     {
         var tenant = new Option<string?>("--tenant") { Description = "A row for each domain of this customer" };
         var domain = new Option<string?>("--domain") { Description = "A row for each user of this domain" };
@@ -30,8 +32,7 @@ internal static class UsageCommand
                 result.AddError("Name a --tenant or a --domain, not both.");
             }
         });
-        var target = new AdminTarget();
-        target.AddTo(command);
+        command.SetExamples("usage", "usage --domain example.test --month 2026-11 --csv > november.csv");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -53,7 +54,7 @@ internal static class UsageCommand
         do
         {
             var page = await client.GetAsync(
-                query.With("after", after), AdminJson.Default.PageUsageView, cancellationToken);
+                query.With("after", after), UsageJson.Default.PageUsageView, cancellationToken);
             rows.AddRange(page.Items);
             after = page.Next;
         }
@@ -65,7 +66,7 @@ internal static class UsageCommand
     {
         if (asJson)
         {
-            terminal.Json(rows, ListJson.Default.ListUsageView);
+            terminal.JsonList(rows, UsageJson.Default.UsageView);
         }
         else if (asCsv)
         {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
@@ -55,7 +56,7 @@ internal sealed class PasswordSource
 
         return terminal.Secret("Password (nothing: one is made up):") is { Length: > 0 } typed
             ? (typed, false)
-            : (UserCommand.GeneratePassword(), true);
+            : (GeneratedPassword.Make(), true);
     }
 
     public static string FromStandardInput(Terminal terminal) => terminal.ReadLine() switch

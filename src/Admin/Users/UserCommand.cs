@@ -6,24 +6,8 @@ namespace MailCluster.Frontend.Commands;
 
 internal static class UserCommand
 {
-    public static Command Make(Terminal terminal)
-    {
-        var command = new Command("user", "Users of a running node");
-        var target = new AdminTarget();
-        target.AddTo(command);
-        command.Add(Add(terminal, target));
-        command.Add(List(terminal, target));
-        command.Add(SetPassword(terminal, target));
-        command.Add(Suspend(terminal, target));
-        command.Add(Remove(terminal, target));
-        command.Add(UserMailCommands.Reply(terminal, target));
-        command.Add(UserMailCommands.Forward(terminal, target));
-        command.Add(RemovedCommands.ListUsers(terminal, target));
-        command.Add(RemovedCommands.RestoreUser(terminal, target));
-        return command;
-    }
-
-    public static string GeneratePassword() => GeneratedPassword.Make();
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "user", "Manages users, their passwords, forwarding and replies", Add, List, SetPassword, Suspend, Remove);
 
     private static Argument<string> Address() => new("address") { Description = "name@domain" };
 
@@ -33,6 +17,9 @@ internal static class UserCommand
         var password = new PasswordSource();
         var command = new Command("add", "Adds a user with a mailbox") { address };
         password.AddTo(command);
+        command.SetExamples(
+            "user add ann@example.test",
+            "user add ann@example.test --hash '{SSHA256}zaG8JiQaY9LKITN2n/5UfepX45iWBnBaCyAVlEzGk+LCque3'");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -40,7 +27,7 @@ internal static class UserCommand
             if (password.HashOf(arguments) is { } hash)
             {
                 await client.SendAsync(
-                    HttpMethod.Post, "users", new NewUser(user, Hash: hash), AdminJson.Default.NewUser,
+                    HttpMethod.Post, "users", new NewUser(user, Hash: hash), UserJson.Default.NewUser,
                     cancellationToken);
                 terminal.Line($"User {user} was added with the old password.");
                 return;
@@ -48,7 +35,7 @@ internal static class UserCommand
 
             var (text, isGenerated) = password.Read(arguments, terminal);
             await client.SendAsync(
-                HttpMethod.Post, "users", new NewUser(user, text), AdminJson.Default.NewUser, cancellationToken);
+                HttpMethod.Post, "users", new NewUser(user, text), UserJson.Default.NewUser, cancellationToken);
             terminal.Line(isGenerated ? $"User {user} was added with the password {text}" : $"User {user} was added.");
         });
         return command;
@@ -59,14 +46,15 @@ internal static class UserCommand
         var domain = new Argument<string>("domain");
         var json = new Option<bool>("--json") { Description = "One JSON list" };
         var command = new Command("list", "Lists the users of a domain") { domain, json };
+        command.SetExamples("user list example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
             var path = $"domains/{AdminClient.Escape(arguments.GetRequiredValue(domain))}/users";
-            var users = await client.ListAsync(path, AdminJson.Default.PageUserView, cancellationToken);
+            var users = await client.ListAsync(path, UserJson.Default.PageUserView, cancellationToken);
             if (arguments.GetValue(json))
             {
-                terminal.Json(users, ListJson.Default.ListUserView);
+                terminal.JsonList(users, UserJson.Default.UserView);
                 return;
             }
 
@@ -92,6 +80,9 @@ internal static class UserCommand
         var command = new Command(
             "passwd", "Sets a user's password: without an option it is asked for, or made up and shown") { address };
         password.AddTo(command);
+        command.SetExamples(
+            "user passwd ann@example.test",
+            "user passwd ann@example.test --password-stdin < password.txt");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -100,7 +91,7 @@ internal static class UserCommand
             var (text, isGenerated) = hash is null ? password.Read(arguments, terminal) : (null, false);
             await client.SendAsync(
                 HttpMethod.Put, $"users/{AdminClient.Escape(user)}/password", new NewPassword(text, hash),
-                AdminJson.Default.NewPassword, cancellationToken);
+                UserJson.Default.NewPassword, cancellationToken);
             terminal.Line(isGenerated ? $"The password of {user} is now {text}" : $"The password of {user} was set.");
         });
         return command;
@@ -111,6 +102,7 @@ internal static class UserCommand
         var address = Address();
         var undo = new Option<bool>("--undo") { Description = "Lets the user log in again" };
         var command = new Command("suspend", "Keeps a user from logging in; the mail stays") { address, undo };
+        command.SetExamples("user suspend ann@example.test", "user suspend ann@example.test --undo");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -118,7 +110,7 @@ internal static class UserCommand
             var suspended = !arguments.GetValue(undo);
             await client.SendAsync(
                 HttpMethod.Put, $"users/{AdminClient.Escape(user)}/suspension", new Suspension(suspended),
-                AdminJson.Default.Suspension, cancellationToken);
+                UserJson.Default.Suspension, cancellationToken);
             terminal.Line(suspended ? $"User {user} is suspended." : $"User {user} can log in again.");
         });
         return command;
@@ -132,6 +124,7 @@ internal static class UserCommand
         var command = new Command(
             "remove", "Removes a user with the mailbox; \"user restore\" brings both back for a while") { address, forGood };
         confirmation.AddTo(command);
+        command.SetExamples("user remove ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -139,7 +132,7 @@ internal static class UserCommand
             if (confirmation.IsAsked(arguments, terminal))
             {
                 var mailbox = await client.GetAsync(
-                    $"mailboxes/{AdminClient.Escape(user)}", AdminJson.Default.MailboxView, cancellationToken);
+                    $"mailboxes/{AdminClient.Escape(user)}", MailboxJson.Default.MailboxView, cancellationToken);
                 confirmation.Require(arguments, terminal, string.Create(
                     CultureInfo.InvariantCulture,
                     $"Remove {mailbox.Address} with {mailbox.Messages:N0} messages ({mailbox.Octets:N0} octets)?"));

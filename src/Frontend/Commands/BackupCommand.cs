@@ -26,6 +26,7 @@ internal static class BackupCommand
         {
             file, replace, config, data,
         };
+        command.SetExamples("backup /backup/mail.db");
         command.SetAction((arguments, cancellationToken) =>
         {
             var directory = DirectoryOf(arguments.GetValue(config), arguments.GetValue(data));
@@ -48,6 +49,7 @@ internal static class BackupCommand
         {
             file, config, data,
         };
+        command.SetExamples("restore /backup/mail.db --config /etc/mailcluster/mailcluster.json");
         command.SetAction((arguments, cancellationToken) =>
         {
             var source = arguments.GetRequiredValue(file);

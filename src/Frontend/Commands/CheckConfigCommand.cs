@@ -12,6 +12,7 @@ internal static class CheckConfigCommand
         var config = new Option<string?>(
             "--config") { Description = "The file; without it the defaults and the environment are looked at." };
         var command = new Command("check-config", "Checks a configuration without starting anything") { config };
+        command.SetExamples("check-config --config /etc/mailcluster/mailcluster.json");
         command.SetAction(arguments =>
         {
             var file = arguments.GetValue(config);

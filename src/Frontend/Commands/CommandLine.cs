@@ -71,6 +71,7 @@ internal static class CommandLine
     internal static RootCommand Make(Terminal terminal)
     {
         var version = new Command("version", "Shows the version");
+        version.SetExamples("version");
         version.SetAction(_ => terminal.Line(ProgramVersion.Text));
         RootCommand? root = null;
         var docs = DocsCommand.Make(terminal, () => root!);
@@ -78,19 +79,8 @@ internal static class CommandLine
         root = new AdminRootCommand("MailCluster: an SMTP, POP3 and IMAP server for one node or many", LoadSettings)
         {
             ServeCommand.Make(terminal),
-            TenantCommand.Make(terminal),
-            DomainCommand.Make(terminal),
-            UserCommand.Make(terminal),
-            AppPasswordCommand.Make(terminal),
-            AliasCommand.Make(terminal),
-            MailboxCommand.Make(terminal),
+            new AdminCommands(terminal),
             ImportCommand.Make(terminal),
-            QueueCommand.Make(terminal),
-            QuotaCommand.Make(terminal),
-            UsageCommand.Make(terminal),
-            TraceCommand.Make(terminal),
-            ReportCommand.Make(terminal),
-            ClusterCommand.Make(terminal),
             BackupCommand.MakeBackup(terminal),
             BackupCommand.MakeRestore(terminal),
             StoreCommand.Make(terminal),

@@ -54,6 +54,9 @@ internal static class CompletionCommand
         var shell = new Argument<string>("shell") { Description = "bash, zsh or fish" };
         shell.AcceptOnlyFromAmong("bash", "zsh", "fish");
         var command = new Command("completion", "Prints a script that completes commands and options") { shell };
+        command.SetExamples(
+            "completion bash > /etc/bash_completion.d/mailcluster",
+            "completion fish > ~/.config/fish/completions/mailcluster.fish");
         command.SetAction(arguments => terminal.Output.Write((arguments.GetRequiredValue(shell) switch
         {
             "bash" => Bash,

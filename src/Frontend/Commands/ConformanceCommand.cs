@@ -21,6 +21,7 @@ internal static class ConformanceCommand
             "Plays every requirement that shows from outside against a mail server, this one or another. It ends with "
             + "0 when no row failed, 1 when one did, 69 when the server cannot be reached.") { only, json, markdown };
         target.AddTo(command);
+        command.SetExamples("conformance --target 127.0.0.1:2525 --recipient ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             var ids = arguments.GetValue(only) ?? [];

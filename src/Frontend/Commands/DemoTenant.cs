@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage;
 using Spectre.Console;
@@ -36,7 +37,7 @@ internal sealed class DemoTenant
         if (!known)
         {
             PrivateFile.Write(
-                file, string.Concat(Users.Select(user => $"{user}@{Domain} {UserCommand.GeneratePassword()}\n")));
+                file, string.Concat(Users.Select(user => $"{user}@{Domain} {GeneratedPassword.Make()}\n")));
         }
 
         var passwords = File.ReadAllLines(file).Select(line => line.Split(' ')[^1]).ToArray();

@@ -129,6 +129,7 @@ internal sealed class LoadCommand
                 result.AddError("Give a scenario (scenarios/smoke.json), or --check LEDGER, or --sink.");
             }
         });
+        command.SetExamples("load scenarios/sink-smtp.json --duration 10s");
         command.SetAction((arguments, cancellationToken) => load.RunAsync(arguments, cancellationToken));
         return command;
     }

@@ -44,6 +44,7 @@ internal static class ServeCommand
             Description = "Added to every port, for a second node beside the first. Commands find it with --url.",
         };
         var command = new Command("serve", "Runs a node") { config, data, users, demo, readyFile, offset };
+        command.SetExamples("serve --demo", "serve --config /etc/mailcluster/mailcluster.json");
         command.SetAction((arguments, cancellationToken) => RunAsync(terminal, new Wishes(
             arguments.GetValue(config), arguments.GetValue(data), arguments.GetValue(users), arguments.GetValue(demo),
             arguments.GetValue(readyFile)) { PortOffset = arguments.GetValue(offset) }, cancellationToken));

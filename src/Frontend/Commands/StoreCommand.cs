@@ -31,6 +31,7 @@ internal static class StoreCommand
         {
             config, data,
         };
+        command.SetExamples("store accept-restore --config /etc/mailcluster/mailcluster.json");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             var options = ConfigurationLoader.Load(

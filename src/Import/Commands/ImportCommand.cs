@@ -40,6 +40,9 @@ internal static class ImportCommand
         var inboxOnly = new Option<bool>("--inbox-only") { Description = "Leaves the folders beside the inbox out" };
         var command = new Command("maildir", "Brings a Maildir with its folders") { path, uidl, format, inboxOnly };
         var common = new ImportOptions(command);
+        command.SetExamples(
+            "import maildir /var/mail/ann/Maildir --mailbox ann@example.test --uidl-from dovecot",
+            "import maildir /var/mail/ann/Maildir --mailbox ann@example.test --dry-run");
         command.SetAction((arguments, cancellationToken) =>
         {
             var fault = "";
@@ -73,6 +76,7 @@ internal static class ImportCommand
         uidl.AcceptOnlyFromAmong(XUidl);
         var command = new Command("mbox", "Brings an mbox") { path, format, uidl };
         var common = new ImportOptions(command);
+        command.SetExamples("import mbox /var/mail/ann --mailbox ann@example.test");
         command.SetAction((arguments, cancellationToken) =>
         {
             var file = arguments.GetRequiredValue(path);
@@ -120,7 +124,7 @@ internal static class ImportCommand
         AdminClient client, string mailbox, string source, bool isDryRun, CancellationToken cancellationToken)
     {
         var found = await client.GetAsync(
-            $"mailboxes/{AdminClient.Escape(mailbox)}", AdminJson.Default.MailboxView, cancellationToken);
+            $"mailboxes/{AdminClient.Escape(mailbox)}", MailboxJson.Default.MailboxView, cancellationToken);
         return new ImportReport(found.Address, source, isDryRun);
     }
 }

@@ -59,6 +59,9 @@ internal sealed class ImportImapCommand
     public static Command Make(Terminal terminal)
     {
         var command = new Command("imap", "Copies accounts of a running IMAP server: folders, flags and subscriptions");
+        command.SetExamples(
+            "import imap --from mail.old.test --user ann --mailbox ann@example.test",
+            "import imap --from mail.old.test --list accounts.csv --dry-run");
         command.SetAction(new ImportImapCommand(terminal, command).RunAsync);
         return command;
     }

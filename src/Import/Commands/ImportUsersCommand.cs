@@ -61,6 +61,9 @@ internal sealed class ImportUsersCommand
             made._path, made._format, made._aliases, made._domain, made._tenant, made._skip, made._dryRun, made._json,
         };
         made._target.AddTo(command);
+        command.SetExamples(
+            "import users customers.csv --tenant 'Example Ltd' --dry-run",
+            "import users /etc/dovecot/users --domain example.test --aliases /etc/postfix/virtual");
         command.SetAction(made.RunAsync);
         return command;
     }
@@ -84,10 +87,10 @@ internal sealed class ImportUsersCommand
         var import = new NewImport(
             users, list.Aliases, arguments.GetValue(_tenant), arguments.GetValue(_skip), isDryRun);
         var result = await client.PostAsync(
-            "imports", import, AdminJson.Default.NewImport, AdminJson.Default.ImportView, cancellationToken);
+            "imports", import, UserImportJson.Default.NewImport, UserImportJson.Default.ImportView, cancellationToken);
         if (arguments.GetValue(_json))
         {
-            _terminal.Json(result, AdminJson.Default.ImportView);
+            _terminal.Json(result, UserImportJson.Default.ImportView);
         }
         else
         {

@@ -13,7 +13,7 @@ public sealed class HelpTests
     public static TheoryData<string> Commands =>
         [.. Below(Root).Where(command => command.Subcommands.Count == 0).Select(CommandExamples.PathOf)];
 
-    /// <summary>A new command has its lines in CommandExamples.</summary>
+    /// <summary>A new command must call SetExamples.</summary>
     [Theory]
     [MemberData(nameof(Commands))]
     public async Task Help_ends_with_examples_that_are_right(string path)

@@ -124,7 +124,7 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
         Assert.Equal(0, added.Code);
         Assert.Equal(
             "Warning: nobody@warn.test has no mailbox. Mail for it does not arrive.\n"
-            + "Warning: ann@elsewhere.example is at another server, and this one sends nothing there. "
+            + "Warning: ann@elsewhere.example is at another server, and outbound delivery is off (Outbound.Enabled). "
             + "Mail for it does not arrive.\n", added.Error);
     }
 

@@ -42,7 +42,7 @@ public sealed class QuotaTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("domains/nowhere.test", "{}", HttpStatusCode.NotFound)]
     [InlineData("mailboxes/nobody@limits.test", "{}", HttpStatusCode.NotFound)]
     [InlineData("mailboxes/nobody", "{}", HttpStatusCode.NotFound)]
-    [InlineData("domains/limits.test", "{\"storage\":\"1.5G\"}", HttpStatusCode.BadRequest)]
+    [InlineData("domains/limits.test", "{\"storage\":\"1,5G\"}", HttpStatusCode.BadRequest)]
     [InlineData("domains/limits.test", "{\"storage\":\"-1\"}", HttpStatusCode.BadRequest)]
     [InlineData("domains/limits.test", "{\"storage\":\"\"}", HttpStatusCode.BadRequest)]
     [InlineData("domains/limits.test", "{\"storage\":\"5E\"}", HttpStatusCode.BadRequest)]
@@ -74,7 +74,7 @@ public sealed class QuotaTests(RunningNode node) : IClassFixture<RunningNode>
         string name, (long?, string) storage, (long?, string) warning, (long?, string) retention)
     {
         var shown = (await RunAsync("quota", "show", name, "--json")).Output;
-        var quota = JsonSerializer.Deserialize(shown, AdminJson.Default.QuotaView)!;
+        var quota = JsonSerializer.Deserialize(shown, QuotaJson.Default.QuotaView)!;
         Assert.Equal(
             [storage, warning, retention],
             new[] { quota.Storage, quota.Warning, quota.Retention }.Select(limit => (limit.Value, limit.From)));
@@ -82,7 +82,7 @@ public sealed class QuotaTests(RunningNode node) : IClassFixture<RunningNode>
         var kind = name.Contains('@') ? "mailboxes" : "domains";
         Assert.Equal(
             quota,
-            await client.GetFromJsonAsync($"/admin/v1/quotas/{kind}/{name}", AdminJson.Default.QuotaView, Cancelled));
+            await client.GetFromJsonAsync($"/admin/v1/quotas/{kind}/{name}", QuotaJson.Default.QuotaView, Cancelled));
     }
 
     private async Task AddUserAsync(string tenant, string domain)

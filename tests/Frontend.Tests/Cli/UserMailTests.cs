@@ -93,7 +93,8 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
 
         Assert.Equal(
             $"Mail for {Ann} goes to {Bob}, ann@elsewhere.example and into the user's own mailbox.\nWarning: "
-            + "ann@elsewhere.example is at another server, and this one sends nothing there. Mail for it does not arrive.\n",
+            + "ann@elsewhere.example is at another server, and outbound delivery is off (Outbound.Enabled). "
+            + "Mail for it does not arrive.\n",
             await DoneAsync("user", "forward", Ann, Bob, "ann@elsewhere.example", "--keep"));
         var both = await ResolveAsync();
         Assert.Equal([ann, bob], both.Mailboxes);

@@ -3,12 +3,14 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>What users set for their own mail: automatic replies and forwarding.</summary>
-internal static class UserMailCommands
+/// <summary>"user reply".</summary>
+internal static class ReplyCommand
 {
     private const string DateForms = "2026-12-24 or 2026-12-24T09:30 (UTC)";
 
-    public static Command Reply(Terminal terminal, AdminTarget target)
+    public static void AddTo(AdminCommands commands) => commands.AddToGroup("user", Reply);
+
+    private static Command Reply(Terminal terminal, AdminTarget target)
     {
         var address = Address();
         var text = new Option<string?>("--text") { Description = "What senders are answered" };
@@ -34,6 +36,9 @@ internal static class UserMailCommands
                 result.AddError("Give --text with or without --subject, --from and --until, or --off, or --json.");
             }
         });
+        command.SetExamples(
+            "user reply ann@example.test --text 'I am back on 7 January.' --from 2026-12-24 --until 2027-01-07",
+            "user reply ann@example.test --off");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
@@ -48,64 +53,14 @@ internal static class UserMailCommands
             {
                 var reply = new ReplyView(
                     wanted, arguments.GetValue(subject), Value(arguments, from), Value(arguments, until));
-                await client.SendAsync(HttpMethod.Put, path, reply, AdminJson.Default.ReplyView, cancellationToken);
+                await client.SendAsync(HttpMethod.Put, path, reply, ReplyJson.Default.ReplyView, cancellationToken);
                 terminal.Line($"The automatic reply of {user} was set.");
             }
             else
             {
-                var reply = await client.GetAsync(path, AdminJson.Default.ReplyView, cancellationToken);
+                var reply = await client.GetAsync(path, ReplyJson.Default.ReplyView, cancellationToken);
                 Show(terminal, user, reply, arguments.GetValue(json));
             }
-        });
-        return command;
-    }
-
-    public static Command Forward(Terminal terminal, AdminTarget target)
-    {
-        var address = Address();
-        var targets = new Argument<string[]>("to")
-        {
-            Description = "Who gets the user's mail", Arity = ArgumentArity.ZeroOrMore,
-        };
-        var keep = new Option<bool>("--keep") { Description = "The user's own mailbox gets it too" };
-        var replace = new Option<bool>("--replace")
-        {
-            Description = "In the place of where it goes now; without it another target is refused",
-        };
-        var off = new Option<bool>("--off") { Description = "Ends it" };
-        var json = new Option<bool>("--json") { Description = "One JSON object of what is set" };
-        var command = new Command("forward", "Forwards the mail of a user; without a target: shows where it goes")
-        {
-            address, targets, keep, replace, off, json,
-        };
-        command.Validators.Add(result =>
-        {
-            var hasTargets = result.GetValue(targets) is { Length: > 0 };
-            var actions = new[] { hasTargets, result.GetValue(off), result.GetValue(json) };
-            if (actions.Count(static isAsked => isAsked) > 1
-                || (!hasTargets && (result.GetValue(keep) || result.GetValue(replace))))
-            {
-                result.AddError("Give targets with or without --keep and --replace, or --off, or --json.");
-            }
-        });
-        command.SetAction(async (arguments, cancellationToken) =>
-        {
-            using var client = target.Connect(arguments);
-            var user = arguments.GetRequiredValue(address);
-            var path = $"users/{AdminClient.Escape(user)}/forwarding";
-            if (arguments.GetValue(off))
-            {
-                await client.DeleteAsync(path, cancellationToken);
-                terminal.Line($"Mail for {user} is not forwarded any more.");
-                return;
-            }
-
-            var forwarding = arguments.GetValue(targets) is { Length: > 0 } wanted
-                ? await client.PutAsync(
-                    path, new NewForwarding(wanted, arguments.GetValue(keep), arguments.GetValue(replace)),
-                    AdminJson.Default.NewForwarding, AdminJson.Default.ForwardingView, cancellationToken)
-                : await client.GetAsync(path, AdminJson.Default.ForwardingView, cancellationToken);
-            Show(terminal, user, forwarding, arguments.GetValue(json));
         });
         return command;
     }
@@ -116,7 +71,7 @@ internal static class UserMailCommands
     {
         if (isJson)
         {
-            terminal.Json(reply, AdminJson.Default.ReplyView);
+            terminal.Json(reply, ReplyJson.Default.ReplyView);
             return;
         }
 
@@ -132,23 +87,6 @@ internal static class UserMailCommands
             ["Until", reply.Until is { } until ? TimeText.Write(until) : "ended by --off"],
         ], "");
         terminal.Line(reply.Text);
-    }
-
-    private static void Show(Terminal terminal, string user, ForwardingView forwarding, bool isJson)
-    {
-        if (isJson)
-        {
-            terminal.Json(forwarding, AdminJson.Default.ForwardingView);
-            return;
-        }
-
-        terminal.Line(forwarding.Targets.Count == 0 ? $"Mail for {user} is not forwarded."
-            : $"Mail for {user} goes to {string.Join(", ", forwarding.Targets)}"
-                + (forwarding.KeepsCopy ? " and into the user's own mailbox." : " only."));
-        foreach (var warning in forwarding.Warnings ?? [])
-        {
-            terminal.Error.WriteLine($"Warning: {warning}. Mail for it does not arrive.");
-        }
     }
 
     private static Option<string?> Date(string name, string description)

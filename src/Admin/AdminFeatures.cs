@@ -1,0 +1,44 @@
+using System.Text.Json.Serialization;
+using MailCluster.Frontend.Commands;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>The entry points of one feature folder.</summary>
+/// <param name="Services">The operations class and the other singletons of the feature.</param>
+/// <param name="Json">A function, so that a node loads the context only when it serves an admin request.</param>
+/// <param name="AddCommands">Null if the feature has no commands in this project.</param>
+internal sealed record AdminFeature(
+    Type[] Services, Action<RouteGroupBuilder> MapEndpoints, Func<JsonSerializerContext> Json,
+    Action<AdminCommands>? AddCommands);
+
+internal static class AdminFeatures
+{
+    /// <summary>In the order of --help. A feature that adds subcommands comes after the owner of the group.</summary>
+    public static readonly AdminFeature[] All =
+    [
+        new([typeof(TenantOperations)], TenantEndpoints.Map, () => TenantJson.Default, TenantCommand.AddTo),
+        new([typeof(DomainOperations)], DomainEndpoints.Map, () => DomainJson.Default, DomainCommand.AddTo),
+        new([typeof(DomainRecordOperations)], DomainRecordEndpoints.Map, () => DomainRecordJson.Default,
+            DomainRecordCommands.AddTo),
+        new([typeof(UserOperations)], UserEndpoints.Map, () => UserJson.Default, UserCommand.AddTo),
+        new([typeof(ReplyOperations)], ReplyEndpoints.Map, () => ReplyJson.Default, ReplyCommand.AddTo),
+        new([typeof(ForwardingOperations)], ForwardingEndpoints.Map, () => ForwardingJson.Default,
+            ForwardingCommand.AddTo),
+        new([typeof(AppPasswordOperations)], AppPasswordEndpoints.Map, () => AppPasswordJson.Default,
+            AppPasswordCommand.AddTo),
+        new([typeof(AliasOperations), typeof(AliasTargets)], AliasEndpoints.Map, () => AliasJson.Default,
+            AliasCommand.AddTo),
+        new([typeof(MailboxOperations)], MailboxEndpoints.Map, () => MailboxJson.Default, MailboxCommand.AddTo),
+        new([typeof(RemovedOperations), typeof(MessageRestorer)], RemovedEndpoints.Map, () => RemovedJson.Default,
+            RemovedCommands.AddTo),
+        new([typeof(ImportOperations)], ImportEndpoints.Map, () => UserImportJson.Default, null),
+        new([typeof(UploadOperations), typeof(FolderOperations), typeof(MessageUpload)], UploadEndpoints.Map,
+            () => UploadJson.Default, null),
+        new([typeof(QueueOperations), typeof(QueueWrites), typeof(QueueTroubles)], QueueEndpoints.Map,
+            () => QueueJson.Default, QueueCommand.AddTo),
+        new([typeof(QuotaOperations)], QuotaEndpoints.Map, () => QuotaJson.Default, QuotaCommand.AddTo),
+        new([typeof(UsageOperations)], UsageEndpoints.Map, () => UsageJson.Default, UsageCommand.AddTo),
+        new([typeof(TraceOperations)], TraceEndpoints.Map, () => TraceJson.Default, TraceCommand.AddTo),
+        new([typeof(ClusterOperations)], ClusterEndpoints.Map, () => ClusterJson.Default, ClusterCommand.AddTo),
+    ];
+}

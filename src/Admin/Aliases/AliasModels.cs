@@ -1,0 +1,15 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+public sealed record AliasView(
+    string Address, IReadOnlyList<string> Targets,
+    [property: Description("Only in the response to addAlias: targets that cannot receive mail")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    IReadOnlyList<string>? Warnings = null);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<AliasView>))]
+internal sealed partial class AliasJson : JsonSerializerContext;

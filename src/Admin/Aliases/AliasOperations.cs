@@ -1,0 +1,79 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Frontend.Admin;
+
+internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore directory, AliasTargets aliasTargets)
+{
+    public async Task<Outcome<Page<AliasView>>> ListAsync(
+        Caller caller, string domain, PageRequest page, CancellationToken cancellationToken)
+    {
+        if (page.Fault is { } fault)
+        {
+            return fault;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        var rows = await directory.ListAliasesAsync(domain, page.After, page.RowsToRead, cancellationToken);
+        return page.Of(rows, View, row => row.LocalPart);
+    }
+
+    public async Task<Outcome<AliasView>> FindAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        await FindRecordAsync(caller, address, cancellationToken) is { } found
+            ? View(found) : Refusal.NotFound("alias", address);
+
+    public async Task<Outcome<AliasView>> AddAsync(Caller caller, AliasView alias, CancellationToken cancellationToken)
+    {
+        if (!MailAddressText.TrySplitNew(alias.Address, true, out var localPart, out var domain, out var fault))
+        {
+            return Refusal.Invalid("The address", fault);
+        }
+
+        if (alias.Targets.Count is 0 or > AliasTargets.CountMax)
+        {
+            return Refusal.Invalid("The list of targets", $"An alias has 1 to {AliasTargets.CountMax} targets.");
+        }
+
+        if (AliasTargets.Check(alias.Targets, mayBeCatchAll: true) is { } invalid)
+        {
+            return invalid;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        if (await directory.FindAccountAsync(localPart, domain, cancellationToken) is not null)
+        {
+            return Refusal.Conflict("The address is a user", $"{alias.Address} has a mailbox.");
+        }
+
+        ImmutableArray<string> targets = [.. alias.Targets.Distinct(StringComparer.OrdinalIgnoreCase)];
+        var change = await directory.AddAliasAsync(localPart, domain, targets, cancellationToken);
+        return Refusal.From(change, "alias", alias.Address, $"{alias.Address} would lead to itself.") is { } refusal
+            ? refusal
+            : new AliasView(
+                alias.Address, targets, await aliasTargets.WarningsAsync(caller, targets, cancellationToken));
+    }
+
+    public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
+        Refusal.From(
+            await FindRecordAsync(caller, address, cancellationToken) is { } found
+                ? await directory.RemoveAliasAsync(found.LocalPart, found.DomainName, cancellationToken)
+                : DirectoryChange.NotFound,
+            "alias", address);
+
+    private static AliasView View(AliasRecord row) => new($"{row.LocalPart}@{row.DomainName}", row.Targets);
+
+    private async ValueTask<AliasRecord?> FindRecordAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
+        && await directory.FindAliasAsync(localPart, domain, cancellationToken) is { } alias
+        && await lookup.FindDomainAsync(caller, alias.DomainName, cancellationToken) is not null ? alias : null;
+}

@@ -1,0 +1,22 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+public sealed record AppPasswordView(
+    string Name,
+    DateTimeOffset Created,
+    [property: Description("Accurate to the hour. Null: never used")] DateTimeOffset? LastUsed);
+
+public sealed record NewAppPassword(
+    [property: Description("Names the device or program: 1 to 64 characters, unique for the user")] string Name);
+
+public sealed record MadeAppPassword(
+    string Name, [property: Description("Returned only once; it cannot be read again")] string Password);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<AppPasswordView>))]
+[JsonSerializable(typeof(NewAppPassword))]
+[JsonSerializable(typeof(MadeAppPassword))]
+internal sealed partial class AppPasswordJson : JsonSerializerContext;

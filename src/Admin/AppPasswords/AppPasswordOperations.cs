@@ -1,0 +1,61 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Manages app passwords: one password per device, each of which can be revoked on its own.</summary>
+internal sealed class AppPasswordOperations(
+    CallerDirectory lookup, IPasswordStore passwords, AccountOptions options, TimeProvider time)
+{
+    public async Task<Outcome<Page<AppPasswordView>>> ListAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        await lookup.FindUserAsync(caller, address, cancellationToken) is { } account
+            ? new Page<AppPasswordView>(
+                [.. account.AppPasswords.Select(one => new AppPasswordView(one.Name, one.Created, one.LastUsed))], null)
+            : Refusal.NotFound("user", address);
+
+    public async Task<Outcome<MadeAppPassword>> AddAsync(
+        Caller caller, string address, NewAppPassword wanted, CancellationToken cancellationToken)
+    {
+        var name = wanted.Name.Trim();
+        if (name.Length is 0 or > AppPassword.NameLengthMax || PasswordText.HasControl(name))
+        {
+            return Refusal.Invalid(
+                "The name", $"Use 1 to {AppPassword.NameLengthMax} characters and no control characters.");
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        if (account.AppPasswords.Length >= AppPassword.CountMax)
+        {
+            return Refusal.Conflict(
+                "Too many app passwords",
+                $"{account.Address} has {AppPassword.CountMax}; revoke one that is no longer used.");
+        }
+
+        var password = GeneratedPassword.Make();
+        var keys = account.Keys is { } own
+            ? ScramSha256.Derive(password, own.Salt.AsSpan(), own.Iterations)
+            : PasswordHasher.HashFor(account, password, options.Iterations);
+        var change = await passwords.AddAppPasswordAsync(
+            account, new AppPassword(0, name, keys, time.GetUtcNow(), null), cancellationToken);
+        return change switch
+        {
+            DirectoryChange.Done => new MadeAppPassword(name, password),
+            DirectoryChange.AlreadyExists =>
+                Refusal.Conflict("The name is taken", $"{account.Address} has an app password {name}."),
+            _ => Refusal.Conflict("The user was changed by another request", "Try again."),
+        };
+    }
+
+    public async Task<Refusal?> RevokeAsync(
+        Caller caller, string address, string name, CancellationToken cancellationToken) =>
+        await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account
+            ? Refusal.NotFound("user", address)
+            : await passwords.RemoveAppPasswordAsync(account, name, cancellationToken) == DirectoryChange.Done
+                ? null : Refusal.NotFound("app password", name);
+}

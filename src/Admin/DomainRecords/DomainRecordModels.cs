@@ -1,0 +1,30 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+public sealed record DomainRecordView(
+    string Name,
+    [property: Description("MX or TXT")] string Type,
+    [property: Description("The value to publish. A long TXT record may be split into several strings")] string Wanted,
+    [property: Description("The value found in DNS. Empty if there is none")] string Found,
+    [property: Description("right, missing, different or unknown")] string State,
+    string Why);
+
+public sealed record DomainRecordsView(IReadOnlyList<DomainRecordView> Records);
+
+public sealed record SigningKeyView(
+    string Selector,
+    [property: Description("rsa-sha256 or ed25519-sha256")] string Algorithm,
+    DateTimeOffset Made,
+    [property: Description("False until the key's DNS record has been found")] bool Signs,
+    string RecordName,
+    string RecordText);
+
+public sealed record SigningKeysView(IReadOnlyList<SigningKeyView> Keys);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(DomainRecordsView))]
+[JsonSerializable(typeof(SigningKeysView))]
+internal sealed partial class DomainRecordJson : JsonSerializerContext;

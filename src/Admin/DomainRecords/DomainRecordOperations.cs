@@ -1,0 +1,93 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.Signing;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Manages the DKIM keys of a domain and checks the DNS records that it should publish.</summary>
+internal sealed class DomainRecordOperations(
+    CallerDirectory lookup, ISigningKeyStore store, DomainRecords records, MailHosts hosts, TimeProvider time)
+{
+    /// <summary>Also creates the domain's first keys, and activates every key whose record is published.</summary>
+    public async Task<Outcome<DomainRecordsView>> CheckAsync(
+        Caller caller, string domain, CancellationToken cancellationToken)
+    {
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        var name = DomainName.ToAscii(domain);
+        var keys = await store.ListAsync(name, cancellationToken);
+        if (keys.IsEmpty)
+        {
+            await MakeKeysAsync(name, store, time, cancellationToken);
+            keys = await store.ListAsync(name, cancellationToken);
+        }
+
+        var found = await records.CheckAsync(domain, hosts, keys, cancellationToken);
+        foreach (var key in keys.Where(key => !key.IsActive && found.Any(record =>
+            record.Name == SigningKeys.RecordName(key) && record.State == RecordState.Right)))
+        {
+            await store.SetActiveAsync(name, key.Selector, isActive: true, cancellationToken);
+        }
+
+        return new DomainRecordsView(
+        [
+            .. found.Select(static record => new DomainRecordView(
+                record.Name, record.Type, record.Wanted, record.Found,
+                record.State.ToString().ToLowerInvariant(), record.Why)),
+        ]);
+    }
+
+    public async Task<Outcome<SigningKeysView>> ListKeysAsync(
+        Caller caller, string domain, CancellationToken cancellationToken) =>
+        await lookup.FindDomainAsync(caller, domain, cancellationToken) is null
+            ? Refusal.NotFound("domain", domain)
+            : await ViewAsync(DomainName.ToAscii(domain), cancellationToken);
+
+    public async Task<Outcome<SigningKeysView>> AddKeysAsync(
+        Caller caller, string domain, CancellationToken cancellationToken)
+    {
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        var name = DomainName.ToAscii(domain);
+        var change = await MakeKeysAsync(name, store, time, cancellationToken);
+        return Refusal.From(change, "key", name, "The domain has too many keys; remove old ones.") is { } refusal
+            ? refusal : await ViewAsync(name, cancellationToken);
+    }
+
+    public async Task<Refusal?> RemoveKeyAsync(
+        Caller caller, string domain, string selector, CancellationToken cancellationToken) =>
+        (caller.IsHost || await lookup.FindDomainAsync(caller, domain, cancellationToken) is not null)
+        && await store.RemoveAsync(DomainName.ToAscii(domain), selector, cancellationToken) == DirectoryChange.Done
+            ? null : Refusal.NotFound("key", selector);
+
+    /// <summary>Creates one key of each algorithm, because not all receivers support Ed25519 (RFC 8463).</summary>
+    /// <param name="domain">The name in A-labels.</param>
+    public static async Task<DirectoryChange> MakeKeysAsync(
+        string domain, ISigningKeyStore store, TimeProvider time, CancellationToken cancellationToken)
+    {
+        foreach (var algorithm in (string[])[SigningKeys.Rsa, SigningKeys.Ed25519])
+        {
+            var change = await store.AddAsync(
+                SigningKeys.Make(domain, algorithm, time.GetUtcNow()), cancellationToken);
+            if (change != DirectoryChange.Done)
+            {
+                return change;
+            }
+        }
+
+        return DirectoryChange.Done;
+    }
+
+    private async Task<SigningKeysView> ViewAsync(string domain, CancellationToken cancellationToken) =>
+        new([
+            .. (await store.ListAsync(domain, cancellationToken)).Select(static key => new SigningKeyView(
+                key.Selector, key.Algorithm, key.Made, key.IsActive, SigningKeys.RecordName(key),
+                SigningKeys.RecordText(key))),
+        ]);
+}

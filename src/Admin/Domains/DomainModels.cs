@@ -1,0 +1,22 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+public sealed record DomainView(string Name, string Tenant)
+{
+    [Description("Only in the response to addDomain: the name of the tenant, if this request created it")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? CreatedTenant { get; init; }
+}
+
+public sealed record NewDomain(
+    [property: Description("Host name syntax (RFC 5321 §4.1.2), A-labels or U-labels")] string Name,
+    [property: Description("The tenant that owns the domain; created if it does not exist. Default: the domain's name")]
+    string? Tenant = null);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<DomainView>))]
+[JsonSerializable(typeof(NewDomain))]
+internal sealed partial class DomainJson : JsonSerializerContext;

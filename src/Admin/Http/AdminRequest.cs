@@ -1,0 +1,99 @@
+using System.Text;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Routing.Patterns;
+using Microsoft.Net.Http.Headers;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Holds the caller of one HTTP request, so that a handler can take it as a parameter.</summary>
+internal sealed class RequestCaller
+{
+    public Caller? Caller { get; set; }
+}
+
+/// <summary>Runs before the parameters of a route are bound: authenticates the request and checks its form.</summary>
+internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler)
+{
+    private const string Scheme = "Bearer ";
+
+    public Task InvokeAsync(HttpContext context)
+    {
+        if ((Authenticate(context) ?? CheckQuery(context.Request) ?? CheckCharset(context.Request)) is { } problem)
+        {
+            return problem.ExecuteAsync(context);
+        }
+
+        DecodeSlashes(context);
+        return handler(context);
+    }
+
+    /// <summary>Answers 401 with a challenge (RFC 6750 §3) unless the request has the admin token.</summary>
+    private static IResult? Authenticate(HttpContext context)
+    {
+        var header = context.Request.Headers.Authorization.ToString();
+        if (header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+            && context.RequestServices.GetRequiredService<AdminToken>().Matches(header[Scheme.Length..].Trim()))
+        {
+            context.RequestServices.GetRequiredService<RequestCaller>().Caller = Caller.Host;
+            return null;
+        }
+
+        context.Response.Headers.WWWAuthenticate = header.Length == 0 ? "Bearer realm=\"mailcluster\""
+            : "Bearer realm=\"mailcluster\", error=\"invalid_token\"";
+        return AdminResults.Problem(
+            StatusCodes.Status401Unauthorized, "The admin token is missing or wrong",
+            "Send \"Authorization: Bearer\" with the content of the file that Http.AdminTokenFile names.");
+    }
+
+    /// <summary>PostgreSQL rejects text with a NUL character, and no name contains one.</summary>
+    private static IResult? CheckQuery(HttpRequest request) =>
+        request.QueryString.Value?.Contains("%00", StringComparison.Ordinal) == true
+            ? Refusal.Invalid("The query", "A parameter contains a NUL character.").ToProblem()
+            : null;
+
+    /// <summary>ASP.NET Core's JSON reader throws if the charset is unknown, or is in quotes.</summary>
+    private static IResult? CheckCharset(HttpRequest request)
+    {
+        if (!request.HasJsonContentType() || !MediaTypeHeaderValue.TryParse(request.ContentType, out var type)
+            || !type.Charset.HasValue)
+        {
+            return null;
+        }
+
+        try
+        {
+            type.Charset = Encoding.GetEncoding(HeaderUtilities.RemoveQuotes(type.Charset).ToString()).WebName;
+            request.ContentType = type.ToString();
+            return null;
+        }
+        catch (Exception unknown) when (unknown is ArgumentException or NotSupportedException)
+        {
+            return AdminResults.Problem(
+                StatusCodes.Status415UnsupportedMediaType, "The charset is not supported", "Send JSON in UTF-8.");
+        }
+    }
+
+    /// <summary>
+    /// Routing decodes every escape except %2F, so it cannot tell "a/b" from "a%2Fb". Tenant names and local parts may
+    /// contain either, so their values are decoded again from the request target.
+    /// </summary>
+    private void DecodeSlashes(HttpContext context)
+    {
+        var path = (context.Features.Get<IHttpRequestFeature>()?.RawTarget ?? "").Split('?')[0];
+        var segments = path.Split('/', StringSplitOptions.RemoveEmptyEntries);
+        if (!path.Contains("%2F", StringComparison.OrdinalIgnoreCase) || segments.Length < pattern.PathSegments.Count)
+        {
+            return;
+        }
+
+        // A target in absolute form starts with the scheme and the host (RFC 9112 §3.2.2).
+        var first = segments.Length - pattern.PathSegments.Count;
+        for (var index = 0; index < pattern.PathSegments.Count; index++)
+        {
+            if (pattern.PathSegments[index].Parts is [RoutePatternParameterPart parameter])
+            {
+                context.Request.RouteValues[parameter.Name] = Uri.UnescapeDataString(segments[first + index]);
+            }
+        }
+    }
+}

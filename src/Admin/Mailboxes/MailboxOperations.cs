@@ -1,0 +1,22 @@
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Frontend.Admin;
+
+internal sealed class MailboxOperations(CallerDirectory lookup, IDirectoryStore directory, MailboxQuotas quotas)
+{
+    public async Task<Outcome<MailboxView>> FindAsync(
+        Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account
+            || await directory.TotalsAsync(account.Id.Mailbox, cancellationToken) is not { } totals
+            || await quotas.FindAsync(account.Id.Mailbox, cancellationToken) is not { } quota)
+        {
+            return Refusal.NotFound("mailbox", address);
+        }
+
+        return new MailboxView(
+            account.Address, account.Suspended, totals.Messages, totals.Octets, totals.Oldest, totals.Newest,
+            quota.Limits.Storage.Value, QuotaOperations.Percent(totals.Octets, quota.Limits));
+    }
+}

@@ -1,0 +1,45 @@
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Frontend.Admin;
+
+internal enum RefusalKind
+{
+    Invalid,
+    Forbidden,
+    NotFound,
+    Conflict,
+
+    /// <summary>Too many requests of this kind are running. The caller can retry in a second.</summary>
+    Busy,
+
+    /// <summary>The node cannot do the work now. The caller can retry later.</summary>
+    Unavailable,
+}
+
+/// <summary>Why an operation was not carried out. An operation without a result returns null on success.</summary>
+/// <param name="Title">The kind of problem, without a full stop.</param>
+/// <param name="Detail">Names the object and says what to do.</param>
+internal sealed record Refusal(RefusalKind Kind, string Title, string Detail)
+{
+    public static Refusal HostOnly { get; } =
+        new(RefusalKind.Forbidden, "Permission denied", "Only the administrator of the host can do this.");
+
+    public static Refusal Invalid(string what, string detail) =>
+        new(RefusalKind.Invalid, $"{what} is not valid", detail);
+
+    public static Refusal NotFound(string what, string name) =>
+        new(RefusalKind.NotFound, $"No such {what}", $"There is no {what} {name}.");
+
+    public static Refusal Conflict(string title, string detail) => new(RefusalKind.Conflict, title, detail);
+
+    /// <summary>Translates the result of a store. Returns null if the change was made.</summary>
+    /// <param name="conflict">The detail for <see cref="DirectoryChange.Conflict"/>.</param>
+    public static Refusal? From(DirectoryChange change, string what, string name, string conflict = "Try again.") =>
+        change switch
+        {
+            DirectoryChange.Done => null,
+            DirectoryChange.AlreadyExists => Conflict($"The {what} exists", $"The {what} {name} already exists."),
+            DirectoryChange.NotFound => NotFound(what, name),
+            _ => Conflict("The change is not possible", conflict),
+        };
+}

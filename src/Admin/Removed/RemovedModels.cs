@@ -1,0 +1,26 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+public sealed record RemovedMessageView(
+    [property: Description("The id in the 250 reply and the Received header")] string Message,
+    long Octets,
+    DateTimeOffset Received,
+    DateTimeOffset Removed);
+
+public sealed record RemovedUserView(string Address, DateTimeOffset Removed, long Number);
+
+public sealed record RestoredView([property: Description("The number of messages being restored")] long Restored);
+
+public sealed record WantedMessages(
+    [property: Description("Only messages removed at or after this time. Default: all")] DateTimeOffset? Since = null,
+    [property: Description("Only messages with these ids. Default: all")] IReadOnlyList<string>? Messages = null);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<RemovedMessageView>))]
+[JsonSerializable(typeof(Page<RemovedUserView>))]
+[JsonSerializable(typeof(RestoredView))]
+[JsonSerializable(typeof(WantedMessages))]
+internal sealed partial class RemovedJson : JsonSerializerContext;

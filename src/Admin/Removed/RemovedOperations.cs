@@ -1,0 +1,98 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Lists and restores removed messages and users (Quota.KeepRemovedMessages, KeepRemovedUsers).</summary>
+internal sealed class RemovedOperations(CallerDirectory lookup, IRemovedStore removed, MessageRestorer restorer)
+{
+    private const int PerCommit = 100;
+
+    public async Task<Outcome<Page<RemovedMessageView>>> ListMessagesAsync(
+        Caller caller, string address, PageRequest page, CancellationToken cancellationToken)
+    {
+        if (page.Fault is { } fault)
+        {
+            return fault;
+        }
+
+        if (!page.TryAfterNumber(out var after))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+        {
+            return Refusal.NotFound("mailbox", address);
+        }
+
+        var rows = await removed.ListMessagesAsync(
+            account.Id.Mailbox, new MessageNumber(after), page.RowsToRead, cancellationToken);
+        return page.Of(
+            rows,
+            row => new RemovedMessageView(Text(row.Body), row.Octets, row.Received, row.Removed),
+            row => row.Number.Value.ToString(CultureInfo.InvariantCulture));
+    }
+
+    public async Task<Outcome<RestoredView>> RestoreMessagesAsync(
+        Caller caller, string address, WantedMessages wanted, CancellationToken cancellationToken)
+    {
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+        {
+            return Refusal.NotFound("mailbox", address);
+        }
+
+        HashSet<string>? ids = wanted.Messages is null ? null : new(wanted.Messages, StringComparer.OrdinalIgnoreCase);
+        var since = wanted.Since ?? DateTimeOffset.MinValue;
+        var restored = 0L;
+        var after = default(MessageNumber);
+        ImmutableArray<RemovedMessage> rows;
+        do
+        {
+            rows = await removed.ListMessagesAsync(account.Id.Mailbox, after, PerCommit, cancellationToken);
+            ImmutableArray<RemovedMessage> chosen =
+                [.. rows.Where(row => row.Removed >= since && ids?.Contains(Text(row.Body)) != false)];
+            restored += await restorer.RestoreAsync(account, chosen);
+            after = rows.IsEmpty ? after : rows[^1].Number;
+        }
+        while (rows.Length == PerCommit);
+        return restored == 0 && ids is not null
+            ? Refusal.NotFound("removed message", string.Join(", ", ids))
+            : new RestoredView(restored);
+    }
+
+    public async Task<Outcome<Page<RemovedUserView>>> ListUsersAsync(
+        Caller caller, string domain, CancellationToken cancellationToken)
+    {
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        var rows = await removed.ListAccountsAsync(found.Name, PageRequest.RowsMax, cancellationToken);
+        return new Page<RemovedUserView>(
+            [.. rows.Select(row => new RemovedUserView(row.Address, row.Removed, row.Id.Value))], null);
+    }
+
+    public async Task<Refusal?> RestoreUserAsync(Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
+            || await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
+        {
+            return Refusal.NotFound("removed user", address);
+        }
+
+        return await removed.RestoreAccountAsync(localPart, found.Name, cancellationToken) switch
+        {
+            DirectoryChange.Done => null,
+            DirectoryChange.AlreadyExists => Refusal.Conflict(
+                "The address is taken", $"A user or an alias now has the address {address}. Remove that first."),
+            DirectoryChange.Conflict => Refusal.Conflict("The tenant is full", "It has as many users as it may have."),
+            _ => Refusal.NotFound("removed user", address),
+        };
+    }
+
+    private static string Text(BodyId body) => body.Value.ToString("X", CultureInfo.InvariantCulture);
+}

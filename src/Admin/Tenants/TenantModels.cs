@@ -1,0 +1,42 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+public sealed record TenantView(
+    string Name,
+    bool Suspended,
+    long Domains,
+    [property: Description("Storage limit for all its mailboxes together, in bytes. Null: no limit")] long? TotalOctets,
+    [property: Description("User limit, not counting each domain's postmaster. Null: no limit")] int? MaxUsers,
+    [property: Description(TenantView.DmarcDescription)] string Dmarc = "junk",
+    [property: Description(TenantView.SearchIndexDescription)] bool SearchIndex = true)
+{
+    internal const string SearchIndexDescription = "Whether a full-text index is kept to speed up IMAP searches";
+
+    internal const string DmarcDescription =
+        "What to do with mail that fails a DMARC policy of quarantine or reject: none (only add a header), junk "
+            + "(deliver it as junk) or refuse (refuse it if the policy is reject, otherwise deliver it as junk)";
+}
+
+public sealed record NewTenant(
+    [property: Description("1 to 255 characters, no control characters")] string Name,
+    [property: Description(LimitText.SizeForms + ", or none")] string? TotalStorage = null,
+    [property: Description("A number of users, or none")] string? MaxUsers = null,
+    [property: Description(TenantView.DmarcDescription + ". Default: junk")] string? Dmarc = null,
+    [property: Description(TenantView.SearchIndexDescription + ". Default: true")] bool? SearchIndex = null);
+
+public sealed record TenantChange(
+    [property: Description("True blocks logins and refuses new mail")] bool? Suspended = null,
+    [property: Description(LimitText.SizeForms + ", or none")] string? TotalStorage = null,
+    [property: Description("A number of users, or none")] string? MaxUsers = null,
+    [property: Description(TenantView.DmarcDescription)] string? Dmarc = null,
+    [property: Description(TenantView.SearchIndexDescription + ". False also deletes the existing index")]
+    bool? SearchIndex = null);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<TenantView>))]
+[JsonSerializable(typeof(NewTenant))]
+[JsonSerializable(typeof(TenantChange))]
+internal sealed partial class TenantJson : JsonSerializerContext;

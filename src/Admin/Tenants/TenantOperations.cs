@@ -1,0 +1,124 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Manages tenants: the customers who own domains, with their overall limits and their suspension.</summary>
+internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tenants)
+{
+    /// <summary>Returns null if the text can be the name of a tenant.</summary>
+    public static Refusal? CheckName(string name) =>
+        name.Trim().Length == 0 || name.Length > 255 || name.Any(char.IsControl)
+            ? Refusal.Invalid("The tenant's name", "Use 1 to 255 characters and no control characters.")
+            : null;
+
+    public async Task<Outcome<Page<TenantView>>> ListAsync(
+        Caller caller, PageRequest page, CancellationToken cancellationToken) =>
+        !caller.IsHost ? Refusal.HostOnly
+        : page.Fault is { } fault ? fault
+        : page.Of(await tenants.ListAsync(page.After, page.RowsToRead, cancellationToken), View, row => row.Name);
+
+    public async Task<Outcome<TenantView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
+        await lookup.FindTenantAsync(caller, name, cancellationToken) is { } found
+            ? View(found) : Refusal.NotFound("tenant", name);
+
+    public async Task<Outcome<TenantView>> AddAsync(
+        Caller caller, NewTenant tenant, CancellationToken cancellationToken)
+    {
+        if ((caller.IsHost ? CheckName(tenant.Name) : Refusal.HostOnly) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var terms = Apply(
+            new TenantTerms(), new(null, tenant.TotalStorage, tenant.MaxUsers, tenant.Dmarc, tenant.SearchIndex));
+        if (terms.IsRefused)
+        {
+            return terms.Refusal;
+        }
+
+        var change = await tenants.AddAsync(tenant.Name, terms.Value, cancellationToken);
+        return Refusal.From(change, "tenant", tenant.Name) is { } failure
+            ? failure : View(new TenantState(default, tenant.Name, terms.Value, 0));
+    }
+
+    public async Task<Refusal?> ChangeAsync(
+        Caller caller, string name, TenantChange change, CancellationToken cancellationToken)
+    {
+        if ((caller.IsHost ? Apply(new TenantTerms(), change).Refusal : Refusal.HostOnly) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var done = await tenants.ChangeAsync(name, terms => Apply(terms, change).Value!, cancellationToken);
+        if (done == DirectoryChange.Done && change.SearchIndex == false
+            && await tenants.FindAsync(name, cancellationToken) is { } found)
+        {
+            await tenants.ForgetWordsAsync(found.Id, cancellationToken);
+        }
+
+        return Refusal.From(done, "tenant", name);
+    }
+
+    public async Task<Refusal?> RemoveAsync(Caller caller, string name, CancellationToken cancellationToken)
+    {
+        if (!caller.IsHost)
+        {
+            return Refusal.HostOnly;
+        }
+
+        var change = await tenants.RemoveAsync(name, cancellationToken);
+        if (change != DirectoryChange.Conflict || await tenants.FindAsync(name, cancellationToken) is not { } found)
+        {
+            return Refusal.From(change, "tenant", name);
+        }
+
+        var domains = await tenants.ListDomainsAsync(found.Id, NameList.RowsToRead, cancellationToken);
+        return Refusal.Conflict(
+            "The tenant is not empty", $"{name} has domains; remove them first: {NameList.Write(domains)}.");
+    }
+
+    private static Outcome<TenantTerms> Apply(TenantTerms terms, TenantChange change)
+    {
+        terms = terms with
+        {
+            IsSuspended = change.Suspended ?? terms.IsSuspended,
+            HasSearchIndex = change.SearchIndex ?? terms.HasSearchIndex,
+        };
+        if (change.TotalStorage is { } storage)
+        {
+            if (!LimitText.TryStorage(storage, out var octets) || octets is null)
+            {
+                return Refusal.Invalid("The total storage", $"{LimitText.SizeForms}, or none, is expected.");
+            }
+
+            terms = terms with { TotalOctets = octets == MailboxLimits.None ? null : octets };
+        }
+
+        if (change.MaxUsers is { } users)
+        {
+            if (!LimitText.TryNumber(users, int.MaxValue, out var number) || number is null)
+            {
+                return Refusal.Invalid("The number of users", $"Use a number from 1 to {int.MaxValue}, or none.");
+            }
+
+            terms = terms with { UsersMax = number == MailboxLimits.None ? null : (int)number };
+        }
+
+        if (change.Dmarc is not { } dmarc)
+        {
+            return terms;
+        }
+
+        return Enum.GetValues<DmarcAction>()
+            .Where(action => TextOf(action).Equals(dmarc, StringComparison.OrdinalIgnoreCase)).ToArray() is [var found]
+            ? terms with { Dmarc = found }
+            : Refusal.Invalid("The DMARC action", "Use none, junk or refuse.");
+    }
+
+    private static TenantView View(TenantState row) => new(
+        row.Name, row.Terms.IsSuspended, row.Domains, row.Terms.TotalOctets, row.Terms.UsersMax,
+        TextOf(row.Terms.Dmarc), row.Terms.HasSearchIndex);
+
+    private static string TextOf(DmarcAction action) => action.ToString().ToLowerInvariant();
+}

@@ -1,0 +1,174 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
+using MailCluster.Shared.Tracing;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Searches and summarizes the message trace of all nodes.</summary>
+internal sealed class TraceOperations(
+    CallerDirectory lookup, TraceSearch trace, ITenantStore tenants, MailboxQuotas mailboxes, TimeProvider time)
+{
+    private const int DomainsMax = 10_000;
+    private const int TopCount = 10;
+
+    private static readonly ImmutableArray<(TraceKind Kind, string Name)> Names =
+    [
+        (TraceKind.Delivered, "delivered"), (TraceKind.Waiting, "waiting"), (TraceKind.Refused, "refused"),
+        (TraceKind.Fetched, "fetched"), (TraceKind.Removed, "removed"), (TraceKind.LoginFailed, "login-failed"),
+        (TraceKind.Erased, "erased"), (TraceKind.Sent, "sent"), (TraceKind.Returned, "returned"),
+    ];
+
+    public async Task<Outcome<Page<TraceView>>> ListAsync(
+        Caller caller, TraceRequest request, PageRequest page, CancellationToken cancellationToken)
+    {
+        if ((caller.IsHost ? page.Fault : Refusal.HostOnly) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var before = default(TracePlace);
+        if (page.After is not null && !TracePlace.TryParse(page.After, out before))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        var filter = Parse(request);
+        filter = filter.IsRefused ? filter : await ResolveAsync(caller, request, filter.Value, cancellationToken);
+        if (filter.IsRefused)
+        {
+            return filter.Refusal;
+        }
+
+        var found = await trace.FindAsync(
+            filter.Value, page.After is null ? null : before, page.Rows, cancellationToken);
+        var views = new List<TraceView>(found.Events.Length);
+        foreach (var what in found.Events)
+        {
+            var mailbox = what.Mailbox == default ? null : await mailboxes.FindAsync(what.Mailbox, cancellationToken);
+            views.Add(View(what, mailbox?.Address));
+        }
+
+        return new Page<TraceView>(views, found.Next?.ToString());
+    }
+
+    /// <param name="day">A day in UTC, or null for the last 24 hours.</param>
+    public async Task<Outcome<ReportView>> ReportAsync(
+        Caller caller, DateOnly? day, CancellationToken cancellationToken)
+    {
+        if (!caller.IsHost)
+        {
+            return Refusal.HostOnly;
+        }
+
+        if (day == DateOnly.MinValue || day == DateOnly.MaxValue)
+        {
+            return Refusal.Invalid("\"day\"", "Use a date such as 2026-12-18.");
+        }
+
+        var until = day is { } date
+            ? new DateTimeOffset(date.AddDays(1), TimeOnly.MinValue, TimeSpan.Zero) : time.GetUtcNow();
+        var since = until.AddDays(-1);
+        var (summary, isPartial) = await trace.SummarizeAsync(since, until, cancellationToken);
+        return new ReportView(
+            since, until, isPartial, summary.Count(TraceKind.Delivered), summary.OctetsDelivered,
+            summary.Count(TraceKind.Waiting), summary.Count(TraceKind.Refused), summary.Count(TraceKind.LoginFailed),
+            summary.Count(TraceKind.Fetched), summary.Count(TraceKind.Removed), Views(summary.TopRefusals(TopCount)),
+            Views(summary.TopSenders(TopCount)), Views(summary.TopUsers(TopCount)));
+    }
+
+    private static Outcome<TraceFilter> Parse(TraceRequest request)
+    {
+        var filter = new TraceFilter
+        {
+            Since = request.Since > DateTimeOffset.UnixEpoch ? request.Since : null,
+            Until = request.Until,
+            Reason = request.Reason,
+            Address = request.Address,
+        };
+        if (request.Id is { } id)
+        {
+            if (!long.TryParse(id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number)
+                || number <= 0)
+            {
+                return Refusal.Invalid(
+                    "\"id\"",
+                    "Use the id from the 250 reply, such as 1A2B. To search for a Message-ID header, pass messageId "
+                    + "(--message-id on the command line).");
+            }
+
+            filter = filter with { Message = new BodyId(number) };
+        }
+
+        if (request.MessageId is { } header)
+        {
+            filter = filter with { MessageId = MessageIdText.FromInput(header) };
+            if (filter.MessageId.Length == 0)
+            {
+                return Refusal.Invalid("\"messageId\"", "Use the value of a Message-ID header, such as <1@a.test>.");
+            }
+        }
+
+        if (request.Event is not { } name)
+        {
+            return filter;
+        }
+
+        var kind = Names.FirstOrDefault(one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Kind;
+        return kind == default
+            ? Refusal.Invalid("\"event\"", $"Use one of {string.Join(", ", Names.Select(one => one.Name))}.")
+            : filter with { Kind = kind };
+    }
+
+    private static TotalView[] Views(ImmutableArray<TraceTotal> totals) =>
+        [.. totals.Select(total => new TotalView(total.Name, total.Count, total.Octets))];
+
+    private static TraceView View(in TraceEvent what, string? mailbox)
+    {
+        var kind = what.Kind;
+        var isMail = kind is TraceKind.Delivered or TraceKind.Waiting or TraceKind.Refused;
+        return new(
+            what.Time,
+            Names.FirstOrDefault(one => one.Kind == kind).Name ?? "unknown",
+            what.Message == default ? null : what.Message.Value.ToString("X", CultureInfo.InvariantCulture),
+            mailbox,
+            Given(what.Source),
+            isMail ? what.Sender : null,
+            Given(what.Recipient),
+            Given(what.User),
+            what.Octets == 0 ? null : what.Octets,
+            Given(what.Reason));
+    }
+
+    private static string? Given(string text) => text.Length == 0 ? null : text;
+
+    /// <summary>Adds the mailbox of the requested address and the domains of the requested tenant.</summary>
+    private async Task<Outcome<TraceFilter>> ResolveAsync(
+        Caller caller, TraceRequest request, TraceFilter filter, CancellationToken cancellationToken)
+    {
+        if (request.Address is { } address
+            && await lookup.FindUserAsync(caller, address, cancellationToken) is { } account)
+        {
+            filter = filter with { Mailbox = account.Id.Mailbox };
+        }
+
+        if (request.Tenant is not { } tenant)
+        {
+            return filter;
+        }
+
+        if (await lookup.FindTenantAsync(caller, tenant, cancellationToken) is not { } found)
+        {
+            return Refusal.NotFound("tenant", tenant);
+        }
+
+        var domains = await tenants.ListDomainsAsync(found.Id, DomainsMax + 1, cancellationToken);
+        return domains.Length > DomainsMax
+            ? Refusal.Invalid(
+                "\"tenant\"", $"{found.Name} has more than {DomainsMax} domains. Pass one of them as \"address\".")
+            : filter with { Domains = domains };
+    }
+}

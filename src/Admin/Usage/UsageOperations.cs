@@ -1,0 +1,58 @@
+using System.Globalization;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+
+namespace MailCluster.Frontend.Admin;
+
+internal sealed class UsageOperations(CallerDirectory lookup, ITenantStore tenants, MailTrace trace, TimeProvider time)
+{
+    public async Task<Outcome<Page<UsageView>>> ListAsync(
+        Caller caller, UsageRequest request, PageRequest page, CancellationToken cancellationToken)
+    {
+        if (page.Fault is { } fault)
+        {
+            return fault;
+        }
+
+        var month = time.GetUtcNow();
+        if (request.Month is { } text && !DateTimeOffset.TryParseExact(
+            text, "yyyy-MM", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out month))
+        {
+            return Refusal.Invalid("\"month\"", "Use a year and a month, such as 2026-12.");
+        }
+
+        var scope = await ScopeAsync(caller, request, cancellationToken);
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        var suffix = scope.Value is UsageScope.UsersOf users ? $"@{users.Domain}" : "";
+        await trace.FlushAsync(cancellationToken);
+        var rows = await tenants.ListUsageAsync(
+            scope.Value, page.After, (month.Year * 100) + month.Month, page.RowsToRead, cancellationToken);
+        return page.Of(rows, row => View(row, suffix), row => row.Name);
+    }
+
+    private static UsageView View(UsageRow row, string suffix) => new(
+        row.Name + suffix, row.Users, row.Messages, row.Octets, row.Traffic.Received, row.Traffic.ReceivedOctets,
+        row.Traffic.Fetched, row.Traffic.FetchedOctets);
+
+    private async Task<Outcome<UsageScope>> ScopeAsync(
+        Caller caller, UsageRequest request, CancellationToken cancellationToken)
+    {
+        if (request.Domain is { } domain)
+        {
+            return await lookup.FindDomainAsync(caller, domain, cancellationToken) is { } found
+                ? new UsageScope.UsersOf(found.Name) : Refusal.NotFound("domain", domain);
+        }
+
+        if (request.Tenant is { } tenant)
+        {
+            return await lookup.FindTenantAsync(caller, tenant, cancellationToken) is not null
+                ? new UsageScope.DomainsOf(tenant) : Refusal.NotFound("tenant", tenant);
+        }
+
+        return caller.IsHost ? new UsageScope.Tenants() : Refusal.HostOnly;
+    }
+}

@@ -1,0 +1,45 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+public sealed record ImportedUserRow(
+    string Address,
+    [property: Description(
+        "Dovecot's {SCHEME}value, crypt(3)'s $…, or {PLAIN} and a password. Null: the user cannot log in")]
+    string? Password = null,
+    bool Suspended = false,
+    [property: Description("The line in the source file, for error messages")] int Line = 0);
+
+public sealed record ImportedAliasRow(string Address, IReadOnlyList<string> Targets, int Line = 0);
+
+public sealed record NewImport(
+    IReadOnlyList<ImportedUserRow> Users,
+    IReadOnlyList<ImportedAliasRow> Aliases,
+    [property: Description(
+        "The tenant that owns all imported domains; created if it does not exist. Default: the first domain's tenant")]
+    string? Tenant = null,
+    [property: Description("Skips users and aliases that already exist, instead of reporting them as faults")]
+    bool KeepsExisting = false,
+    bool DryRun = false);
+
+public sealed record ImportNote(int Line, string Reason);
+
+public sealed record ImportView(
+    [property: Description("The number of new domains")] int Domains,
+    int Users,
+    int Aliases,
+    [property: Description("The number of users and aliases that already existed")] int Kept,
+    [property: Description("If there is any fault, nothing was written")] IReadOnlyList<ImportNote> Faults,
+    [property: Description("Aliases with a target that cannot receive mail")] IReadOnlyList<ImportNote> Warnings)
+{
+    [Description("The tenant named in the request, if the import created it or the dry run would create it")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? CreatedTenant { get; init; }
+}
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(NewImport))]
+[JsonSerializable(typeof(ImportView))]
+internal sealed partial class UserImportJson : JsonSerializerContext;

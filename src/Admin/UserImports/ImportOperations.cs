@@ -1,0 +1,162 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Adds the users and aliases of another server in one commit.</summary>
+internal sealed class ImportOperations(
+    IPasswordStore store, ITenantStore tenants, AliasTargets aliasTargets, AccountOptions options)
+{
+    /// <summary>A commit of this many rows delays other writes by less than a second.</summary>
+    public const int RowsMax = 20_000;
+
+    /// <summary>Hashing a plain password takes a millisecond. The command line sends hashed ones.</summary>
+    public const int ClearMax = 1000;
+
+    public async Task<Outcome<ImportView>> ImportAsync(
+        Caller caller, NewImport import, CancellationToken cancellationToken)
+    {
+        if (!caller.IsHost)
+        {
+            return Refusal.HostOnly;
+        }
+
+        if (import.Users.Count + import.Aliases.Count > RowsMax)
+        {
+            return Refusal.Invalid("The import", $"Send at most {RowsMax} rows at a time.");
+        }
+
+        if (import.Tenant is not null && TenantOperations.CheckName(import.Tenant) is { } invalid)
+        {
+            return invalid;
+        }
+
+        var isNewTenant = import.Tenant is { } tenant && await tenants.FindAsync(tenant, cancellationToken) is null;
+        var faults = new List<ImportNote>();
+        var users = Users(import.Users, options.Iterations, faults);
+        var aliases = Aliases(import.Aliases, faults);
+        var result = await store.ImportAsync(
+            new DirectoryImport(import.Tenant, users, aliases)
+            {
+                KeepsExisting = import.KeepsExisting,
+                IsDryRun = import.DryRun || faults.Count > 0,
+            },
+            cancellationToken);
+        faults.AddRange(result.Faults.Select(fault => new ImportNote(fault.Line, fault.Reason)));
+        return new ImportView(
+            result.Domains, result.Users, result.Aliases, result.Kept, [.. faults.OrderBy(fault => fault.Line)],
+            await WarningsAsync(caller, users, aliases, cancellationToken))
+        {
+            CreatedTenant = isNewTenant && result.Domains > 0 && faults.Count == 0 ? import.Tenant : null,
+        };
+    }
+
+    private static ImmutableArray<ImportedUser> Users(
+        IReadOnlyList<ImportedUserRow> rows, int iterations, List<ImportNote> faults)
+    {
+        var users = ImmutableArray.CreateBuilder<ImportedUser>(rows.Count);
+        var clear = 0;
+        foreach (var row in rows)
+        {
+            if (!MailAddressText.TrySplitNew(row.Address, false, out var localPart, out var domain, out var fault))
+            {
+                faults.Add(new ImportNote(row.Line, $"the address {row.Address}: {fault}"));
+                continue;
+            }
+
+            var password = row.Password is { Length: > 0 } text ? ForeignPassword.Parse(text, out fault) : null;
+            if (fault.Length > 0)
+            {
+                faults.Add(new ImportNote(row.Line, $"the password of {row.Address}: {fault}"));
+                continue;
+            }
+
+            if (password is ForeignPassword.Clear && ++clear > ClearMax)
+            {
+                faults.Add(new ImportNote(row.Line, $"more than {ClearMax} passwords in clear text; send hashes"));
+                break;
+            }
+
+            users.Add(new ImportedUser(
+                row.Line, localPart, domain,
+                password switch
+                {
+                    ForeignPassword.Clear given => PasswordHasher.Hash(given.Password, iterations),
+                    ForeignPassword.Keys given => given.Value,
+                    _ => null,
+                },
+                (password as ForeignPassword.Hash)?.Value.Text, row.Suspended));
+        }
+
+        return users.ToImmutable();
+    }
+
+    private static ImmutableArray<ImportedAlias> Aliases(IReadOnlyList<ImportedAliasRow> rows, List<ImportNote> faults)
+    {
+        var aliases = ImmutableArray.CreateBuilder<ImportedAlias>(rows.Count);
+        foreach (var row in rows)
+        {
+            if (FaultOf(row.Address, row.Targets) is { } fault)
+            {
+                faults.Add(new ImportNote(row.Line, fault));
+            }
+            else
+            {
+                var at = row.Address.LastIndexOf('@');
+                aliases.Add(new ImportedAlias(
+                    row.Line, row.Address[..at], row.Address[(at + 1)..],
+                    [.. row.Targets.Distinct(StringComparer.OrdinalIgnoreCase)]));
+            }
+        }
+
+        return aliases.ToImmutable();
+    }
+
+    /// <summary>Says what is wrong with an imported alias. Returns null if it is valid.</summary>
+    public static string? FaultOf(string address, IReadOnlyList<string> targets)
+    {
+        if (!MailAddressText.TrySplitNew(address, true, out _, out _, out var fault))
+        {
+            return $"the alias {address}: {fault}";
+        }
+
+        if (targets.Count is 0 or > AliasTargets.CountMax)
+        {
+            return $"the alias {address}: an alias has 1 to {AliasTargets.CountMax} targets";
+        }
+
+        return targets.FirstOrDefault(target => !MailAddressText.TrySplitNew(target, true, out _, out _, out fault))
+            is { } wrong ? $"the target {wrong} of {address}: {fault}" : null;
+    }
+
+    /// <summary>Finds alias targets that neither exist nor are part of the import.</summary>
+    private async Task<List<ImportNote>> WarningsAsync(
+        Caller caller, ImmutableArray<ImportedUser> users, ImmutableArray<ImportedAlias> aliases,
+        CancellationToken cancellationToken)
+    {
+        var coming = users.Select(user => (user.LocalPart, user.Domain))
+            .Concat(aliases.Select(alias => (alias.LocalPart, alias.Domain)))
+            .Concat(users.Select(user => user.Domain).Concat(aliases.Select(alias => alias.Domain)).Distinct()
+                .Select(domain => (LocalPart: AddressName.Postmaster, Domain: domain)))
+            .Select(name => DomainName.FoldAddress($"{name.LocalPart}@{name.Domain}")).ToHashSet();
+        var warnings = new List<ImportNote>();
+        foreach (var alias in aliases)
+        {
+            foreach (var target in alias.Targets)
+            {
+                var folded = DomainName.FoldAddress(target);
+                if (!coming.Contains(folded)
+                    && !coming.Contains(AliasRecord.CatchAll + folded[folded.LastIndexOf('@')..])
+                    && await aliasTargets.WarningAsync(caller, target, cancellationToken) is { } warning)
+                {
+                    warnings.Add(new ImportNote(alias.Line, $"the alias {alias.LocalPart}@{alias.Domain}: {warning}"));
+                }
+            }
+        }
+
+        return warnings;
+    }
+}

@@ -1,0 +1,36 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+public sealed record UserView(
+    string Address,
+    [property: Description("False if the user has no password")] bool CanLogIn,
+    bool Suspended,
+    long Number,
+    [property: Description("The scheme of an imported password hash, until the first login replaces it; else null")]
+    string? ForeignScheme = null,
+    int AppPasswords = 0);
+
+public sealed record NewUser(
+    string Address,
+    [property: Description("1 to 1024 characters. Only SCRAM-SHA-256 credentials are stored (RFC 7677)")]
+    string? Password = null,
+    [property: Description(NewUser.HashDescription)] string? Hash = null)
+{
+    internal const string HashDescription =
+        "A password hash from another server, instead of the password: Dovecot's {SCHEME}value or crypt(3)'s $…";
+}
+
+public sealed record NewPassword(
+    string? Password = null, [property: Description(NewUser.HashDescription)] string? Hash = null);
+
+public sealed record Suspension(bool Suspended);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<UserView>))]
+[JsonSerializable(typeof(NewUser))]
+[JsonSerializable(typeof(NewPassword))]
+[JsonSerializable(typeof(Suspension))]
+internal sealed partial class UserJson : JsonSerializerContext;

@@ -1,0 +1,168 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
+
+namespace MailCluster.Frontend.Admin;
+
+internal sealed class UserOperations(
+    CallerDirectory lookup, IDirectoryStore directory, IPasswordStore passwords, IRemovedStore removed,
+    AccountOptions options)
+{
+    public async Task<Outcome<Page<UserView>>> ListAsync(
+        Caller caller, string domain, PageRequest page, CancellationToken cancellationToken)
+    {
+        if (page.Fault is { } fault)
+        {
+            return fault;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        var rows = await directory.ListAccountsAsync(domain, page.After, page.RowsToRead, cancellationToken);
+        return page.Of(rows, View, row => row.LocalPart);
+    }
+
+    public async Task<Outcome<UserView>> FindAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        await lookup.FindUserAsync(caller, address, cancellationToken) is { } found
+            ? View(found) : Refusal.NotFound("user", address);
+
+    public async Task<Outcome<UserView>> AddAsync(Caller caller, NewUser user, CancellationToken cancellationToken)
+    {
+        if (!MailAddressText.TrySplitNew(user.Address, false, out var localPart, out var domain, out var fault))
+        {
+            return Refusal.Invalid("The address", fault);
+        }
+
+        var password = Read(user.Password, user.Hash);
+        if (password.IsRefused)
+        {
+            return password.Refusal;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        if (await directory.FindAliasAsync(localPart, domain, cancellationToken) is not null)
+        {
+            return Refusal.Conflict("The address is an alias", $"Remove the alias {user.Address} first.");
+        }
+
+        if (await TryCreateAsync(localPart, domain, password.Value, cancellationToken))
+        {
+            return await FindAsync(caller, user.Address, cancellationToken);
+        }
+
+        return await directory.FindAccountAsync(localPart, domain, cancellationToken) is null
+            ? Refusal.Conflict("The tenant is full", $"The tenant of {domain} has as many users as it may have.")
+            : Refusal.From(DirectoryChange.AlreadyExists, "user", user.Address)!;
+    }
+
+    public async Task<Refusal?> SetPasswordAsync(
+        Caller caller, string address, NewPassword given, CancellationToken cancellationToken)
+    {
+        var password = Read(given.Password, given.Hash);
+        if (password.IsRefused)
+        {
+            return password.Refusal;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        var change = password.Value is ForeignPassword.Hash hash
+            ? await passwords.SetForeignHashAsync(account, hash.Value.Text, cancellationToken)
+            : await directory.SetKeysAsync(
+                account.LocalPart, account.DomainName, KeysOf(password.Value, account), cancellationToken);
+        return Refusal.From(
+            change, "user", address,
+            "Imported SCRAM credentials cannot be combined with this user's app passwords. Revoke the app passwords "
+            + "first, or set the password itself.");
+    }
+
+    public async Task<Refusal?> SuspendAsync(
+        Caller caller, string address, bool isSuspended, CancellationToken cancellationToken) =>
+        Refusal.From(
+            await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
+                ? await directory.SetSuspendedAsync(user.LocalPart, user.DomainName, isSuspended, cancellationToken)
+                : DirectoryChange.NotFound,
+            "user", address);
+
+    /// <param name="forGood">Also erases users of this name that were removed earlier. Nothing can be restored.</param>
+    public async Task<Refusal?> RemoveAsync(
+        Caller caller, string address, bool forGood, CancellationToken cancellationToken)
+    {
+        if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
+            || await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        var forwarding = await directory.FindAccountAsync(localPart, domain, cancellationToken) is { } account
+            ? await ForwardingOperations.FindAliasAsync(account, directory, cancellationToken) : null;
+        var change = await directory.RemoveAccountAsync(localPart, domain, cancellationToken);
+        if (change == DirectoryChange.Done && forwarding is not null)
+        {
+            // The alias would go on forwarding mail, and its name would block a restore of the user.
+            _ = await directory.RemoveAliasAsync(forwarding.LocalPart, forwarding.DomainName, cancellationToken);
+        }
+
+        if (forGood && change is DirectoryChange.Done or DirectoryChange.NotFound
+            && await removed.EraseAccountsAsync(localPart, found.Name, cancellationToken) > 0)
+        {
+            change = DirectoryChange.Done;
+        }
+
+        return Refusal.From(
+            change, "user", address, $"{address} can be removed only with its domain (RFC 5321 §4.5.1).");
+    }
+
+    private static Outcome<ForeignPassword> Read(string? password, string? hash)
+    {
+        if (password is null == hash is null)
+        {
+            return Refusal.Invalid("The request", "Send either a password or a hash.");
+        }
+
+        if (hash is not null)
+        {
+            return ForeignPassword.Parse(hash, out var fault) is { } read ? read : Refusal.Invalid("The hash", fault);
+        }
+
+        return PasswordText.TryPrepare(password!, out _)
+            ? new ForeignPassword.Clear(password!)
+            : Refusal.Invalid(
+                "The password", $"Use 1 to {PasswordText.LengthMax} characters and no control characters.");
+    }
+
+    private static UserView View(AccountRecord row) => new(
+        row.Address, row.HasPassword, row.Suspended, row.Id.Value,
+        row.ForeignHash is { } hash ? (ForeignPassword.Parse(hash, out _) as ForeignPassword.Hash)?.Value.Scheme : null,
+        row.AppPasswords.Length);
+
+    /// <summary>Creates the user in one commit. Returns false if the user exists or the tenant is full.</summary>
+    private async Task<bool> TryCreateAsync(
+        string localPart, string domain, ForeignPassword password, CancellationToken cancellationToken)
+    {
+        if (password is not ForeignPassword.Hash hash)
+        {
+            var keys = KeysOf(password, null);
+            return await directory.AddAccountsAsync(domain, [(localPart, keys)], cancellationToken) > 0;
+        }
+
+        var import = new DirectoryImport(null, [new ImportedUser(0, localPart, domain, null, hash.Value.Text)], []);
+        return (await passwords.ImportAsync(import, cancellationToken)).Faults.IsEmpty;
+    }
+
+    private ScramKeys KeysOf(ForeignPassword password, AccountRecord? account) =>
+        password is ForeignPassword.Keys keys ? keys.Value
+            : PasswordHasher.HashFor(account, ((ForeignPassword.Clear)password).Password, options.Iterations);
+}
