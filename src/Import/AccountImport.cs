@@ -83,8 +83,11 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         }
     }
 
+    /// <summary>A special folder that was not created is merged into the mailbox's folder for the same use.</summary>
     private static FolderImageView Find(IReadOnlyList<FolderImageView> places, SourceFolder folder) =>
         places.FirstOrDefault(place => FolderName.Equals(place.Name, folder.Name))
+            ?? places.FirstOrDefault(place => folder.SpecialUse is not null
+                && string.Equals(place.SpecialUse, folder.SpecialUse, StringComparison.OrdinalIgnoreCase))
             ?? throw new CommandException(ExitCode.Refused, $"The folder {folder.Name} was removed meanwhile.");
 
     private async Task<IReadOnlyList<FolderImageView>> PrepareAsync(
@@ -93,7 +96,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
             () => client.PostAsync(
                 Path,
                 new WantedFolders([.. folders.Where(static folder => !folder.IsInbox).Select(static folder =>
-                    new WantedFolder(folder.Name, folder.SpecialUse, folder.IsSubscribed))]),
+                    new WantedFolder(folder.Name, folder.SpecialUse, folder.IsSubscribed))]) { Merges = true },
                 UploadJson.Default.WantedFolders, UploadJson.Default.FolderViews, cancellationToken),
             cancellationToken)).Folders;
 

@@ -19,20 +19,25 @@ internal static class MaildirFolders
         var inbox = new SourceFolder(FolderName.Inbox, null, true, new MaildirSource(root, ids));
         try
         {
-            return
-            [
-                inbox,
-                .. Find(root, "", 0).OrderBy(static folder => folder.Name, StringComparer.Ordinal).Select(
-                    folder => new SourceFolder(
-                        folder.Name, SourceFolder.UseOf(folder.Name), true,
-                        new MaildirSource(root, null, folder.Path))),
-            ];
+            var claims =
+                from folder in Find(root, "", 0).OrderBy(static folder => folder.Name, StringComparer.Ordinal)
+                let use = SourceFolder.UseOf(folder.Name)
+                select (
+                    new SourceFolder(folder.Name, use, true, new MaildirSource(root, null, folder.Path)), false,
+                    use is not null && HasMessages(Path.Combine(root, folder.Path)));
+            return [inbox, .. SourceFolder.WithBestUses([.. claims])];
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
             throw new SourceFault($"{root} cannot be read: {fault.Message}");
         }
     }
+
+    /// <summary>A directory that cannot be read counts as empty here; its import reports the cause.</summary>
+    private static bool HasMessages(string folder) => ((string[])["cur", "new"])
+        .Select(place => Path.Combine(folder, place))
+        .Any(static path =>
+            Directory.Exists(path) && Directory.EnumerateFiles(path, "*", new EnumerationOptions()).Any());
 
     /// <param name="below">Path below the root; empty: the root itself.</param>
     private static IEnumerable<(string Path, string Name)> Find(string root, string below, int level)

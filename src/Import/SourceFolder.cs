@@ -7,19 +7,47 @@ namespace MailCluster.Frontend.Import;
 /// <param name="SpecialUse">Such as "\Sent" (RFC 6154 §2); null: nothing special.</param>
 internal sealed record SourceFolder(string Name, string? SpecialUse, bool IsSubscribed, IMessageSource Messages)
 {
-    private static readonly Dictionary<string, string> UsualNames = new(StringComparer.OrdinalIgnoreCase)
+    /// <summary>Names that mail clients give their special folders, in English and in other common languages.</summary>
+    private static readonly Dictionary<string, string> UsualNames = new (string Use, string[] Names)[]
     {
-        ["Sent"] = "\\Sent", ["Sent Items"] = "\\Sent", ["Sent Messages"] = "\\Sent", ["Sent-Mail"] = "\\Sent",
-        ["Drafts"] = "\\Drafts", ["Draft"] = "\\Drafts",
-        ["Trash"] = "\\Trash", ["Deleted Items"] = "\\Trash", ["Deleted Messages"] = "\\Trash",
-        ["Junk"] = "\\Junk", ["Spam"] = "\\Junk", ["Junk E-mail"] = "\\Junk", ["Junk Email"] = "\\Junk",
-        ["Archive"] = "\\Archive", ["Archives"] = "\\Archive",
-    };
+        ("\\Sent", [
+            "Sent", "Sent Items", "Sent Messages", "Sent Mail", "Sent-Mail", "Gesendet", "Gesendete Elemente",
+            "Gesendete Objekte", "Envoyés", "Éléments envoyés", "Enviados", "Elementos enviados", "Itens Enviados",
+            "Posta inviata", "Verzonden items"]),
+        ("\\Drafts", ["Drafts", "Draft", "Entwürfe", "Brouillons", "Borradores", "Rascunhos", "Bozze", "Concepten"]),
+        ("\\Trash", [
+            "Trash", "Deleted Items", "Deleted Messages", "Papierkorb", "Gelöschte Elemente", "Gelöschte Objekte",
+            "Corbeille", "Éléments supprimés", "Papelera", "Elementos eliminados", "Lixeira", "Cestino",
+            "Posta eliminata", "Prullenbak", "Verwijderde items"]),
+        (SpecialUses.Junk, [
+            "Junk", "Spam", "Junk E-mail", "Junk Email", "Junk Mail", "Bulk Mail", "Junk-E-Mail",
+            "Courrier indésirable", "Correo no deseado", "Posta indesiderata", "Ongewenste e-mail"]),
+        ("\\Archive", ["Archive", "Archives", "Archiv"]),
+    }.SelectMany(static usual => usual.Names, static (usual, name) => (Name: name, usual.Use))
+        .ToDictionary(static usual => usual.Name, static usual => usual.Use, StringComparer.OrdinalIgnoreCase);
 
     public bool IsInbox => Name == FolderName.Inbox;
 
     /// <summary>What a folder seems to be for, by its name; null: nothing special.</summary>
-    public static string? UseOf(string name) => UsualNames.GetValueOrDefault(name);
+    public static string? UseOf(string name) => UsualNames.GetValueOrDefault(
+        FolderName.IsBelow(name, FolderName.Inbox) ? name[(FolderName.Inbox.Length + 1)..] : name);
+
+    /// <summary>
+    /// Leaves each use only to the folders with the best claim. Mailboxes often have an empty "Sent" that the server
+    /// created beside the "Sent Items" that the client uses.
+    /// </summary>
+    /// <param name="claims">IsDeclared: the server names the use (RFC 6154); otherwise it is guessed from the name.</param>
+    public static IReadOnlyList<SourceFolder> WithBestUses(
+        IReadOnlyList<(SourceFolder Folder, bool IsDeclared, bool HasMessages)> claims)
+    {
+        var best = claims.GroupBy(static claim => claim.Folder.SpecialUse ?? "").ToDictionary(
+            static group => group.Key, static group => group.Max(static claim => (claim.IsDeclared, claim.HasMessages)));
+        return
+        [
+            .. claims.Select(claim => (claim.IsDeclared, claim.HasMessages) == best[claim.Folder.SpecialUse ?? ""]
+                ? claim.Folder : claim.Folder with { SpecialUse = null }),
+        ];
+    }
 
     /// <summary>The nearest that a folder can be called here.</summary>
     /// <param name="levels">From the top.</param>

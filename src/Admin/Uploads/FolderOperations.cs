@@ -1,5 +1,5 @@
-using System.Collections.Immutable;
 using MailCluster.Actors;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -11,9 +11,6 @@ namespace MailCluster.Frontend.Admin;
 internal sealed class FolderOperations(CallerDirectory lookup, OpenFolders folders)
 {
     private const int FoldersMax = FolderBook.FoldersMost;
-
-    /// <summary>A mail client may create folders at the same time.</summary>
-    private const int AttemptsMax = 3;
 
     private static readonly Refusal Unavailable =
         new(RefusalKind.Unavailable, "The mailbox cannot be changed now", "Try again.");
@@ -38,38 +35,20 @@ internal sealed class FolderOperations(CallerDirectory lookup, OpenFolders folde
             return Refusal.NotFound("mailbox", address);
         }
 
-        try
+        var requested = wanted.Folders.Select(
+            static folder => new RequestedFolder(folder.Name, folder.SpecialUse, folder.IsSubscribed));
+        var (outcome, prepared) = await new FolderSetup(folders).ApplyAsync(
+            mailbox, existing => FolderPlan.ForImport(existing, requested, wanted.Merges == true), cancellationToken);
+        return outcome switch
         {
-            for (var attempt = 1; attempt <= AttemptsMax; attempt++)
-            {
-                if (await folders.ListAsync(mailbox, withCounts: false, cancellationToken) is not { } there)
-                {
-                    return Refusal.NotFound("mailbox", address);
-                }
-
-                var missing = Missing(wanted.Folders, there);
-                if (missing.IsEmpty)
-                {
-                    return new FolderViews(
-                        [.. there.Folders.Select(static row => new FolderImageView(
-                            row.Id.Value, row.Name, row.SpecialUse, row.UidValidity.Value))]);
-                }
-
-                // Subscribe first. A retry after an interruption would skip folders that exist by then.
-                await SubscribeAsync(mailbox, wanted.Folders, missing);
-                var changed = await folders.ChangeAsync(mailbox, new MailboxChange.CreateFolders(missing), []);
-                if (changed.Outcome == ChangeOutcome.LimitReached)
-                {
-                    return Refusal.Invalid("The list of folders", "The mailbox would exceed its folder limit.");
-                }
-            }
-
-            return Unavailable;
-        }
-        catch (AskFailedException)
-        {
-            return Unavailable;
-        }
+            ChangeOutcome.Done => new FolderViews(
+                [.. prepared!.Folders.Select(static row => new FolderImageView(
+                    row.Id.Value, row.Name, row.SpecialUse, row.UidValidity.Value))]),
+            ChangeOutcome.Conflict => Refusal.NotFound("mailbox", address),
+            ChangeOutcome.LimitReached =>
+                Refusal.Invalid("The list of folders", "The mailbox would exceed its folder limit."),
+            _ => Unavailable,
+        };
     }
 
     public async Task<Refusal?> EndAsync(
@@ -97,48 +76,6 @@ internal sealed class FolderOperations(CallerDirectory lookup, OpenFolders folde
         catch (AskFailedException)
         {
             return Unavailable;
-        }
-    }
-
-    private static ImmutableArray<NewFolder> Missing(IReadOnlyList<WantedFolder> wanted, MailboxFolders there)
-    {
-        var known = there.Folders.Select(static row => FolderName.Normalize(row.Name))
-            .ToHashSet(StringComparer.Ordinal);
-        var uses = there.Folders.Select(static row => row.SpecialUse).OfType<string>().ToHashSet();
-        var missing = ImmutableArray.CreateBuilder<NewFolder>();
-        foreach (var folder in wanted)
-        {
-            var name = FolderName.Normalize(folder.Name);
-            foreach (var parent in FolderName.Parents(name).Where(known.Add))
-            {
-                missing.Add(new NewFolder(parent, null));
-            }
-
-            if (known.Add(name))
-            {
-                missing.Add(new NewFolder(
-                    name, SpecialUses.All.Contains(folder.SpecialUse ?? "") && uses.Add(folder.SpecialUse!)
-                        ? folder.SpecialUse : null));
-            }
-        }
-
-        return missing.ToImmutable();
-    }
-
-    /// <summary>Subscribes to new folders only. Existing folders keep the user's choice.</summary>
-    private async Task SubscribeAsync(
-        MailboxId mailbox, IReadOnlyList<WantedFolder> wanted, ImmutableArray<NewFolder> missing)
-    {
-        var names = missing.Select(static folder => folder.Name).ToHashSet(StringComparer.Ordinal);
-        ImmutableArray<string> subscribed =
-        [
-            .. wanted.Where(static folder => folder.IsSubscribed)
-                .Select(static folder => FolderName.Normalize(folder.Name)).Where(names.Contains),
-        ];
-        if (!subscribed.IsEmpty)
-        {
-            await folders.ChangeAsync(
-                mailbox, new MailboxChange.Subscribe([FolderName.Inbox, .. subscribed], IsSubscribed: true), []);
         }
     }
 }

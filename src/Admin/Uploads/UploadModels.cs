@@ -52,7 +52,11 @@ public sealed record WantedFolder(
     [property: Description("Such as \\Sent (RFC 6154 §2). Ignored if another folder has it")] string? SpecialUse = null,
     [property: Description("Whether mail clients show the folder")] bool IsSubscribed = true);
 
-public sealed record WantedFolders(IReadOnlyList<WantedFolder> Folders);
+public sealed record WantedFolders(IReadOnlyList<WantedFolder> Folders)
+{
+    [Description("Does not create a special folder when the mailbox already keeps mail in one for the same use")]
+    public bool? Merges { get; init; }
+}
 
 /// <param name="Folders">Folder numbers.</param>
 public sealed record EndedFolders(IReadOnlyList<int> Folders);

@@ -36,7 +36,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                 var space = client.PersonalNamespaces.FirstOrDefault() ?? new FolderNamespace('/', "");
                 var subscribed = (await client.GetFoldersAsync(space, true, cancellationToken))
                     .Select(static folder => folder.FullName).ToHashSet(StringComparer.Ordinal);
-                var folders = new List<SourceFolder>();
+                var folders = new List<(SourceFolder, bool, bool)>();
                 foreach (var folder in (await client.GetFoldersAsync(space, false, cancellationToken))
                     .Prepend(client.Inbox!).DistinctBy(static folder => folder.FullName)
                     .OrderBy(folder => folder != client.Inbox)
@@ -49,14 +49,15 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                     else if ((folder.Attributes & Unreadable) == 0)
                     {
                         var name = folder == client.Inbox ? FolderName.Inbox : NameOf(folder, space);
-                        folders.Add(new SourceFolder(
-                            name, UseOf(folder.Attributes) ?? SourceFolder.UseOf(name),
-                            subscribed.Contains(folder.FullName),
-                            new ImapFolderSource(this, folder.FullName, await CountAsync(folder, cancellationToken))));
+                        var (declared, count) = (UseOf(folder.Attributes), await CountAsync(folder, cancellationToken));
+                        var source = new SourceFolder(
+                            name, declared ?? SourceFolder.UseOf(name), subscribed.Contains(folder.FullName),
+                            new ImapFolderSource(this, folder.FullName, count));
+                        folders.Add((source, declared is not null, count > 0));
                     }
                 }
 
-                return folders;
+                return SourceFolder.WithBestUses(folders);
             },
             cancellationToken);
 

@@ -35,6 +35,10 @@ public sealed class PostgresStoreTests : IDisposable
     }
 
     [Fact]
+    public Task An_upgrade_gives_imported_mailboxes_their_special_folders() => OldFolders.AssertCompletedAsync(
+        () => _engine.OpenAsync(TimeProvider.System), _engine.ExecuteAsync, OldSpool.UndoPostgresIndex);
+
+    [Fact]
     public Task A_store_from_before_there_were_hosts_elsewhere_opens_whole() => OldSpool.AssertOpensWholeAsync(
         () => _engine.OpenAsync(TimeProvider.System), _engine.ExecuteAsync, OldSpool.UndoPostgresIndex);
 
@@ -215,7 +219,7 @@ public sealed class PostgresStoreTests : IDisposable
         await _engine.ExecuteAsync(
             "BEGIN; SET LOCAL lock_timeout = 1500; LOCK TABLE spool IN ROW EXCLUSIVE MODE; COMMIT");
         await vacuum.RollbackAsync(Token);
-        Assert.Equal(6, (await opening).Migrations);
+        Assert.Equal(7, (await opening).Migrations);
     }
 
     [Fact]

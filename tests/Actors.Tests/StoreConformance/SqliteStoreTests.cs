@@ -102,7 +102,7 @@ public sealed class SqliteStoreTests : IDisposable
 
         Assert.Equal(8192, Scalar("PRAGMA page_size"));
         Assert.Equal(2, Scalar("PRAGMA auto_vacuum"));
-        Assert.Equal(17, Scalar("SELECT count(*) FROM schema_version"));
+        Assert.Equal(18, Scalar("SELECT count(*) FROM schema_version"));
         Assert.True(File.Exists(DatabasePath + "-wal"));
     }
 
@@ -173,6 +173,16 @@ public sealed class SqliteStoreTests : IDisposable
         await using var opened = await _engine.OpenAsync(TimeProvider.System);
         await opened.AssertOldDomainsAsync();
     }
+
+    [Fact]
+    public Task An_upgrade_gives_imported_mailboxes_their_special_folders() => OldFolders.AssertCompletedAsync(
+        () => _engine.OpenAsync(TimeProvider.System),
+        statements =>
+        {
+            Execute(statements);
+            return Task.CompletedTask;
+        },
+        OldSpool.UndoSqliteIndex);
 
     [Fact]
     public Task A_store_from_before_there_were_hosts_elsewhere_opens_whole() => OldSpool.AssertOpensWholeAsync(

@@ -33,7 +33,7 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
         Assert.Contains("1 had keywords that are not kept", done.Output, StringComparison.Ordinal);
         var (mailbox, folders) = await FoldersAsync("ann@folders.test");
         Assert.Equal(
-            ["Entwürfe", "Fs", "Fs/Deep", "INBOX", "Sent", "Sent/2024", "Spam"],
+            ["Archive", "Entwürfe", "Fs", "Fs/Deep", "INBOX", "Sent", "Sent/2024", "Spam", "Trash"],
             folders.Folders.Select(folder => folder.Name).Order(StringComparer.Ordinal));
         Assert.Equal("\\Junk", folders.Find("Spam")!.SpecialUse);
         Assert.Contains("Sent/2024", folders.Subscribed);
@@ -47,6 +47,28 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
         Assert.Equal((Validity + 1, 40u), (sent.UidValidity.Value, sent[0].Uid.Value));
         Assert.Equal(MessageAttributes.Answered | MessageAttributes.Seen, sent[0].Flags);
         Assert.Equal(["$Forwarded"], KeywordsOf(sent, 0));
+    }
+
+    [Fact]
+    public async Task Special_folders_of_the_old_server_are_merged_with_ours()
+    {
+        Write(".Sent/cur/17.a:2,S");
+        await ImportAsync("merged@folders.test");
+        Directory.Delete(Path.Combine(_maildir.FullName, ".Sent"), recursive: true);
+        Write(".Sent Items/cur/18.b:2,S", ".Papierkorb/cur/19.c:2,S");
+        Directory.CreateDirectory(Path.Combine(_maildir.FullName, ".Trash", "cur"));
+
+        // The second pass must find the same places.
+        Assert.Equal(0, (await ImportAsync("merged@folders.test")).Code);
+        Assert.Equal(0, (await ImportAsync("merged@folders.test")).Code);
+
+        var (mailbox, folders) = await FoldersAsync("merged@folders.test");
+        Assert.Equal(
+            ["Archive\\Archive", "Drafts\\Drafts", "INBOX", "Junk\\Junk", "Papierkorb\\Trash", "Sent\\Sent", "Trash"],
+            folders.Folders.Select(folder => folder.Name + folder.SpecialUse).Order(StringComparer.Ordinal));
+        Assert.Equal(folders.Folders.Select(folder => folder.Name).Order(), folders.Subscribed.Order());
+        Assert.Equal(2, (await LoadAsync(mailbox, folders.Find("Sent")!)).Count);
+        Assert.Equal(1, (await LoadAsync(mailbox, folders.Find("Papierkorb")!)).Count);
     }
 
     [Fact]
@@ -70,7 +92,7 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
         var (_, after) = await FoldersAsync("late@folders.test");
         Assert.Equal(
             before.Folders.Select(folder => folder.UidValidity), after.Folders.Select(folder => folder.UidValidity));
-        foreach (var folder in after.Folders)
+        foreach (var folder in after.Folders.Where(folder => folder.Name is "INBOX" or "Sent"))
         {
             var view = await LoadAsync(mailbox, folder);
             Assert.Equal(2, view.Count);

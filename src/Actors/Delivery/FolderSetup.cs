@@ -1,0 +1,93 @@
+using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Actors.Delivery;
+
+/// <summary>
+/// Creates the folders that an import or a junk message needs. A mailbox's special folders are written when they are
+/// first needed: here, or at the first IMAP login. No client can tell that from folders written with the account.
+/// </summary>
+internal sealed class FolderSetup(OpenFolders folders)
+{
+    /// <summary>A rename, a creation and a last look, with retries: a client may change folders at the same time.</summary>
+    private const int StepsMax = 6;
+
+    /// <summary>Applies plans until one is empty.</summary>
+    /// <returns>Done with the folders, LimitReached, Unavailable, or Conflict if the mailbox does not exist.</returns>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    public async Task<(ChangeOutcome Outcome, MailboxFolders? Folders)> ApplyAsync(
+        MailboxId mailbox, Func<MailboxFolders, FolderPlan> planner, CancellationToken cancellationToken)
+    {
+        try
+        {
+            for (var step = 1; step <= StepsMax; step++)
+            {
+                if (await folders.ListAsync(mailbox, withCounts: false, cancellationToken) is not { } existing)
+                {
+                    return (ChangeOutcome.Conflict, null);
+                }
+
+                var plan = planner(existing);
+                if (plan.IsEmpty)
+                {
+                    return (ChangeOutcome.Done, existing);
+                }
+
+                if (await ApplyAsync(mailbox, plan) == ChangeOutcome.LimitReached)
+                {
+                    return (ChangeOutcome.LimitReached, null);
+                }
+            }
+        }
+        catch (AskFailedException)
+        {
+            // The mailbox's owner did not answer.
+        }
+
+        return (ChangeOutcome.Unavailable, null);
+    }
+
+    /// <summary>Makes sure that every mailbox that gets this junk message has a folder for it.</summary>
+    /// <returns>False if a folder cannot be created now: the message would reach an inbox.</returns>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    public async ValueTask<bool> PrepareForJunkAsync(AcceptedMessage message)
+    {
+        foreach (var mailbox in message.WithoutUserForwards().Mailboxes())
+        {
+            var (outcome, _) = await ApplyAsync(mailbox, FolderPlan.ForJunk, CancellationToken.None);
+            if (outcome == ChangeOutcome.Unavailable)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private async Task<ChangeOutcome> ApplyAsync(MailboxId mailbox, FolderPlan plan)
+    {
+        // Subscriptions come first, because a repeated plan leaves existing folders as they are.
+        if (!plan.Subscriptions.IsEmpty)
+        {
+            await folders.ChangeAsync(mailbox, new MailboxChange.Subscribe(plan.Subscriptions, IsSubscribed: true), []);
+        }
+
+        if (plan.Renames.IsEmpty)
+        {
+            return (await folders.ChangeAsync(mailbox, new MailboxChange.CreateFolders(plan.Creations), [])).Outcome;
+        }
+
+        var renames = new MailboxChange.RenameFolders([.. plan.Renames.Select(static to => (to.Folder.Id, to.Name))]);
+        var outcome = (await folders.ChangeAsync(mailbox, renames, [])).Outcome;
+        if (outcome == ChangeOutcome.Done)
+        {
+            var oldNames = new MailboxChange.Subscribe(
+                [.. plan.Renames.Select(static rename => rename.Folder.Name)], IsSubscribed: false);
+            await folders.ChangeAsync(mailbox, oldNames, []);
+        }
+
+        return outcome;
+    }
+}
