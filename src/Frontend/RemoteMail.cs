@@ -58,7 +58,7 @@ internal static class RemoteMail
             provider.GetRequiredService<ILoggerFactory>()));
 
         services.AddSingleton(new DnsOptions { Servers = mail.Resolvers, Trust = mail.ResolverTrust })
-            .AddSingleton<DnsMetrics>().AddSingleton<IDnsLookup, DnsLookup>();
+            .AddSingleton<DnsMetrics>().AddSingleton<IDnsLookup, DnsLookup>().AddSingleton<ClientNames>();
         services.AddSingleton(new RouteOptions
         {
             Routes = [.. mail.Routes.Select(route => RouteOf(route, tenants))],

@@ -15,6 +15,7 @@ using MailCluster.Frontend.Imap;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Surrogates;
+using MailCluster.Remote.Dns;
 
 namespace MailCluster.Frontend.Edge;
 
@@ -42,6 +43,7 @@ internal sealed class EdgeServices(
     OpenFolders folders,
     MessageCache messages,
     TextIndexer indexer,
+    ClientNames clientNames,
     ClusterNode? cluster = null)
 {
     private readonly ImmutableArray<string> _ownName = [options.Node.Name];
@@ -50,6 +52,8 @@ internal sealed class EdgeServices(
 
     /// <summary>Where recipients lead, other hosts included.</summary>
     public RecipientRoutes Recipients => recipients;
+
+    public ClientNames ClientNames => clientNames;
 
     public MailboxQuotas Quotas => quotas;
 
@@ -65,6 +69,8 @@ internal sealed class EdgeServices(
     public OverloadGate Overload => overload;
 
     public MessageAcceptor Acceptor => acceptor;
+
+    public FolderSetup FolderSetup { get; } = new(folders);
 
     public Maildrops Maildrops => maildrops;
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Remote.Milter;
 
 namespace MailCluster.Frontend.Options;
@@ -37,6 +38,9 @@ public sealed record MilterOptions
 
     public MilterFallback WhenUnavailable { get; init; } = MilterFallback.Defer;
 
+    /// <summary>A message is junk when the filter adds one of these header fields, each written "Name: value".</summary>
+    public ImmutableArray<string> JunkFields { get; init; } = JunkField.Defaults;
+
     internal static MilterOptions Read(OptionReader reader)
     {
         var text = reader.Text("Address", "",
@@ -59,6 +63,20 @@ public sealed record MilterOptions
             WhenUnavailable = reader.Choice("WhenUnavailable", preset.WhenUnavailable,
                 "What becomes of a message when the filter is away, too slow or breaks the protocol: accepted without it, deferred "
                     + "with 451 4.7.1 (nothing is lost and nothing passes unseen), or refused with 550."),
+            JunkFields = ReadJunkFields(reader),
         };
+    }
+
+    private static ImmutableArray<string> ReadJunkFields(OptionReader reader)
+    {
+        var fields = reader.Texts("JunkFields", JunkField.Defaults,
+            "A message is junk when this filter adds one of these header fields. Case is ignored, the value has to begin "
+                + "with the given words, and a name alone matches any value. With an empty list only a quarantine makes junk.");
+        if (fields.Any(static text => JunkField.Parse(text) is null))
+        {
+            reader.Fault("JunkFields", "a list of header fields such as \"X-Spam: Yes\"");
+        }
+
+        return fields;
     }
 }

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using MailCluster.Remote.Dns;
 
 namespace MailCluster.Remote.Milter;
 
@@ -42,10 +43,19 @@ internal sealed class MilterConversation(
             ? mapped.MapToIPv4() : message.Client.Address;
         var port = message.Client.Port.ToString(CultureInfo.InvariantCulture);
 
-        // Nobody asked for the client's name: Sendmail shows the address in its place, Postfix "unknown" in macros.
+        // Without a verified name, Postfix sends "unknown" in the macros and the address as the host name.
+        var name = message.ClientName.Verified ?? "unknown";
+        var resolve = message.ClientName.Status switch
+        {
+            ClientNameStatus.Verified => "OK",
+            ClientNameStatus.Forged => "FORGED",
+            ClientNameStatus.Unavailable => "TEMP",
+            _ => "FAIL",
+        };
         WriteMacros(MilterCommand.Connect, ("j", message.HostName), ("{daemon_name}", message.DaemonName),
-            ("_", $"unknown [{address}]"), ("{client_name}", "unknown"), ("{client_addr}", address.ToString()),
-            ("{client_port}", port));
+            ("_", $"{name} [{address}]"), ("{client_name}", name), ("{client_addr}", address.ToString()),
+            ("{client_port}", port), ("{client_ptr}", message.ClientName.Reverse ?? "unknown"),
+            ("{client_resolve}", resolve));
         var verdict = await TellAsync(
             MilterCommand.Connect, ClientContent(address), MilterSteps.WithoutConnect, MilterSteps.SilentAtConnect)
             .ConfigureAwait(false);
@@ -66,7 +76,7 @@ internal sealed class MilterConversation(
         var family = address.AddressFamily == AddressFamily.InterNetworkV6 ? (byte)'6' : (byte)'4';
         var port = new byte[2];
         BinaryPrimitives.WriteUInt16BigEndian(port, (ushort)message.Client.Port);
-        return [.. Texts($"[{address}]"), family, .. port, .. Texts(address.ToString())];
+        return [.. Texts(message.ClientName.Verified ?? $"[{address}]"), family, .. port, .. Texts(address.ToString())];
     }
 
     private async ValueTask<MilterVerdict?> ShowEnvelopeAsync()

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using MailCluster.Remote.Dns;
 
 namespace MailCluster.Remote.Milter;
 
@@ -33,4 +34,7 @@ public sealed record MilterMessage(
 
     /// <summary>Macro {cipher}.</summary>
     public string? Cipher { get; init; }
+
+    /// <summary>The host name at connect, and the macros _, {client_name}, {client_ptr} and {client_resolve}.</summary>
+    internal ClientName ClientName { get; init; }
 }

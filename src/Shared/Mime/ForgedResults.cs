@@ -11,7 +11,7 @@ namespace MailCluster.Shared.Mime;
 /// end of the message <see cref="End"/> lets go of what was held back. From <see cref="IsOver"/> on octets can pass by.
 /// The header ends at the first empty line, even when a line before it is no field: other readers may go on there.
 /// </remarks>
-public sealed class ForgedResults
+public sealed class ForgedResults : IHeaderFilter
 {
     /// <summary>
     /// Of a field that may be one of these, octets held back before it is judged. One that has not named its author by

@@ -46,7 +46,7 @@ public sealed class BodySpoolTests
                 "", "", SmtpPath.Null, SmtpBodyKind.EightBitMime, true, null, [], 1000);
             using var spool = new BodySpool(
                 new BodyStaging(new StoredMessages(), null!), "T: t\r\n"u8, transaction, isDotStuffed,
-                new HeaderScanner([]), forged: new ForgedResults("mx.test"));
+                new HeaderScanner([]), filter: new ForgedResults("mx.test"));
             spool.ExpectChunk(sent.Length, isLast: true);
             var octets = new ReadOnlySequence<byte>(Encoding.ASCII.GetBytes(sent));
             var isWhole = false;
@@ -86,7 +86,7 @@ public sealed class BodySpoolTests
             "", "", SmtpPath.Null, SmtpBodyKind.EightBitMime, true, null, [], 10_000_000);
         using var spool = new BodySpool(
             new BodyStaging(new StoredMessages(), stored), [], transaction, isDotStuffed, new HeaderScanner([]),
-            forged: new ForgedResults("mx.test"));
+            filter: new ForgedResults("mx.test"));
         spool.ExpectChunk(sent.Length, isLast: true);
         var octets = new ReadOnlySequence<byte>(Encoding.ASCII.GetBytes(sent + (isDotStuffed ? ".\r\n" : "")));
         var isWhole = false;
@@ -107,7 +107,7 @@ public sealed class BodySpoolTests
         var transaction = new SmtpTransaction("", "", SmtpPath.Null, SmtpBodyKind.EightBitMime, true, null, [], 100);
         using var spool = new BodySpool(
             new BodyStaging(new StoredMessages(), null!), [], transaction, isDotStuffed: true, new HeaderScanner([]),
-            forged: new ForgedResults("mx.test"));
+            filter: new ForgedResults("mx.test"));
         var sent = string.Concat(Enumerable.Repeat("Authentication-Results: mx.test; none\r\n", 3)) + ".\r\n";
         Assert.True(spool.Take(new ReadOnlySequence<byte>(Encoding.ASCII.GetBytes(sent)), out _));
         await spool.StoreAsync(isWhole: true);

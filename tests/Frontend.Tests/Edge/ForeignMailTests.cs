@@ -57,10 +57,13 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
 
     /// <summary>RFC 5322 §3.6: at most one Date and one Message-ID; what is missing is added (RFC 6409 §8).</summary>
     [Theory]
-    [InlineData("From root Mon Nov 14 23:42 UTC 2016\r\nDate: x\r\nMessage-ID: <y>\r\n\r\ndone\r\n", "Date,Message-ID")]
-    [InlineData("From root Mon Nov 14 23:42 UTC 2016\nSubject: x\nMessage-ID: <y>\n\ndone\n", "Date,Subject,Message-ID")]
-    [InlineData("\uFEFFDate: x\r\n\r\ndone\r\n", "Message-ID,Date")]
-    [InlineData("done\r\n", "Date,Message-ID")]
+    [InlineData(
+        "From root Mon Nov 14 23:42 UTC 2016\r\nDate: 1 Dec 2026 10:00 GMT\r\nMessage-ID: <y@z>\r\n\r\ndone\r\n",
+        "From,Date,Message-ID")]
+    [InlineData(
+        "From root Mon Nov 14 23:42 UTC 2016\nSubject: x\nMessage-ID: <y@z>\n\ndone\n", "Date,From,Subject,Message-ID")]
+    [InlineData("\uFEFFDate: 1 Dec 2026 10:00 GMT\r\n\r\ndone\r\n", "Message-ID,From,Date")]
+    [InlineData("done\r\n", "Date,Message-ID,From")]
     public async Task What_a_submitted_message_has_is_not_added_twice(string text, string names)
     {
         await SendAsync(text, isSubmitted: true);

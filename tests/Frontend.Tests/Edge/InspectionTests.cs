@@ -111,18 +111,45 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
     }
 
     [Fact]
-    public async Task Junk_goes_into_its_folder_and_without_one_into_the_inbox()
+    public async Task Junk_gets_its_folder_before_the_first_imap_login_and_after_its_user_deleted_it()
     {
         var inspector = new Inspector(_ => Task.FromResult<InspectionVerdict>(
             new InspectionVerdict.Pass { IsJunk = true }));
 
         Assert.StartsWith("250", await SendAsync(Letter, inspector), StringComparison.Ordinal);
-        Assert.Equal((1, 0), await CountAsync());
-        var client = await AddressedAsync(inspector);
-        await MakeJunkFolderAsync();
-        Assert.StartsWith("250", await DataAsync(client, Letter), StringComparison.Ordinal);
+        Assert.Equal((0, 1), await CountAsync());
+        var folders = node.Node.Services.GetRequiredService<OpenFolders>();
+        var first = await folders.ListAsync(await MailboxAsync(), false, TestContext.Current.CancellationToken);
+        Assert.Equal(SpecialUses.All, first!.Folders.Select(folder => folder.SpecialUse).OfType<string>());
+        Assert.Equal(first.Folders.Select(folder => folder.Name).Order(), first.Subscribed.Order());
 
-        Assert.Equal((1, 1), await CountAsync());
+        await folders.ChangeAsync(await MailboxAsync(), new MailboxChange.DeleteFolder(first.Find("Junk")!.Id), []);
+        Assert.StartsWith("250", await SendAsync(Letter, inspector), StringComparison.Ordinal);
+        Assert.Equal((0, 1), await CountAsync());
+    }
+
+    /// <summary>The message has "X-Spam: yes" from its sender, which alone decides nothing.</summary>
+    [Theory]
+    [InlineData(@"i\x00\x00\x00\x01X-Spam\x00Yes\x00", null, true)]
+    [InlineData(@"m\x00\x00\x00\x01X-Spam\x00Yes\x00", null, true)]
+    [InlineData(@"hx-spam-status\x00 YES, score=7.1\x00", null, true)]
+    [InlineData(@"hX-Virus-Status\x00Infected (Own.Virus)\x00", null, true)]
+    [InlineData(@"qvirus\x00", null, true)]
+    [InlineData(@"hX-Virus-Status\x00Clean\x00", null, false)]
+    [InlineData(@"hX-Spam-Status\x00No, tests=BAYES_00\x00", null, false)]
+    [InlineData(@"hX-Spam\x00Yesterday\x00", null, false)]
+    [InlineData(@"m\x00\x00\x00\x01X-Spam\x00\x00", null, false)]
+    [InlineData(@"hX-Bulk\x00anything\x00", "X-Bulk", true)]
+    [InlineData(@"hX-Spam\x00Yes\x00", "X-Bulk: true", false)]
+    public async Task A_message_is_junk_when_a_milter_marks_it_in_the_header(string change, string? field, bool isJunk)
+    {
+        await using var filter = new ScriptedFilter(
+            ScriptedFilter.Answering(new Dictionary<char, string[]> { ['E'] = [change, "c"] }));
+        var milter = Milter(filter.Address, options => field is null ? options : options with { JunkFields = [field] });
+
+        Assert.StartsWith("250", await SendAsync(Letter, milter), StringComparison.Ordinal);
+
+        Assert.Equal(isJunk ? (0, 1) : (1, 0), await CountAsync());
     }
 
     /// <summary>A field that cannot be removed may be the forged one.</summary>
@@ -139,11 +166,11 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
 
     /// <summary>The whole way from what a milter says to what the user finds.</summary>
     [Fact]
-    public async Task A_milter_changes_a_message_and_marks_it_as_junk()
+    public async Task A_milter_changes_the_header_of_a_message()
     {
         await using var filter = new ScriptedFilter(ScriptedFilter.Answering(new Dictionary<char, string[]>
         {
-            ['E'] = [@"hX-Level\x00high\x00", @"m\x00\x00\x00\x02X-Spam\x00\x00", @"qspam\x00", "c"],
+            ['E'] = [@"hX-Level\x00high\x00", @"m\x00\x00\x00\x02X-Spam\x00\x00", "c"],
         }));
 
         Assert.StartsWith("250 2.0.0", await SendAsync(Letter, Milter(filter.Address)), StringComparison.Ordinal);
@@ -382,14 +409,6 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
     private async Task<MailboxId> MailboxAsync() =>
         (await node.Node.Store.Directory.FindAccountAsync(
             _user.Split('@')[0], "inspected.test", TestContext.Current.CancellationToken))!.Id.Mailbox;
-
-    /// <summary>Through the mailbox's actor, as an IMAP client has it made.</summary>
-    private async Task MakeJunkFolderAsync()
-    {
-        var changes = node.Node.Services.GetRequiredService<OpenFolders>();
-        await changes.ChangeAsync(
-            await MailboxAsync(), new MailboxChange.CreateFolders([new("Junk", SpecialUses.Junk)]), []);
-    }
 
     /// <summary>Messages in the inbox and in the folder for junk.</summary>
     private async Task<(int Inbox, int Junk)> CountAsync()

@@ -24,7 +24,8 @@ public sealed class MilterClientTests
         [
             @"O\x00\x00\x00\x06\x00\x00\x00\xFF\x00\x1F\xF7\xFF",
             @"DCj\x00mx.example.test\x00{daemon_name}\x00gateway\x00_\x00unknown [192.0.2.7]\x00"
-                + @"{client_name}\x00unknown\x00{client_addr}\x00192.0.2.7\x00{client_port}\x004711\x00",
+                + @"{client_name}\x00unknown\x00{client_addr}\x00192.0.2.7\x00{client_port}\x004711\x00"
+                + @"{client_ptr}\x00unknown\x00{client_resolve}\x00FAIL\x00",
             @"C[192.0.2.7]\x004\x12g192.0.2.7\x00",
             @"DH{tls_version}\x00TLSv1.3\x00{cipher}\x00TLS_AES_256_GCM_SHA384\x00",
             @"Hclient.example.org\x00",

@@ -1,5 +1,6 @@
 using System.Net;
 using MailCluster.Remote;
+using MailCluster.Remote.Dns;
 using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge.Inspection;
@@ -21,6 +22,9 @@ internal sealed record ArrivedMessage(
 
     /// <summary>What RCPT would say to one more recipient.</summary>
     public required Func<SmtpPath, ValueTask<RecipientVerdict>> ResolveAsync { get; init; }
+
+    /// <summary>Looks up the client's host name, once for each connection.</summary>
+    public required Func<Task<ClientName>> FindClientNameAsync { get; init; }
 
     /// <summary>Neither a user who logged in nor a host of ours has brought it.</summary>
     public bool IsFromStranger { get; init; }

@@ -28,6 +28,9 @@ internal sealed class MilterInspector(
     private static readonly InspectionVerdict Refused =
         new InspectionVerdict.Refuse(new SmtpReply(550, "5.7.1", "Message could not be checked"));
 
+    private readonly ImmutableArray<JunkField> _junkFields =
+        [.. options.JunkFields.Select(JunkField.Parse).OfType<JunkField>()];
+
     private bool _isFailing;
 
     public async ValueTask<InspectionVerdict> InspectAsync(
@@ -39,8 +42,14 @@ internal sealed class MilterInspector(
             return options.WhenTooBig == TooBigForMilter.Refuse ? TooBig : InspectionVerdict.Pass.Unchanged;
         }
 
+        var shown = Shown(message) with { ClientName = await message.FindClientNameAsync().ConfigureAwait(false) };
         var since = time.GetTimestamp();
-        var verdict = await client.AskAsync(Shown(message), cancellationToken).ConfigureAwait(false);
+        var verdict = await client.AskAsync(shown, cancellationToken).ConfigureAwait(false);
+        if (verdict is MilterVerdict.Pass marked && _junkFields.Any(junk => junk.IsSetBy(marked)))
+        {
+            verdict = marked with { IsQuarantined = true };
+        }
+
         metrics.Ended(verdict, time.GetElapsedTime(since));
         NoteHealth(verdict as MilterVerdict.Failed);
         return verdict switch

@@ -19,7 +19,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
 {
     private const int FirstHeadOctets = 4 * 1024;
 
-    /// <summary>Header octets searched at a time for forged results: few enough for the stack.</summary>
+    /// <summary>Header octets filtered at a time: few enough for the stack.</summary>
     private const int HeaderPieceOctets = 512;
 
     private readonly BodyStaging _staging;
@@ -30,7 +30,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
     private bool _isDotStuffed;
     private bool _hasUtf8Trace;
     private readonly HeaderScanner _headers;
-    private readonly ForgedResults? _forged;
+    private readonly IHeaderFilter? _filter;
     private long _searchedOctets;
     private DotUnstuffer _dots;
     private WireOctetCounter _wire;
@@ -52,12 +52,12 @@ internal sealed class BodySpool : IIncoming, IDisposable
     /// Its OctetsMax counts the client's octets; what goes beyond is read and dropped.
     /// </param>
     /// <param name="headOctetsMax">Held in memory until the commit; 0: all of it is staged.</param>
-    /// <param name="forged">Of a message from outside: what it leaves out is neither stored nor counted.</param>
+    /// <param name="filter">The header fields that it removes are not stored.</param>
     public BodySpool(
         BodyStaging staging, ReadOnlySpan<byte> trace, SmtpTransaction transaction, bool isDotStuffed,
-        HeaderScanner headers, int headOctetsMax = BodyLayout.HeadOctetsMax, ForgedResults? forged = null)
+        HeaderScanner headers, int headOctetsMax = BodyLayout.HeadOctetsMax, IHeaderFilter? filter = null)
     {
-        _forged = forged;
+        _filter = filter;
         _headOctetsMax = headOctetsMax;
         _head = headOctetsMax > 0 ? ArrayPool<byte>.Shared.Rent(FirstHeadOctets) : [];
         _staging = staging;
@@ -101,9 +101,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
 
     private bool IsFaulty => _fault != BodyFault.None;
 
-    public bool HasDate => _headers.HasDate;
-
-    public bool HasMessageId => _headers.HasMessageId;
+    public HeaderScanner Headers => _headers;
 
     public BodySummary Summary =>
         new(_octets, _headers.HeaderOctets, _headers.ReceivedFields, _headers.LocalReceivedFields, _fault);
@@ -146,6 +144,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
         var header = message[lead.Length..(int)Math.Min(missingAt, message.Length)];
         var rest = message[(lead.Length + header.Length)..];
         PutBehind(TraceOctets, [.. fields, .. header, .. missing, .. rest]);
+        _hasUtf8Trace |= !Ascii.IsValid(fields);
     }
 
     /// <summary>
@@ -274,9 +273,9 @@ internal sealed class BodySpool : IIncoming, IDisposable
     /// </summary>
     private bool Take(ReadOnlySpan<byte> input, Span<byte> room, out int consumed)
     {
-        if (_forged is { IsOver: false })
+        if (_filter is { IsOver: false })
         {
-            return TakeHeader(_forged, input, room, out consumed);
+            return TakeHeader(_filter, input, room, out consumed);
         }
 
         if (!_isDotStuffed)
@@ -310,11 +309,11 @@ internal sealed class BodySpool : IIncoming, IDisposable
     }
 
     /// <summary>The next octets are searched when what was kept of the ones before has found its room.</summary>
-    private bool TakeHeader(ForgedResults forged, ReadOnlySpan<byte> input, Span<byte> room, out int consumed)
+    private bool TakeHeader(IHeaderFilter filter, ReadOnlySpan<byte> input, Span<byte> room, out int consumed)
     {
         consumed = 0;
         var isEnd = false;
-        var kept = forged.Read(room);
+        var kept = filter.Read(room);
         if (kept == 0)
         {
             Span<byte> octets = stackalloc byte[HeaderPieceOctets];
@@ -329,8 +328,8 @@ internal sealed class BodySpool : IIncoming, IDisposable
                 input.CopyTo(octets);
             }
 
-            forged.Add(octets[..written]);
-            kept = forged.Read(room);
+            filter.Add(octets[..written]);
+            kept = filter.Read(room);
             CountSearched(written);
         }
 
@@ -444,8 +443,8 @@ internal sealed class BodySpool : IIncoming, IDisposable
 
     private async ValueTask FinishAsync()
     {
-        _forged?.End();
-        while (_forged is { IsOver: false })
+        _filter?.End();
+        while (_filter is { IsOver: false })
         {
             if (Room().IsEmpty)
             {
@@ -453,7 +452,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
             }
 
             var room = Room();
-            Keep(room[.._forged.Read(room)]);
+            Keep(room[.._filter.Read(room)]);
         }
 
         if (_carry >= 0 && !_isDropping && !IsFaulty)

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Diagnostics;
 using System.Globalization;
+using System.Security.Cryptography;
 using MailCluster.Actors;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Limits;
@@ -10,7 +11,9 @@ using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Imap;
 using MailCluster.Frontend.Options;
+using MailCluster.Remote.Dns;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
@@ -24,10 +27,15 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
 {
     private const string Protocol = "smtp";
 
+    /// <summary>Hex digits in a Message-ID of ours: queue ids alone repeat after a fresh install or a restore.</summary>
+    private const int RandomIdDigits = 24;
+
     private readonly EffectQueue<SmtpEffect> _effects = new();
     private readonly LogonGuard _logons = new(turns, Protocol, services);
     private readonly RefusalTrace _refusals = new(turns, session, services.Trace);
     private BodySpool? _body;
+    private SubmissionFilter? _submission;
+    private Task<ClientName>? _clientName;
     private Activity? _span;
 
     public int LineOctetsMax => session.LineOctetsMax;
@@ -263,9 +271,14 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         TraceHeaders.Write(trace, transaction, new TraceFacts(
             binding.Session.HostName, EdgeText.Of(turns.Connection.Remote.Address), QueueId(staging.Body), session.Tls,
             services.Time.GetUtcNow()));
+
+        // Mail from other servers keeps its header, which their signatures cover.
+        var isFromStranger = IsFromStranger(transaction);
+        var forged = binding.AuthservId is { } name && isFromStranger ? new ForgedResults(name) : null;
+        _submission = forged is null && (binding.Session.Role != SmtpRole.Gateway || !isFromStranger) ? new() : null;
         return new BodySpool(
             staging, trace.WrittenSpan, transaction, isDotStuffed, new HeaderScanner(services.NodeNames),
-            forged: binding.AuthservId is { } name && IsFromStranger(transaction) ? new ForgedResults(name) : null);
+            filter: (IHeaderFilter?)forged ?? _submission);
     }
 
     private bool IsFromStranger(SmtpTransaction transaction) =>
@@ -277,7 +290,8 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     {
         var body = _body!;
         _body = null;
-        body.CompleteHeader(binding.Session.Role == SmtpRole.Submission ? MissingFields(body) : []);
+        body.CompleteHeader(_submission is null ? [] : MissingFields(body, _submission.Resent, transaction));
+        _submission = null;
         var inspectors = AuthorInspector.AppliesTo(Party(), transaction)
             ? binding.Inspectors.Insert(0, new AuthorInspector(services.Recipients)) : binding.Inspectors;
         if (inspectors.IsEmpty)
@@ -292,6 +306,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             NewBody = new RewrittenBody(body, transaction.OctetsMax),
             ResolveAsync = path => ResolveAsync(path, transaction.From, body.StoredOctets),
             Mechanism = session.Mechanism,
+            FindClientNameAsync = () => _clientName ??= services.ClientNames.FindAsync(turns.Connection.Remote.Address),
             IsFromStranger = IsFromStranger(transaction),
         };
         turns.AskForCommit(
@@ -351,6 +366,12 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     {
         try
         {
+            if ((message.Traits & MessageTraits.Junk) != 0
+                && !await services.FolderSetup.PrepareForJunkAsync(message).ConfigureAwait(false))
+            {
+                return AcceptVerdict.Unavailable;
+            }
+
             return await services.Acceptor.AcceptAsync(message, binding.MaxAcknowledgementDelay, hurry)
                 .ConfigureAwait(false);
         }
@@ -361,26 +382,11 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         }
     }
 
-    private ReadOnlySpan<byte> MissingFields(BodySpool body)
-    {
-        if (body.HasDate && body.HasMessageId)
-        {
-            return [];
-        }
-
-        var fields = new ArrayBufferWriter<byte>(128);
-        if (!body.HasDate)
-        {
-            TraceHeaders.WriteDate(fields, services.Time.GetUtcNow());
-        }
-
-        if (!body.HasMessageId)
-        {
-            TraceHeaders.WriteMessageId(fields, QueueId(body.Body), binding.Session.HostName);
-        }
-
-        return fields.WrittenSpan;
-    }
+    private byte[] MissingFields(BodySpool body, ResentFields resent, SmtpTransaction transaction) =>
+        SubmissionFields.Missing(
+            body.Headers, resent, transaction, binding.Session.HostName,
+            () => $"{QueueId(body.Body)}.{RandomNumberGenerator.GetHexString(RandomIdDigits)}",
+            services.Time.GetUtcNow());
 
     /// <summary>From the first thing that is asked for a transaction to its verdict.</summary>
     private void BeginSpan()

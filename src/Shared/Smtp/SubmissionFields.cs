@@ -1,0 +1,56 @@
+using System.Text;
+using MailCluster.Shared.Mime;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Shared.Smtp;
+
+/// <summary>
+/// The fields that the first server adds to a submitted message that lacks them: Date and Message-ID (RFC 6409 §8.2,
+/// §8.3), From (RFC 5322 §3.6), and their Resent- forms if the message is resent (RFC 5322 §3.6.6).
+/// </summary>
+internal static class SubmissionFields
+{
+    /// <param name="header">Has scanned the output of <see cref="SubmissionFilter"/>.</param>
+    /// <param name="uniquePart">Returns atom characters that no other message id of this host name has.</param>
+    public static byte[] Missing(
+        HeaderScanner header, ResentFields resent, SmtpTransaction envelope, string hostName, Func<string> uniquePart,
+        DateTimeOffset now)
+    {
+        if (resent == ResentFields.None && header is { HasDate: true, HasMessageId: true, HasFrom: true })
+        {
+            return [];
+        }
+
+        var host = DomainName.ToAscii(hostName);
+        var fields = new StringBuilder();
+        if (resent != ResentFields.None)
+        {
+            Add("Resent-", resent.HasFlag(ResentFields.Date), resent.HasFlag(ResentFields.MessageId),
+                resent.HasFlag(ResentFields.From));
+        }
+
+        Add("", header.HasDate, header.HasMessageId, header.HasFrom);
+        return Encoding.UTF8.GetBytes(fields.ToString());
+
+        void Add(string prefix, bool hasDate, bool hasMessageId, bool hasFrom) => fields
+            .Append(hasDate ? "" : $"{prefix}Date: {TraceHeaders.DateText(now)}\r\n")
+            .Append(hasMessageId ? "" : $"{prefix}Message-ID: <{uniquePart()}@{host}>\r\n")
+            .Append(hasFrom ? "" : $"{prefix}From: {AuthorOf(envelope, host)}\r\n");
+    }
+
+    /// <summary>The envelope sender; for the null sender, the logged-in user or else this server.</summary>
+    private static string AuthorOf(SmtpTransaction envelope, string host)
+    {
+        if (envelope.From is { IsNull: false, Domain: not null } sender)
+        {
+            return TraceHeaders.AddressOf(sender);
+        }
+
+        if (envelope.User?.Address is { } user && user.LastIndexOf('@') is > 0 and var at)
+        {
+            return TraceHeaders.AddressOf(new SmtpPath(user[..at], DomainName.ToAscii(user[(at + 1)..])));
+        }
+
+        return $"{(envelope.From.IsNull ? "MAILER-DAEMON" : TraceHeaders.AddressOf(envelope.From))}@{host}";
+    }
+}
