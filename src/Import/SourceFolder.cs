@@ -36,12 +36,13 @@ internal sealed record SourceFolder(string Name, string? SpecialUse, bool IsSubs
     /// Leaves each use only to the folders with the best claim. Mailboxes often have an empty "Sent" that the server
     /// created beside the "Sent Items" that the client uses.
     /// </summary>
-    /// <param name="claims">IsDeclared: the server names the use (RFC 6154); otherwise it is guessed from the name.</param>
+    /// <param name="claims">IsDeclared: the server names the use (RFC 6154); otherwise it is a guess.</param>
     public static IReadOnlyList<SourceFolder> WithBestUses(
         IReadOnlyList<(SourceFolder Folder, bool IsDeclared, bool HasMessages)> claims)
     {
         var best = claims.GroupBy(static claim => claim.Folder.SpecialUse ?? "").ToDictionary(
-            static group => group.Key, static group => group.Max(static claim => (claim.IsDeclared, claim.HasMessages)));
+            static group => group.Key,
+            static group => group.Max(static claim => (claim.IsDeclared, claim.HasMessages)));
         return
         [
             .. claims.Select(claim => (claim.IsDeclared, claim.HasMessages) == best[claim.Folder.SpecialUse ?? ""]

@@ -11,7 +11,7 @@ namespace MailCluster.Actors.Delivery;
 /// </summary>
 internal sealed class FolderSetup(OpenFolders folders)
 {
-    /// <summary>A rename, a creation and a last look, with retries: a client may change folders at the same time.</summary>
+    /// <summary>A rename, a creation and a last look, with retries: a client may change folders too.</summary>
     private const int StepsMax = 6;
 
     /// <summary>Applies plans until one is empty.</summary>

@@ -38,7 +38,7 @@ public sealed record MilterOptions
 
     public MilterFallback WhenUnavailable { get; init; } = MilterFallback.Defer;
 
-    /// <summary>A message is junk when the filter adds one of these header fields, each written "Name: value".</summary>
+    /// <summary>A message is junk when the filter adds one of these fields, each written "Name: value".</summary>
     public ImmutableArray<string> JunkFields { get; init; } = JunkField.Defaults;
 
     internal static MilterOptions Read(OptionReader reader)

@@ -25,7 +25,7 @@ internal readonly record struct ClientName(ClientNameStatus Status, string? Reve
 /// <summary>Finds the forward-confirmed host name of a client address (the "iprev" check of RFC 8601 §3).</summary>
 internal sealed class ClientNames(IDnsLookup dns, DnsOptions options, TimeProvider time)
 {
-    /// <summary>The owner of an address decides how many PTR records it has. RFC 7208 §4.6.4 has the same limit.</summary>
+    /// <summary>An address can have any number of PTR records. RFC 7208 §4.6.4 has the same limit.</summary>
     public const int NamesMax = 10;
 
     /// <summary>For all queries about one address. The client is waiting for the reply to its message.</summary>

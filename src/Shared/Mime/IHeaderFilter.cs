@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Mime;
 
-/// <summary>Removes header fields from a message while its bytes stream by, in any split and in bounded memory.</summary>
+/// <summary>Removes header fields from a message while its bytes stream by, in bounded memory.</summary>
 internal interface IHeaderFilter
 {
     /// <summary>The header has ended and all output was read: the rest of the message can bypass the filter.</summary>

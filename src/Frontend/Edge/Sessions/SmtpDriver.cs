@@ -27,7 +27,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
 {
     private const string Protocol = "smtp";
 
-    /// <summary>Hex digits in a Message-ID of ours: queue ids alone repeat after a fresh install or a restore.</summary>
+    /// <summary>Hex digits in our Message-IDs: queue ids repeat after a fresh install or a restore.</summary>
     private const int RandomIdDigits = 24;
 
     private readonly EffectQueue<SmtpEffect> _effects = new();

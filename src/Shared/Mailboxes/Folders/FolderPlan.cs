@@ -61,7 +61,7 @@ internal sealed record FolderPlan(
             : Create(existing, wanted, existing.IsNew || wanted.Count > 0 ? SpecialUses.All : []);
     }
 
-    /// <summary>Plans a place for junk: all special folders of a new mailbox, or the one that its user deleted.</summary>
+    /// <summary>Plans a junk folder if there is none. A new mailbox gets all its special folders.</summary>
     public static FolderPlan ForJunk(MailboxFolders existing)
     {
         if (existing.Folders.Any(static folder => IsFor(folder, SpecialUses.Junk)))
@@ -79,7 +79,7 @@ internal sealed record FolderPlan(
     private static bool IsFor(FolderRow folder, string use) =>
         string.Equals(folder.SpecialUse, use, StringComparison.OrdinalIgnoreCase);
 
-    /// <param name="completed">The uses that get a folder with the default name if no requested folder has them.</param>
+    /// <param name="completed">Uses that get a folder with the default name if no requested one has them.</param>
     private static FolderPlan Create(
         MailboxFolders existing, List<RequestedFolder> wanted, ImmutableArray<string> completed)
     {
