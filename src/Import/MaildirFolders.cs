@@ -9,6 +9,9 @@ namespace MailCluster.Frontend.Import;
 /// </summary>
 internal static class MaildirFolders
 {
+    /// <summary>Nested directories that are searched; this also ends a loop of symbolic links.</summary>
+    private const int DepthMax = 32;
+
     private static readonly string[] Places = ["cur", "new", "tmp"];
 
     /// <summary>The inbox first, then the others by name.</summary>
@@ -47,7 +50,7 @@ internal static class MaildirFolders
             var name = Path.GetFileName(folder);
             var path = Path.Combine(below, name);
             var isDotted = name.StartsWith('.');
-            if (Places.Contains(name) || (isDotted && level > 0) || level >= FolderName.LevelsMax)
+            if (Places.Contains(name) || (isDotted && level > 0) || level >= DepthMax)
             {
                 continue;
             }

@@ -56,7 +56,7 @@ internal sealed record SourceFolder(string Name, string? SpecialUse, bool IsSubs
     {
         var name = string.Join(FolderName.Separator, levels.Where(static level => level.Length > 0).Select(
             static level => string.Concat(level.Select(static letter =>
-                char.IsControl(letter) || letter is '*' or '%' or '\uFFFD' or FolderName.Separator ? '_' : letter))));
+                FolderName.IsAllowed(letter) && letter != FolderName.Separator ? letter : '_'))));
         return FolderName.Normalize(name);
     }
 }

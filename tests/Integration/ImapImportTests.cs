@@ -43,6 +43,24 @@ public sealed class ImapImportTests : IDisposable
     }
 
     [Fact]
+    public void Folders_with_wildcards_in_their_names_keep_their_names_and_messages()
+    {
+        using Dovecot dovecot = new(_workplace, hasImap: true);
+        string user = Node.User(1);
+        foreach (string folder in new[] { "50% off", "50 off", "*Important", "Important" })
+        {
+            dovecot.Admin("mailbox create", user, "-s", folder);
+            dovecot.SaveInto(user, folder, $"Subject: {folder}\r\n\r\nbody\r\n");
+        }
+
+        dovecot.Save(user, "Subject: inbox\r\n\r\nbody\r\n");
+        using Node node = Start();
+
+        Assert.Contains("5 messages", Import(node, dovecot, 0).Output, StringComparison.Ordinal);
+        AssertSame(dovecot, node, user);
+    }
+
+    [Fact]
     public async Task Killed_in_the_middle_and_begun_again_it_brings_every_message_once()
     {
         const int Messages = 1500;

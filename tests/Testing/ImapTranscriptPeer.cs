@@ -44,7 +44,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
     {
         LoginType = Enum.Parse<LoginType>(settings.GetValueOrDefault("type", nameof(LoginType.PlainTextLogin))),
         OffersStartTls = settings.GetValueOrDefault("tls") == "offer",
-        MaxCommandSize = Number(settings, "max-command", 10_240),
+        MaxCommandSize = Number(settings, "max-command", new ImapSessionOptions().MaxCommandSize),
         MaxLiteralSize = Number(settings, "max-literal", 64 * 1024),
         MaxMessageSize = Number(settings, "max-message", 1_000_000),
         MaxLogonFailures = Number(settings, "max-logons", 3),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Shared.Imap;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Options;
@@ -50,8 +51,8 @@ public sealed record ImapOptions(
                 "AuthenticatedConnectionTimeout", TimeSpan.FromMinutes(30), TimeSpan.FromSeconds(1), day,
                 "Without a command after login (RFC 9051 §5.4: at least 30 minutes)."),
             reader.Number(
-                "MaxCommandSize", 10_240, 1024, 16_384,
-                "Octets of a command without its literals; Exchange's default."))
+                "MaxCommandSize", ImapSessionOptions.DefaultCommandSize, 1024, 16 * 1024 * 1024,
+                "Bytes of a command line. Webmail lists all hits of a search in one. Before login at most 16,384 apply."))
         {
             AuthMechanisms = reader.Words("AuthMechanisms", SmtpBindingOptions.PresetMechanisms, SaslMechanisms.Names,
                 "Offered in CAPABILITY in this order, as far as they can be had; as for SMTP. LOGIN is beside it."),

@@ -75,7 +75,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
 
         foreach (var skipped in report.Skipped)
         {
-            terminal.Line($"Skipped {skipped.Name}: {skipped.Reason}");
+            Line($"Skipped {skipped.Name}: {skipped.Reason}");
         }
 
         terminal.Line(
@@ -92,7 +92,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
 
         if (report.OtherFolders.Count > 0)
         {
-            terminal.Line($"Folders that were left out: {string.Join(", ", report.OtherFolders)}.");
+            Line($"Folders that were left out: {string.Join(", ", report.OtherFolders)}.");
         }
 
         if (report.WithoutUniqueId > 0)
@@ -109,12 +109,16 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
 
     private static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
+    /// <summary>Prints names from another server without their control characters.</summary>
+    private void Line(string text) =>
+        terminal.Line(string.Concat(text.Select(static each => char.IsControl(each) ? '\uFFFD' : each)));
+
     private void ShowFolders(ImportReport report)
     {
         var others = report.Folders.Where(static folder => folder.Name != FolderName.Inbox).ToList();
         if (others.Count > 0)
         {
-            terminal.Line(
+            Line(
                 $"Of them in other folders: {string.Join(", ", others.Select(static folder => $"{folder.Name} ({Number(folder.Imported)})"))}.");
         }
 
@@ -122,7 +126,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
             .Select(static folder => folder.Name).ToList();
         if (renumbered.Count > 0)
         {
-            terminal.Line(
+            Line(
                 $"New UIDs and UIDVALIDITY, so IMAP clients fetch these anew: {string.Join(", ", renumbered)}.");
         }
     }

@@ -5,7 +5,11 @@ namespace MailCluster.Shared.Imap;
 /// <summary>Reads what a FETCH wants (RFC 9051 §9, fetch-att).</summary>
 internal sealed class FetchReader
 {
+    /// <summary>Lists of header fields are answered from memory all at once, other sections one at a time.</summary>
+    private const int FieldListsMax = 100;
+
     private readonly List<BodySection> _sections = [];
+    private int _fieldLists;
     private FetchItems _items;
     private bool _setsSeen;
     private ModSeq? _changedSince;
@@ -24,7 +28,7 @@ internal sealed class FetchReader
             _ = arguments.TryTakeSpace();
             do
             {
-                if (!TryReadItem(ref arguments) || _sections.Count > sectionsMost)
+                if (!TryReadItem(ref arguments) || _sections.Count > sectionsMost || _fieldLists > FieldListsMax)
                 {
                     return false;
                 }
@@ -153,6 +157,7 @@ internal sealed class FetchReader
     {
         _sections.Add(section);
         _setsSeen |= setsSeen;
+        _fieldLists += section is { Part.IsEmpty: true, Fields.IsEmpty: false } ? 1 : 0;
     }
 
     /// <summary>section-spec: "1.2.HEADER", "HEADER.FIELDS (FROM)", "" and the like.</summary>

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Text;
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text;
 using MailCluster.Shared.Mailboxes;
 
@@ -14,38 +13,42 @@ namespace MailCluster.Shared.Imap;
 internal ref struct ImapArguments(ReadOnlySpan<byte> text)
 {
     private static readonly SearchValues<byte> AtomText = Printable("(){%*\"\\]");
-    private static readonly SearchValues<byte> AStringText = Printable("(){%*\"\\");
-    private static readonly SearchValues<byte> PatternText = Printable("(){\"\\");
-    private static readonly string[] Months =
-        ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
+    /// <summary>ASTRING-CHAR and "%", "*" and "\", which scripts leave unquoted in names and search strings.</summary>
+    private static readonly SearchValues<byte> AStringText = Printable("(){\"");
+
+    private readonly ReadOnlySpan<byte> _text = text;
     private ReadOnlySpan<byte> _rest = text;
 
-    public readonly bool IsAtEnd => _rest.IsEmpty;
+    /// <summary>Trailing spaces are ignored.</summary>
+    public readonly bool IsAtEnd => !_rest.ContainsAnyExcept((byte)' ');
 
     /// <summary>What has not been taken yet.</summary>
     public readonly ReadOnlySpan<byte> Rest => _rest;
 
     public readonly bool IsNext(byte octet) => !_rest.IsEmpty && _rest[0] == octet;
 
+    /// <summary>Spaces on the inner side of a parenthesis are taken with it.</summary>
     public bool TryTake(byte octet)
     {
-        if (!IsNext(octet))
+        var rest = octet == ')' ? _rest.TrimStart((byte)' ') : _rest;
+        if (!rest.StartsWith(octet))
         {
             return false;
         }
 
-        _rest = _rest[1..];
+        _rest = octet == '(' ? rest[1..].TrimStart((byte)' ') : rest[1..];
         return true;
     }
 
-    /// <summary>SP. More than one is taken too, as clients write it.</summary>
+    /// <summary>
+    /// Takes the separator before another argument. As in Dovecot, it may be several spaces, or none after a list or a
+    /// quoted string. Returns false at the end of a list or of the command.
+    /// </summary>
     public bool TryTakeSpace()
     {
-        var rest = _rest.TrimStart((byte)' ');
-        var isTaken = rest.Length < _rest.Length;
-        _rest = rest;
-        return isTaken;
+        _rest = _rest.TrimStart((byte)' ');
+        return _rest is [not (byte)')', ..] && _text[..^_rest.Length] is [.., (byte)' ' or (byte)')' or (byte)'"'];
     }
 
     /// <summary>A keyword in either case that ends here.</summary>
@@ -138,25 +141,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return isTaken;
     }
 
-    /// <summary>list-mailbox: a name with the wildcards of LIST.</summary>
-    public bool TryTakePattern(bool isUtf8, out string? pattern)
-    {
-        if (!TryTakeString(out var octets))
-        {
-            var end = _rest.IndexOfAnyExcept(PatternText);
-            octets = _rest[..(end < 0 ? _rest.Length : end)].ToArray();
-            _rest = _rest[octets.Length..];
-            if (octets.Length == 0)
-            {
-                pattern = null;
-                return false;
-            }
-        }
-
-        pattern = ToFolder(octets, isUtf8);
-        return true;
-    }
-
+    /// <summary>sequence-set. A trailing comma is ignored, as Dovecot does.</summary>
     public bool TryTakeSet(out SequenceSet set)
     {
         if (TryTake((byte)'$'))
@@ -186,7 +171,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
 
             ranges.Add((first, last));
         }
-        while (TryTake((byte)','));
+        while (TryTake((byte)',') && _rest is [not ((byte)' ' or (byte)')'), ..]);
         set = new(ranges.ToImmutable());
         return true;
     }
@@ -197,9 +182,10 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         flags = MessageAttributes.None;
         keywords = [];
         var isList = TryTake((byte)'(');
+        var names = new List<string>();
         while (!(isList ? TryTake((byte)')') : IsAtEnd))
         {
-            if (!TryTakeFlag(ref flags, ref keywords))
+            if (!TryTakeFlag(ref flags, names))
             {
                 return false;
             }
@@ -207,28 +193,22 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
             _ = TryTakeSpace();
         }
 
+        keywords = [.. names.Distinct(StringComparer.OrdinalIgnoreCase)];
         return true;
     }
 
-    /// <summary>"17-Jul-1996 02:44:25 -0700"; the day may begin with a blank (RFC 9051 §9, date-time).</summary>
-    public bool TryTakeDateTime(out DateTimeOffset date)
+    /// <inheritdoc cref="ImapDates.TryReadDateTime"/>
+    public bool TryTakeDateTime(out DateTimeOffset? date)
     {
-        date = default;
-        return TryTakeString(out var octets) && DateTimeOffset.TryParseExact(
-            ToText(octets).Trim(), ["d-MMM-yyyy HH:mm:ss zzz", "dd-MMM-yyyy HH:mm:ss zzz"],
-            CultureInfo.InvariantCulture, DateTimeStyles.None, out date);
+        date = null;
+        return TryTakeString(out var octets) && ImapDates.TryReadDateTime(ToText(octets), out date);
     }
 
     /// <summary>date (RFC 9051 §9): "1-Feb-1994", in quotes or not.</summary>
     public bool TryTakeDate(out DateOnly date)
     {
         date = default;
-        return TryTakeText(out var text) && text.Split('-') is [var day, var month, var year]
-            && Array.FindIndex(
-                Months, name => name.Equals(month, StringComparison.OrdinalIgnoreCase)) is >= 0 and var at
-            && DateOnly.TryParseExact(
-                $"{day.PadLeft(2, '0')}-{at + 1:00}-{year}", "dd-MM-yyyy", CultureInfo.InvariantCulture,
-                DateTimeStyles.None, out date);
+        return TryTakeText(out var text) && ImapDates.TryReadDate(text, out date);
     }
 
     private static string ToText(byte[] octets) =>
@@ -264,7 +244,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return TryTake((byte)'*') || (TryTakeNumber(out number) && number > 0);
     }
 
-    private bool TryTakeFlag(ref MessageAttributes flags, ref ImmutableArray<string> keywords)
+    private bool TryTakeFlag(ref MessageAttributes flags, List<string> keywords)
     {
         var isSystem = TryTake((byte)'\\');
         if (!TryTakeAtom(out var name))
@@ -274,7 +254,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
 
         if (!isSystem)
         {
-            keywords = keywords.Contains(name, StringComparer.OrdinalIgnoreCase) ? keywords : keywords.Add(name);
+            keywords.Add(name);
             return true;
         }
 

@@ -63,7 +63,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         {
             TakeMessage(session, octets, isWaiting);
         }
-        else if (_text.Length + octets > options.MaxLiteralSize)
+        else if (octets > options.MaxLiteralSize || _text.Length + octets > CommandOctetsMax(session))
         {
             Refuse(session, octets, isWaiting, "Too much for one command");
         }
@@ -142,7 +142,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         }
 
         _firstMessage = Arrived.IsEmpty ? session.Now : _firstMessage;
-        if (Arrived.Length == MessagesMost || _text.Length > options.MaxLiteralSize
+        if (Arrived.Length == MessagesMost || _text.Length > CommandOctetsMax(session)
             || Arrived.Sum(static message => message.Octets) + octets > GreatestMessages * options.MaxMessageSize
             || session.Now - _firstMessage > LongestAppend)
         {
@@ -212,6 +212,9 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
             session.Ask(new ImapEffect.SkipLiteral(octets), _ => _text = new());
         }
     }
+
+    private int CommandOctetsMax(ImapSession session) =>
+        options.MaxLiteralSize + (session.IsAuthenticated ? options.MaxCommandSize : 0);
 
     private bool IsBeyondSkipping(long octets) => octets > options.MaxMessageSize * 2;
 }

@@ -29,7 +29,9 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         : _then is null ? ImapExpects.Line : ImapExpects.Answer;
 
     /// <summary>Limit of the next line with its CRLF.</summary>
-    public int LineOctetsMax => State == ImapStates.Sasl ? SaslLineOctetsMax : options.MaxCommandSize;
+    public int LineOctetsMax => State == ImapStates.Sasl ? SaslLineOctetsMax
+        : IsAuthenticated ? options.MaxCommandSize
+        : Math.Min(options.MaxCommandSize, ImapSessionOptions.CommandSizeBeforeLogin);
 
     /// <summary>Exactly one state.</summary>
     public ImapStates State { get; private set; } = ImapStates.NotAuthenticated;

@@ -6,6 +6,12 @@ namespace MailCluster.Shared.Imap;
 /// <summary>The rules of one binding, shared by all its sessions. Sizes are octets.</summary>
 public sealed class ImapSessionOptions
 {
+    /// <summary>Room for a list of 190,000 ten-digit UIDs: Roundcube sends all hits of a search in one line.</summary>
+    internal const int DefaultCommandSize = 2 * 1024 * 1024;
+
+    /// <summary>The limit of a line before login, which bounds what an anonymous client can hold (I8).</summary>
+    internal const int CommandSizeBeforeLogin = 16 * 1024;
+
     public LoginType LoginType { get; init; } = LoginType.SecureLogin;
 
     /// <summary>STARTTLS while TLS is not active (RFC 9051 §6.2.1).</summary>
@@ -17,10 +23,13 @@ public sealed class ImapSessionOptions
     /// <summary>As <see cref="Pop3.Pop3SessionOptions.CreateSaslExchange"/>.</summary>
     public Func<string, ChannelBinding?, ISaslExchange?> CreateSaslExchange { get; init; } = static (_, _) => null;
 
-    /// <summary>Octets of a line with its CRLF; literals are not counted.</summary>
-    public int MaxCommandSize { get; init; } = 10_240;
+    /// <summary>Bytes of a line with its CRLF; literals are not counted.</summary>
+    public int MaxCommandSize { get; init; } = DefaultCommandSize;
 
-    /// <summary>Octets of a command with its literals; a message to append is not counted.</summary>
+    /// <summary>
+    /// Bytes of a literal that is not a message to append. Before login it also limits the whole command; after login a
+    /// command may have <see cref="MaxCommandSize"/> bytes more.
+    /// </summary>
     public int MaxLiteralSize { get; init; } = 64 * 1024;
 
     /// <summary>Octets of a message that is appended (RFC 7889 §4).</summary>

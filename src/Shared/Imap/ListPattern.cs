@@ -8,6 +8,11 @@ public static class ListPattern
     /// <summary>Steps are bounded by the two lengths: each row of the table is filled once.</summary>
     public static bool Matches(string name, string pattern)
     {
+        if (!HasWildcards(pattern))
+        {
+            return name == pattern;
+        }
+
         // reached[n]: the pattern so far matches the first n letters.
         var reached = new bool[name.Length + 1];
         reached[0] = true;
@@ -33,4 +38,6 @@ public static class ListPattern
 
         return reached[name.Length];
     }
+
+    internal static bool HasWildcards(string pattern) => pattern.AsSpan().ContainsAny('*', '%');
 }

@@ -18,6 +18,11 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
             return false;
         }
 
+        if (arguments.TryTake((byte)')'))
+        {
+            return true;
+        }
+
         session.IsCondStore = true;
         if (arguments.TryTakeWord("CONDSTORE"u8) && !arguments.TryTakeSpace())
         {

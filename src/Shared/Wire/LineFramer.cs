@@ -15,13 +15,18 @@ public enum LineFault
 }
 
 /// <summary>
-/// Cuts octets into lines. The only state is whether the rest of a too-long line is being skipped, so that a line of
-/// any
-/// length needs a buffer of no more than its limit. A CR that is not followed by LF is an octet of its line.
+/// Cuts octets into lines. The rest of a too-long line is skipped, so that a line of any length needs a buffer of no
+/// more than its limit. A CR that is not followed by LF is an octet of its line.
 /// </summary>
 public struct LineFramer
 {
+    /// <summary>An unfinished line up to this length is simply searched again when more of it arrives.</summary>
+    private const int SearchedAgainMax = 16 * 1024;
+
     private bool _skipping;
+
+    /// <summary>Bytes at the start of a long unfinished line that are known to have no LF.</summary>
+    private long _searched;
 
     /// <summary>Tries to complete one line.</summary>
     /// <param name="lineOctetsMax">Octets of the longest line, with its CRLF; at least 2.</param>
@@ -43,7 +48,9 @@ public struct LineFramer
 
         // Within a line of legal length the LF is among the first octets: what lies behind is not searched twice.
         var window = !_skipping && buffer.Length > lineOctetsMax ? buffer.Slice(0, lineOctetsMax) : buffer;
-        if (window.PositionOf((byte)'\n') is { } lineFeed)
+        var unsearched = _searched == 0 ? window : window.Slice(Math.Min(_searched, window.Length));
+        _searched = 0;
+        if (unsearched.PositionOf((byte)'\n') is { } lineFeed)
         {
             consumed = window.GetPosition(1, lineFeed);
             if (_skipping)
@@ -75,6 +82,10 @@ public struct LineFramer
 
             _skipping = true;
             consumed = buffer.End;
+        }
+        else if (buffer.Length > SearchedAgainMax)
+        {
+            _searched = buffer.Length;
         }
 
         return false;

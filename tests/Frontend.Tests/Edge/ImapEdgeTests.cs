@@ -99,6 +99,20 @@ public sealed class ImapEdgeTests(RunningNode node) : IClassFixture<RunningNode>
             && line.Contains(label, StringComparison.Ordinal) && !line.EndsWith(" 0", StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_line_of_a_megabyte_is_taken_after_login_and_a_longer_one_than_the_limit_is_skipped()
+    {
+        var client = await LogInAsync("webmail");
+        await client.AskAsync("b APPEND INBOX {8+}\r\nA: 1\r\n\r\n");
+        await client.AskAsync("c SELECT INBOX", "SELECT completed\r\n");
+        var uids = string.Join(',', Enumerable.Range(0, 100_000).Select(static each => 2_000_000_000 + (2 * each)));
+
+        Assert.Equal(
+            "* SEARCH 1\r\nd OK SEARCH completed\r\n", await client.AskAsync($"d SEARCH UID {uids},1", "ted\r\n"));
+        Assert.Equal("e BAD Line too long\r\n", await client.AskAsync($"e SEARCH UID {uids},{uids}"));
+        Assert.Equal("f OK NOOP completed\r\n", await client.AskAsync("f NOOP"));
+    }
+
     /// <summary>On a node of its own: another test counts the messages that the shared one sends.</summary>
     public sealed class Pipelined(RunningNode own) : IClassFixture<RunningNode>
     {

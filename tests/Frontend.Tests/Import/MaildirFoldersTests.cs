@@ -18,6 +18,22 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
     public void Dispose() => _maildir.Delete(recursive: true);
 
     [Fact]
+    public async Task Folders_keep_names_with_wildcards_and_with_damage_from_a_wrong_charset()
+    {
+        Write("cur/1.a:2,", ".50% off/cur/2.b:2,", ".50* off/cur/3.c:2,", ".&AMMAnA-bersicht/cur/4.d:2,");
+
+        var done = await ImportAsync("sale@folders.test");
+
+        Assert.Equal((0, ""), (done.Code, done.Error));
+        Assert.DoesNotContain('\u009C', done.Output);
+        var (mailbox, folders) = await FoldersAsync("sale@folders.test");
+        foreach (var name in (string[])["50% off", "50* off", "\u00C3\u009Cbersicht"])
+        {
+            Assert.Equal(1, (await LoadAsync(mailbox, folders.Find(name)!)).Count);
+        }
+    }
+
+    [Fact]
     public async Task Folders_come_with_names_uses_UIDs_flags_and_keywords()
     {
         Write("cur/17.a:2,S", "cur/18.b:2,Fa", "new/19.c");

@@ -78,7 +78,7 @@ public sealed class ConfigurationTests
     [InlineData("""{"Pop3":{"MaxCommandSize":39}}""", "MailCluster:Pop3:MaxCommandSize", "40 to 1024")]
     [InlineData("""{"Pop3":{"MaxCommandSize":1025}}""", "MailCluster:Pop3:MaxCommandSize", "40 to 1024")]
     [InlineData("""{"Pop3":{"EnableExactRFC822Size":"yes"}}""", "MailCluster:Pop3:EnableExactRFC822Size", "true or false")]
-    [InlineData("""{"Imap":{"MaxCommandSize":1023}}""", "MailCluster:Imap:MaxCommandSize", "1024 to 16384")]
+    [InlineData("""{"Imap":{"MaxCommandSize":1023}}""", "MailCluster:Imap:MaxCommandSize", "1024 to 16777216")]
     [InlineData("""{"Node":{"Name":"mx 1"}}""", "MailCluster:Node:Name", "host name")]
     [InlineData("""{"Tls":{"Certificates":[{"CertificateFile":"a.pem"}]}}""", "MailCluster:Tls:Certificates:0:KeyFile", "no default")]
     [InlineData("""{"Tls":{"SelfSignedFallback":false}}""", "MailCluster:Tls:Certificates", "certificate is needed")]

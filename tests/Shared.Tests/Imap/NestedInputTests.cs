@@ -3,26 +3,60 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Imap;
 
-/// <summary>Commands that are too deep or too wide get BAD, and the session goes on.</summary>
+/// <summary>Long chains are answered. Commands that are too deep or too wide get BAD.</summary>
 public sealed class NestedInputTests
 {
+    private const string TooLarge = "This search has too many keys or levels";
+
     [Theory]
     [InlineData("(", ")")]
     [InlineData("NOT ", "")]
-    [InlineData("OR ALL ", "")]
-    public void A_search_has_at_most_50_levels(string open, string close)
+    [InlineData("(ALL ", ")")]
+    [InlineData("OR SEEN ", "")]
+    [InlineData("OR ", " SEEN")]
+    [InlineData("(OR FROM a@example.test ", ")")]
+    [InlineData("(OR ", " (SEEN DRAFT))")]
+    [InlineData("OR (HEADER Message-ID <a@example.test>) (", ")")]
+    public void Chains_of_one_operator_do_not_count_as_nesting(string open, string close) =>
+        AssertFound($"SEARCH {Repeat(open, 5000)}ALL{Repeat(close, 5000)}");
+
+    [Fact]
+    public void A_search_has_at_most_1000_levels_of_alternating_operators()
     {
-        AssertFound($"SEARCH {Repeat(open, 50)}ALL{Repeat(close, 50)}");
-        AssertBad($"SEARCH {Repeat(open, 51)}ALL{Repeat(close, 51)}", "This search cannot be read");
+        AssertFound($"SEARCH {Repeat("OR SEEN (ALL ", 499)}ALL{Repeat(")", 499)}");
+        AssertBad($"SEARCH {Repeat("OR SEEN (ALL ", 500)}ALL{Repeat(")", 500)}", TooLarge);
+        AssertBad($"SEARCH {Repeat("NOT (ALL ", 19_000)}ALL{Repeat(")", 19_000)}", TooLarge);
     }
 
     [Fact]
-    public void A_search_has_at_most_2000_keys_in_all_its_lists_together()
+    public void A_search_has_at_most_20000_keys_in_all_its_lists_together()
     {
-        AssertFound("SEARCH" + Repeat(" ALL", 2000));
-        AssertBad("SEARCH" + Repeat(" ALL", 2001), "This search cannot be read");
-        AssertFound("SEARCH" + Repeat(" (ALL)", 1000));
-        AssertBad("SEARCH" + Repeat(" (ALL)", 1000) + " ALL", "This search cannot be read");
+        AssertFound("SEARCH" + Repeat(" (ALL)", 20_000));
+        AssertBad("SEARCH" + Repeat(" (ALL)", 20_000) + " ALL", TooLarge);
+    }
+
+    [Theory]
+    [InlineData("OR ALL")]
+    [InlineData("(OR ALL) ALL")]
+    [InlineData("ALL)")]
+    [InlineData("(ALL")]
+    [InlineData("()")]
+    [InlineData("ALL NOT")]
+    public void An_incomplete_search_is_refused(string program) =>
+        AssertBad("SEARCH " + program, "This search cannot be read");
+
+    [Fact]
+    public void Flattening_does_not_change_what_a_random_search_finds()
+    {
+        var random = new Random(4711);
+        for (var round = 0; round < 300; round++)
+        {
+            var (program, found) = RandomSearch(random, depth: 6);
+            var numbers = Enumerable.Range(0, 8).Where(bit => (found >> bit & 1) != 0).Select(bit => $" {bit + 1}");
+            Assert.StartsWith(
+                $"S: * SEARCH{string.Concat(numbers)}\n", Play("SEARCH " + program, messages: 8),
+                StringComparison.Ordinal);
+        }
     }
 
     [Theory]
@@ -38,6 +72,25 @@ public sealed class NestedInputTests
     public void Lists_that_open_without_end_are_refused(string start) =>
         Assert.Matches("^S: a BAD [^\n]+\nC: b NOOP\nS: b OK NOOP completed\n$", Play(start + Repeat("(", 500_000)));
 
+    /// <summary>Returns a program, and a bit for each of eight messages that it matches.</summary>
+    private static (string Program, int Found) RandomSearch(Random random, int depth)
+    {
+        if (depth == 0 || random.Next(8) == 0)
+        {
+            var (first, count) = (random.Next(5), random.Next(1, 5));
+            return ($"{first + 1}:{first + count}", ((1 << count) - 1) << first);
+        }
+
+        var (one, other) = (RandomSearch(random, depth - 1), RandomSearch(random, depth - 1));
+        return random.Next(4) switch
+        {
+            0 => ($"NOT {one.Program}", ~one.Found),
+            1 => ($"({one.Program})", one.Found),
+            2 => ($"({one.Program} {other.Program})", one.Found & other.Found),
+            _ => ($"OR {one.Program} {other.Program}", one.Found | other.Found),
+        };
+    }
+
     private static void AssertFound(string command) =>
         Assert.StartsWith("S: * SEARCH 1\nS: a OK ", Play(command), StringComparison.Ordinal);
 
@@ -45,9 +98,9 @@ public sealed class NestedInputTests
         Assert.Equal($"S: a BAD {text}\nC: b NOOP\nS: b OK NOOP completed\n", Play(command));
 
     /// <summary>The transcript after the command, with a NOOP behind it. No line is refused for its length.</summary>
-    private static string Play(string command)
+    private static string Play(string command, int messages = 1)
     {
-        var start = $"options: messages=1 select max-command=1000000\nC: a {command}\n";
+        var start = $"options: messages={messages} select\nC: a {command}\n";
         var played = TranscriptRunner.Play(start + "C: b NOOP\n", new ImapTranscriptPeer(), TranscriptPlay.Lines);
         Assert.DoesNotContain("Line too long", played, StringComparison.Ordinal);
         return played[start.Length..];

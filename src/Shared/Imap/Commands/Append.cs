@@ -26,7 +26,6 @@ internal static class Append
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {
-        var arrived = session.Arrived;
         if (!arguments.TryTakeFolder(session.IsUtf8, out var name)
             || !TryTakeMessages(session, ref arguments, out var messages))
         {
@@ -34,7 +33,7 @@ internal static class Append
             return;
         }
 
-        if (arrived.Any(static message => message.IsRefused))
+        if (session.Arrived.Any(static message => message.IsRefused))
         {
             session.No("UNAVAILABLE", "The message could not be kept");
             return;
@@ -45,23 +44,47 @@ internal static class Append
             return;
         }
 
-        Folders.Find(
-            session, name,
-            folder => session.Ask(
-                new ImapEffect.Change(
-                    new MailboxChange.Put(folder.Id, messages), arrived.Sum(static message => (long)message.Octets)),
-                changed =>
-                {
-                    if (changed.Outcome == ChangeOutcome.Done)
-                    {
-                        session.Ok("APPEND completed", $"APPENDUID {changed.UidValidity.Value} {UidsOf(changed, messages)}");
-                    }
-                    else
-                    {
-                        Folders.Refuse(session, changed.Outcome);
-                    }
-                }),
-            "TRYCREATE");
+        Folders.Find(session, name, folder => Put(session, folder.Id, messages), "TRYCREATE");
+    }
+
+    private static void Put(ImapSession session, FolderId folder, ImmutableArray<PutMessage> messages)
+    {
+        var octets = messages.Sum(static message => (long)message.Octets);
+        session.Ask(new ImapEffect.Change(new MailboxChange.Put(folder, messages), octets), changed =>
+        {
+            if (changed.Outcome == ChangeOutcome.Done)
+            {
+                session.Ok("APPEND completed", $"APPENDUID {changed.UidValidity.Value} {UidsOf(changed, messages)}");
+            }
+            else if (changed.Outcome == ChangeOutcome.LimitReached)
+            {
+                session.Ask(
+                    new ImapEffect.ReadFolder(folder),
+                    opened => PutWithKnownKeywords(session, folder, messages, opened.View?.Keywords ?? []));
+            }
+            else
+            {
+                Folders.Refuse(session, changed.Outcome);
+            }
+        });
+    }
+
+    /// <summary>Setting flags is only a SHOULD (RFC 9051 §6.3.12): keywords that do not fit are dropped.</summary>
+    private static void PutWithKnownKeywords(
+        ImapSession session, FolderId folder, ImmutableArray<PutMessage> messages, ImmutableArray<string> keywords)
+    {
+        var known = keywords.ToHashSet(StringComparer.OrdinalIgnoreCase);
+        if (messages.All(message => known.IsSupersetOf(message.Keywords)))
+        {
+            Folders.Refuse(session, ChangeOutcome.LimitReached);
+            return;
+        }
+
+        session.Output.Say("* NO [LIMIT] The mailbox has too many keywords; new ones are not stored\r\n");
+        Put(session, folder, [.. messages.Select(each => each with
+        {
+            Keywords = [.. each.Keywords.Where(known.Contains)],
+        })]);
     }
 
     private static string UidsOf(MailboxChanged changed, ImmutableArray<PutMessage> messages) => messages.Length == 1

@@ -13,7 +13,11 @@ internal static class Fetch
             ReadsView = true,
         };
 
-    private const int SectionsMost = 100;
+    /// <summary>Clients ask for the MIME header of every part of a message in one command.</summary>
+    private const int SectionsMost = 1000;
+
+    /// <summary>Bytes of the list of items. Each response repeats it, so it is limited apart from the line.</summary>
+    private const int ItemOctetsMax = 96 * 1024;
 
     /// <summary>Sends the messages of all commands; then each gets the tagged reply that it would get alone.</summary>
     public static void Execute(ImapSession session, FetchRun run)
@@ -45,7 +49,7 @@ internal static class Fetch
     private static void Execute(ImapSession session, ref ImapArguments arguments, bool isUid)
     {
         var reader = new FetchReader();
-        if (!arguments.TryTakeSet(out var set) || !arguments.TryTakeSpace()
+        if (!arguments.TryTakeSet(out var set) || !arguments.TryTakeSpace() || arguments.Rest.Length > ItemOctetsMax
             || !reader.TryRead(ref arguments, SectionsMost) || !arguments.IsAtEnd)
         {
             session.Bad("FETCH takes a set of messages and a list of items");

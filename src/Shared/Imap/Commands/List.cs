@@ -11,7 +11,10 @@ internal static class List
 {
     public static readonly ImapCommandSpec Spec = new("LIST", ImapStates.LoggedIn, ImapNews.All, Execute);
 
-    private const int PatternsMost = 100;
+    private const int PatternsMost = 1000;
+
+    /// <summary>Characters of all patterns together. Clients list the folders that they synchronize by name.</summary>
+    private const int PatternLengthMax = 64 * 1024;
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {
@@ -42,8 +45,8 @@ internal static class List
     }
 
     /// <summary>
-    /// A reference and one pattern, or several in parentheses: together no longer than a name can be, as each letter is
-    /// compared with each name.
+    /// A reference and one pattern, or several in parentheses. Those with wildcards are together hardly longer than a
+    /// name can be, because each of their characters is compared with each name.
     /// </summary>
     public static bool TryTakePatterns(
         ImapSession session, ref ImapArguments arguments, out ImmutableArray<string> patterns)
@@ -54,11 +57,11 @@ internal static class List
             return false;
         }
 
-        var room = FolderName.LengthMax;
+        var (room, wildcardRoom) = (PatternLengthMax, FolderName.LengthMax + "/%".Length);
         var isSeveral = arguments.TryTake((byte)'(');
         do
         {
-            if (!arguments.TryTakePattern(session.IsUtf8, out var pattern) || patterns.Length == PatternsMost)
+            if (!arguments.TryTakeFolder(session.IsUtf8, out var pattern) || patterns.Length == PatternsMost)
             {
                 return false;
             }
@@ -66,7 +69,8 @@ internal static class List
             // A name that cannot be matches nothing; none at all asks for the separator, whatever the reference is.
             patterns = patterns.Add(pattern is "" ? "" : FolderName.Normalize(reference + (pattern ?? "\0")));
             room -= patterns[^1].Length;
-            if (room < 0)
+            wildcardRoom -= ListPattern.HasWildcards(patterns[^1]) ? patterns[^1].Length : 0;
+            if (room < 0 || wildcardRoom < 0)
             {
                 return false;
             }

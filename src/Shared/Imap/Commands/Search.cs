@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -80,8 +81,10 @@ internal static class Search
     }
 
     /// <summary>After CHARSET or in its place, as SORT and THREAD have it. False: it was answered.</summary>
-    private static bool TryTakeCharset(ImapSession session, ref ImapArguments arguments)
+    /// <param name="encoding">Null: UTF-8, which is also what clients send when they name US-ASCII.</param>
+    private static bool TryTakeCharset(ImapSession session, ref ImapArguments arguments, out Encoding? encoding)
     {
+        encoding = null;
         _ = arguments.TryTakeSpace();
         if (!arguments.TryTakeText(out var charset) || !arguments.TryTakeSpace())
         {
@@ -89,28 +92,36 @@ internal static class Search
             return false;
         }
 
-        if (charset.ToUpperInvariant() is not ("UTF-8" or "US-ASCII"))
+        charset = charset.ToUpperInvariant();
+        if (charset is "UTF-8" or "UTF8" or "US-ASCII" or "ASCII")
         {
-            session.No("BADCHARSET (US-ASCII UTF-8)", "Search in UTF-8");
-            return false;
+            return true;
         }
 
-        return true;
+        encoding = charset is "ISO-8859-1" or "LATIN1"
+            ? Encoding.Latin1 : CodePagesEncodingProvider.Instance.GetEncoding(charset);
+        if (encoding is null)
+        {
+            session.No("BADCHARSET (US-ASCII UTF-8)", "Search in UTF-8");
+        }
+
+        return encoding is not null;
     }
 
     /// <summary>The end of SEARCH, SORT and THREAD: [charset SP] search-key. Null: it was answered.</summary>
     public static (SearchKey.And Keys, bool AsksModSeq)? TakeProgram(
         ImapSession session, ref ImapArguments arguments, bool hasCharset = true)
     {
-        if (hasCharset && !TryTakeCharset(session, ref arguments))
+        Encoding? charset = null;
+        if (hasCharset && !TryTakeCharset(session, ref arguments, out charset))
         {
             return null;
         }
 
-        var reader = new SearchReader(session.Now, session.Selection!);
+        var reader = new SearchReader(session.Now, session.Selection!, charset);
         if (reader.ReadAll(ref arguments) is not { } keys || !arguments.IsAtEnd)
         {
-            session.Bad("This search cannot be read");
+            session.Bad(reader.IsTooLarge ? "This search has too many keys or levels" : "This search cannot be read");
             return null;
         }
 

@@ -177,7 +177,8 @@ internal static class Store
         var isAdded = arguments.TryTake((byte)'+');
         var isRemoved = !isAdded && arguments.TryTake((byte)'-');
         isSilent = arguments.TryTakeWord("FLAGS.SILENT"u8);
-        if ((!isSilent && !arguments.TryTakeWord("FLAGS"u8)) || !arguments.TryTakeSpace()
+        if ((!isSilent && !arguments.TryTakeWord("FLAGS"u8)) || !arguments.IsNext((byte)' ')
+            || !(arguments.TryTakeSpace() || arguments.IsAtEnd)
             || !arguments.TryTakeFlags(out var flags, out var keywords) || !arguments.IsAtEnd)
         {
             return null;

@@ -9,7 +9,8 @@ public static class FolderName
     /// <summary>Characters of a whole name.</summary>
     public const int LengthMax = 1000;
 
-    public const int LevelsMax = 32;
+    /// <summary>The depth that Exchange allows.</summary>
+    public const int LevelsMax = 300;
 
     /// <summary>INBOX and what stands below it begin with those letters in upper case (RFC 3501 §5.1).</summary>
     public static string Normalize(string name) =>
@@ -21,13 +22,15 @@ public static class FolderName
         string.Equals(Normalize(one), Normalize(other), StringComparison.Ordinal);
 
     /// <summary>
-    /// False for what nobody could name again: empty levels, control characters, too long or too deep, and the
-    /// wildcards of LIST.
+    /// False for a name that has an empty level or a character below U+0020, or is too long or too deep. "%" and "*"
+    /// are allowed (RFC 9051 §5.1), and so is what a wrong charset leaves in a name: other servers have such folders.
     /// </summary>
     public static bool IsValid(string name) => name.Length is > 0 and <= LengthMax
         && name.Count(static letter => letter == Separator) < LevelsMax
         && !name.Contains("//", StringComparison.Ordinal) && name[0] != Separator && name[^1] != Separator
-        && !name.Any(static letter => char.IsControl(letter) || letter is '*' or '%' or '\uFFFD');
+        && name.All(IsAllowed);
+
+    internal static bool IsAllowed(char letter) => letter >= ' ';
 
     public static bool IsBelow(string name, string parent) =>
         name.Length > parent.Length && name[parent.Length] == Separator

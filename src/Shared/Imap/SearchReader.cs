@@ -1,0 +1,235 @@
+using System.Collections.Immutable;
+using System.Text;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Shared.Imap;
+
+/// <summary>Reads search programs.</summary>
+/// <param name="now">For OLDER and YOUNGER (RFC 5032 §3).</param>
+/// <param name="charset">The encoding of the search strings; null: UTF-8.</param>
+internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection, Encoding? charset)
+{
+    /// <summary>Characters of a text that is looked for: comparing may take its length times a message's.</summary>
+    private const int TextLengthMost = 2000;
+
+    private readonly SearchTree _tree = new();
+
+    /// <summary>The program was refused for its size, not for its syntax.</summary>
+    public bool IsTooLarge => _tree.IsTooLarge;
+
+    /// <summary>A MODSEQ was asked for: the response names the highest (RFC 7162 §3.1.5).</summary>
+    public bool AsksModSeq { get; private set; }
+
+    /// <summary>A key names messages by their sequence numbers.</summary>
+    public bool HasNumbers { get; private set; }
+
+    /// <summary>All of them have to match. Null: a syntax error, or too much.</summary>
+    public SearchKey.And? ReadAll(ref ImapArguments arguments)
+    {
+        while (!_tree.IsTooLarge)
+        {
+            if (TryTakeOperator(ref arguments))
+            {
+                continue;
+            }
+
+            if (Read(ref arguments) is not { } key)
+            {
+                return null;
+            }
+
+            _tree.Add(key);
+            while (arguments.TryTake((byte)')'))
+            {
+                if (!_tree.TryCloseList())
+                {
+                    return null;
+                }
+            }
+
+            if (!arguments.TryTakeSpace())
+            {
+                return _tree.Build();
+            }
+        }
+
+        return null;
+    }
+
+    private bool TryTakeOperator(ref ImapArguments arguments)
+    {
+        SearchOperator? taken = arguments.TryTake((byte)'(') ? SearchOperator.And
+            : arguments.TryTakeWord("OR"u8) ? SearchOperator.Or
+            : arguments.TryTakeWord("NOT"u8) ? SearchOperator.Not : null;
+        if (taken is not null)
+        {
+            _tree.Open(taken.Value);
+            _ = arguments.TryTakeSpace();
+        }
+
+        return taken is not null;
+    }
+
+    private SearchKey? Read(ref ImapArguments arguments)
+    {
+        if (arguments.TryTakeSet(out var set))
+        {
+            HasNumbers |= set != SequenceSet.Saved;
+            return InSet(set, isUid: false);
+        }
+
+        if (!arguments.TryTakeAtom(out var name))
+        {
+            return null;
+        }
+
+        return OfView(name.ToUpperInvariant()) ?? ReadWith(name.ToUpperInvariant(), ref arguments);
+    }
+
+    private SearchKey.Of? OfView(string name) => name switch
+    {
+        "ALL" => new(static (_, _, _) => true),
+        "ANSWERED" => Has(MessageAttributes.Answered),
+        "DELETED" => Has(MessageAttributes.Deleted),
+        "DRAFT" => Has(MessageAttributes.Draft),
+        "NEW" => new((_, _, message) => IsRecent(message) && !message.IsSeen),
+        "OLD" => new((_, _, message) => !IsRecent(message)),
+        "RECENT" => new((_, _, message) => IsRecent(message)),
+        "FLAGGED" => Has(MessageAttributes.Flagged),
+        "SEEN" => Has(MessageAttributes.Seen),
+        "SAVEDATESUPPORTED" => new(static (_, _, _) => true),
+        "UNANSWERED" => HasNot(MessageAttributes.Answered),
+        "UNDELETED" => HasNot(MessageAttributes.Deleted),
+        "UNDRAFT" => HasNot(MessageAttributes.Draft),
+        "UNFLAGGED" => HasNot(MessageAttributes.Flagged),
+        "UNSEEN" => HasNot(MessageAttributes.Seen),
+        _ => null,
+    };
+
+    private SearchKey.InSet InSet(SequenceSet set, bool isUid) => set == SequenceSet.Saved
+        ? new(selection.SavedUids, IsUid: true) : new(set, isUid);
+
+    private bool IsRecent(FolderMessage message) => selection.Recent.Contains(message.Uid);
+
+    private static SearchKey.Of Has(MessageAttributes flag) => new((_, _, message) => (message.Flags & flag) != 0);
+
+    private static SearchKey.Of HasNot(MessageAttributes flag) => new((_, _, message) => (message.Flags & flag) == 0);
+
+    private SearchKey? ReadWith(string name, ref ImapArguments arguments)
+    {
+        if (!arguments.TryTakeSpace())
+        {
+            return null;
+        }
+
+        switch (name)
+        {
+            case "UID":
+                return Unquote(ref arguments, out var set) && set.TryTakeSet(out var uids) && set.IsAtEnd
+                    ? InSet(uids, isUid: true) : null;
+            case "MODSEQ":
+                return ReadModSeq(ref arguments);
+            case "KEYWORD" or "UNKEYWORD":
+                return arguments.TryTakeText(out var keyword) ? OfKeyword(keyword, name == "KEYWORD") : null;
+            case "LARGER" or "SMALLER" or "OLDER" or "YOUNGER":
+                return Unquote(ref arguments, out var digits) && digits.TryTakeNumber64(out var number)
+                    && digits.IsAtEnd ? OfNumber(name, number) : null;
+            case "BEFORE" or "ON" or "SINCE" or "SENTBEFORE" or "SENTON" or "SENTSINCE":
+                return arguments.TryTakeDate(out var date) ? OfDate(name, date) : null;
+            case "SAVEDBEFORE" or "SAVEDON" or "SAVEDSINCE":
+                return arguments.TryTakeDate(out var saved) ? OfSaveDate(name, saved) : null;
+            case "EMAILID":
+                return arguments.TryTakeAtom(out var id)
+                    ? new SearchKey.Of((_, _, message) => ObjectIds.Of(message) == id) : null;
+            case "THREADID":
+                // None is given to any message.
+                return arguments.TryTakeAtom(out _) ? new SearchKey.Of(static (_, _, _) => false) : null;
+            case "HEADER":
+                return arguments.TryTakeText(out var field) && arguments.TryTakeSpace()
+                    && TryTakeWords(ref arguments, out var value) ? new SearchKey.Field(field, value) : null;
+            case "FROM" or "TO" or "CC" or "BCC" or "SUBJECT":
+                return TryTakeWords(ref arguments, out var text) ? new SearchKey.Field(name, text) : null;
+            case "BODY" or "TEXT":
+                return TryTakeWords(ref arguments, out var words)
+                    ? new SearchKey.Contains(words, name == "TEXT") : null;
+            default:
+                return null;
+        }
+    }
+
+    /// <summary>Some libraries put every argument in quotes, numbers and sets included.</summary>
+    private static bool Unquote(scoped ref ImapArguments arguments, out ImapArguments inner)
+    {
+        var isTaken = arguments.TryTakeAString(out var octets);
+        inner = new(octets);
+        return isTaken;
+    }
+
+    private bool TryTakeWords(ref ImapArguments arguments, out string words)
+    {
+        if (charset is null)
+        {
+            return arguments.TryTakeText(out words) && words.Length <= TextLengthMost;
+        }
+
+        var isTaken = arguments.TryTakeAString(out var octets);
+        words = charset.GetString(octets);
+        return isTaken && words.Length <= TextLengthMost;
+    }
+
+    /// <summary>["/flags/…" SP ("priv" / "shared" / "all") SP] mod-sequence-value (RFC 7162 §3.1.5).</summary>
+    private SearchKey.Of? ReadModSeq(ref ImapArguments arguments)
+    {
+        if (arguments.IsNext((byte)'"') && !(arguments.TryTakeString(out _) && arguments.TryTakeSpace()
+            && arguments.TryTakeAtom(out _) && arguments.TryTakeSpace()))
+        {
+            return null;
+        }
+
+        AsksModSeq = true;
+        return arguments.TryTakeNumber64(out var least)
+            ? new((_, _, message) => message.ModSeq.Value >= least) : null;
+    }
+
+    private SearchKey.Of OfKeyword(string keyword, bool isSet)
+    {
+        var bit = selection.View.Keywords.IndexOf(keyword, StringComparer.OrdinalIgnoreCase);
+        return new((_, _, message) => (bit >= 0 && (message.Keywords >> bit & 1) != 0) == isSet);
+    }
+
+    private SearchKey.Of OfNumber(string name, long number)
+    {
+        var then = now.ToUnixTimeMilliseconds() - (Math.Min(number, int.MaxValue) * 1000L);
+        return name switch
+        {
+            "LARGER" => new((_, _, message) => message.WireOctets > number),
+            "SMALLER" => new((_, _, message) => message.WireOctets < number),
+            "OLDER" => new((_, _, message) => message.InternalDate <= then),
+            _ => new((_, _, message) => message.InternalDate >= then),
+        };
+    }
+
+    /// <summary>RFC 8514 §4.3.</summary>
+    private static SearchKey.Of OfSaveDate(string name, DateOnly date)
+    {
+        var test = TestOf(name["SAVED".Length..], date);
+        return new((_, _, message) => test(DateOnly.FromDateTime(message.Number.Given.UtcDateTime)));
+    }
+
+    private static Func<DateOnly, bool> TestOf(string name, DateOnly date) => name switch
+    {
+        "BEFORE" => day => day < date,
+        "ON" => day => day == date,
+        _ => day => day >= date,
+    };
+
+    private static SearchKey OfDate(string name, DateOnly date)
+    {
+        var test = TestOf(name.Replace("SENT", "", StringComparison.Ordinal), date);
+        return name.StartsWith("SENT", StringComparison.Ordinal)
+            ? new SearchKey.Sent(test)
+            : new SearchKey.Of((_, _, message) => test(DateOnly.FromDateTime(
+                DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate).UtcDateTime)));
+    }
+}
