@@ -40,13 +40,21 @@ internal sealed class AdminTarget
     }
 
     /// <summary>What was said, then the environment; null: there is none, and the defaults hold.</summary>
-    public static string? ConfigurationOf(string? given) =>
-        given ?? (Environment.GetEnvironmentVariable(ConfigVariable) is { Length: > 0 } named ? named : null);
+    public static string? ConfigurationOf(string? given) => given is ""
+        ? throw new CommandException(ExitCode.Usage, "--config needs a file name.")
+        : given ?? EnvironmentText.Value(ConfigVariable);
+
+    /// <summary>Returns the token in <see cref="TokenVariable"/>, or null if the variable is unset or blank.</summary>
+    public static string? TokenOfEnvironment() =>
+        EnvironmentText.Value(TokenVariable) is { } token ? CheckToken(token, TokenVariable) : null;
+
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    public static string TokenOfFile(string path) => CheckToken(File.ReadAllText(path).Trim(), path);
 
     public AdminClient Connect(ParseResult arguments)
     {
         var node = Settings(arguments);
-        var url = arguments.GetValue(_url) ?? Environment.GetEnvironmentVariable(UrlVariable) ?? UrlOf(node.Endpoint);
+        var url = arguments.GetValue(_url) ?? EnvironmentText.Value(UrlVariable) ?? UrlOf(node.Endpoint);
         if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https"))
         {
             throw new CommandException(ExitCode.Usage, $"{url} is not an http or https address.");
@@ -64,15 +72,20 @@ internal sealed class AdminTarget
 
     private static string? Token(string? file, NodeSettings node, Uri address)
     {
-        if (file is null && Environment.GetEnvironmentVariable(TokenVariable) is { Length: > 0 } token)
+        if (file is null && TokenOfEnvironment() is { } token)
         {
             return token;
+        }
+
+        if (file is "")
+        {
+            throw new CommandException(ExitCode.Usage, "--token-file needs a file name.");
         }
 
         var path = Path.GetFullPath(file ?? node.TokenFile);
         try
         {
-            return File.ReadAllText(path).Trim();
+            return TokenOfFile(path);
         }
         catch (Exception exception) when (exception is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -87,6 +100,11 @@ internal sealed class AdminTarget
                 $"The admin token for {address} cannot be read: {exception.Message} (try as the node's user, or sudo)");
         }
     }
+
+    /// <summary>An HTTP header cannot carry line breaks or non-ASCII text. The error does not show the token.</summary>
+    private static string CheckToken(string token, string source) =>
+        token.Length > 0 && !token.AsSpan().ContainsAnyExceptInRange(' ', '~') ? token : throw new CommandException(
+            ExitCode.NotAllowed, $"{source} does not hold an admin token. A token is one line of ASCII text.");
 
     private static string UrlOf(IPEndPoint endpoint)
     {

@@ -98,7 +98,8 @@ internal sealed class Terminal
             || "yes".Equals(answer, StringComparison.OrdinalIgnoreCase);
     }
 
-    public string? ReadLine() => _input.ReadLine();
+    /// <summary>Drops the byte order mark that a redirected file may start with.</summary>
+    public string? ReadLine() => _input.ReadLine()?.TrimStart(EnvironmentText.ByteOrderMark);
 
     /// <summary>
     /// Some cells are what strangers said: a control character would move the cursor, or begin a cell of its own.

@@ -37,7 +37,7 @@ internal sealed class PasswordSource
         });
     }
 
-    public string? HashOf(ParseResult arguments) => arguments.GetValue(_hash);
+    public string? HashOf(ParseResult arguments) => arguments.GetValue(_hash)?.Trim('\r', '\n');
 
     /// <summary>
     /// On a terminal it is asked for, and made up when nothing is typed; elsewhere it is made up, and shown once.

@@ -250,7 +250,7 @@ internal sealed class LoadCommand
     private string? Token(ParseResult arguments)
     {
         var file = arguments.GetValue(_tokenFile);
-        if (file is null && Environment.GetEnvironmentVariable(AdminTarget.TokenVariable) is { Length: > 0 } token)
+        if (file is null && AdminTarget.TokenOfEnvironment() is { } token)
         {
             return token;
         }
@@ -258,7 +258,7 @@ internal sealed class LoadCommand
         var path = file ?? Path.Combine("data", "admin.token");
         try
         {
-            return File.ReadAllText(path).Trim();
+            return AdminTarget.TokenOfFile(path);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

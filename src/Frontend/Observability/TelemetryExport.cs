@@ -53,7 +53,7 @@ internal sealed class TelemetryExport : IDisposable
 
     /// <summary>Null: no endpoint is named, and nothing is measured for one.</summary>
     public static TelemetryExport? Start(TelemetryOptions options, string node) =>
-        !"true".Equals(Environment.GetEnvironmentVariable("OTEL_SDK_DISABLED"), StringComparison.OrdinalIgnoreCase)
+        !(bool.TryParse(Environment.GetEnvironmentVariable("OTEL_SDK_DISABLED"), out var isDisabled) && isDisabled)
             && (IsWanted(options, TracesEndpoint) || IsWanted(options, MetricsEndpoint))
             ? new TelemetryExport(options, node)
             : null;

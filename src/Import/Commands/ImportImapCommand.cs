@@ -179,7 +179,7 @@ internal sealed class ImportImapCommand
             }
         }
 
-        return Environment.GetEnvironmentVariable(PasswordVariable) is { Length: > 0 } password ? password
+        return EnvironmentText.Password(PasswordVariable) is { } password ? password
             : _terminal.Secret($"Password of {whose} there:") is { Length: > 0 } typed ? typed
             : throw new CommandException(
                 ExitCode.Usage, $"There is no password: give --password-file, or set {PasswordVariable}.");
