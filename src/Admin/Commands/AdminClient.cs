@@ -43,6 +43,20 @@ internal sealed class AdminClient : IDisposable
     public Task<T> GetAsync<T>(UrlQuery query, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
         GetAsync(query.ToString(), type, cancellationToken);
 
+    /// <summary>Returns null if the node answers 404.</summary>
+    public async Task<T?> FindAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        where T : class
+    {
+        try
+        {
+            return await GetAsync(path, type, cancellationToken);
+        }
+        catch (CommandException failure) when (failure.IsNotFound)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Every page of a list.</summary>
     public async Task<List<T>> ListAsync<T>(
         string path, JsonTypeInfo<Page<T>> type, CancellationToken cancellationToken)
@@ -176,6 +190,7 @@ internal sealed class AdminClient : IDisposable
                 {
                     MayPass = answer.StatusCode
                         is HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests,
+                    IsNotFound = answer.StatusCode == HttpStatusCode.NotFound,
                 };
         }
     }

@@ -39,4 +39,7 @@ internal sealed class CommandException(int exitCode, string message) : Exception
 
     /// <summary>No node answers, or it cannot take the request now: later it may.</summary>
     public bool MayPass { get; init; }
+
+    /// <summary>The node answered 404.</summary>
+    public bool IsNotFound { get; init; }
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
@@ -9,28 +8,37 @@ internal static class DomainCommand
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "domain", "Manages mail domains, their DNS records and their DKIM keys", Add, List, Remove);
 
+    private static Argument<string> Name() => new("domain") { Description = "The domain, such as example.test" };
+
     private static Command Add(Terminal terminal, AdminTarget target)
     {
-        var name = new Argument<string>("domain") { Description = "Its name, such as example.test" };
-        var tenant = new Option<string?>(
-            "--tenant") { Description = "The customer; made when it is new. Default: the domain's own name." };
+        var name = Name();
+        var tenant = new Option<string?>("--tenant")
+        {
+            Description = "The tenant that owns the domain; created if it does not exist. Default: the domain's name",
+        };
         var command = new Command("add", "Adds a domain with its postmaster mailbox") { name, tenant };
         command.SetExamples("domain add example.test --tenant 'Example Ltd'");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             using var client = target.Connect(arguments);
-            var domain = arguments.GetRequiredValue(name);
-            await client.SendAsync(
-                HttpMethod.Post, "domains", new NewDomain(domain, arguments.GetValue(tenant)),
-                DomainJson.Default.NewDomain, cancellationToken);
-            terminal.Line($"Domain {domain} was added; mail to its users is taken from now on.");
+            var wanted = new NewDomain(arguments.GetRequiredValue(name), arguments.GetValue(tenant));
+            var added = await client.PostAsync(
+                "domains", wanted, DomainJson.Default.NewDomain, DomainJson.Default.DomainView, cancellationToken);
+            var owner = added.CreatedTenant is null ? "the tenant" : "the new tenant";
+            terminal.Line(
+                $"Domain {wanted.Name} was added to {owner} \"{added.Tenant}\"; mail for its users is now accepted.");
+            if (wanted.Tenant is not null && added.CreatedTenant is { } created)
+            {
+                await NewTenantWarning.WriteAsync(terminal, client, created, isDryRun: false, cancellationToken);
+            }
         });
         return command;
     }
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
         var command = new Command("list", "Lists the domains") { json };
         command.SetExamples("domain list", "domain list --json");
         command.SetAction(async (arguments, cancellationToken) =>
@@ -51,9 +59,12 @@ internal static class DomainCommand
 
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
-        var name = new Argument<string>("domain");
-        var withUsers = new Option<bool>("--with-users") { Description = "Also its users and all their mail" };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Says who would go, removes nothing" };
+        var name = Name();
+        var withUsers = new Option<bool>("--with-users")
+        {
+            Description = "Also removes the domain's users, their mail, its aliases and its DKIM keys",
+        };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Lists what would be removed and changes nothing" };
         var confirmation = new Confirmation();
         var command = new Command("remove", "Removes a domain") { name, withUsers, dryRun };
         confirmation.AddTo(command);
@@ -62,34 +73,29 @@ internal static class DomainCommand
         {
             using var client = target.Connect(arguments);
             var domain = arguments.GetRequiredValue(name);
-            var query = arguments.GetValue(withUsers) ? "?withUsers=true" : "";
-            if (arguments.GetValue(dryRun) || confirmation.IsAsked(arguments, terminal))
+            var removal = await DomainRemoval.ReadAsync(client, domain, cancellationToken);
+            var contents = removal.Contents;
+            if (!contents.IsEmpty && !arguments.GetValue(withUsers))
             {
-                var users = await client.ListAsync(
-                    $"domains/{AdminClient.Escape(domain)}/users", UserJson.Default.PageUserView, cancellationToken);
-                if (users.Count > 1 && !arguments.GetValue(withUsers))
-                {
-                    throw new CommandException(
-                        ExitCode.Refused,
-                        string.Create(CultureInfo.InvariantCulture, $"{domain} has {users.Count:N0} users; --with-users removes them with their mail."));
-                }
-
-                if (arguments.GetValue(dryRun))
-                {
-                    terminal.Table(["User"], [.. users.Select(user => new[] { user.Address })], "");
-                    terminal.Error.WriteLine(
-                        $"{domain} would be removed with these users and their mail; nothing was changed.");
-                    return;
-                }
-
-                confirmation.Require(
-                    arguments, terminal, string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"Remove {domain} with {users.Count:N0} users and their mail?"));
+                throw new CommandException(
+                    ExitCode.Refused,
+                    $"{domain} has {contents.Describe()}; --with-users removes these with the domain.");
             }
 
+            if (arguments.GetValue(dryRun))
+            {
+                terminal.Table(["User"], [.. removal.Users.Select(user => new[] { user.Address })], "");
+                removal.WriteLosses(terminal, "Would remove");
+                terminal.Error.WriteLine(
+                    $"{domain} would be removed with these users and their mail; nothing was changed.");
+                return;
+            }
+
+            confirmation.Require(arguments, terminal, $"Remove {domain} with {removal.Summary}?");
+            var query = arguments.GetValue(withUsers) ? "?withUsers=true" : "";
             await client.DeleteAsync($"domains/{AdminClient.Escape(domain)}{query}", cancellationToken);
             terminal.Line($"Domain {domain} was removed.");
+            removal.WriteLosses(terminal, "Removed");
         });
         return command;
     }

@@ -138,9 +138,16 @@ internal static class UserCommand
                     $"Remove {mailbox.Address} with {mailbox.Messages:N0} messages ({mailbox.Octets:N0} octets)?"));
             }
 
+            var forwarding = await client.FindAsync(
+                $"users/{AdminClient.Escape(user)}/forwarding", ForwardingJson.Default.ForwardingView,
+                cancellationToken);
             var query = arguments.GetValue(forGood) ? "?forGood=true" : "";
             await client.DeleteAsync($"users/{AdminClient.Escape(user)}{query}", cancellationToken);
             terminal.Line($"User {user} was removed.");
+            if (forwarding is { Targets: [_, ..] targets })
+            {
+                terminal.Error.WriteLine($"Mail for {user} is no longer forwarded to {string.Join(", ", targets)}.");
+            }
         });
         return command;
     }

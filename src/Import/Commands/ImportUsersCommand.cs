@@ -88,6 +88,11 @@ internal sealed class ImportUsersCommand
             users, list.Aliases, arguments.GetValue(_tenant), arguments.GetValue(_skip), isDryRun);
         var result = await client.PostAsync(
             "imports", import, UserImportJson.Default.NewImport, UserImportJson.Default.ImportView, cancellationToken);
+        if (result.CreatedTenant is { } created)
+        {
+            await NewTenantWarning.WriteAsync(_terminal, client, created, isDryRun, cancellationToken);
+        }
+
         if (arguments.GetValue(_json))
         {
             _terminal.Json(result, UserImportJson.Default.ImportView);

@@ -84,8 +84,8 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
         Assert.Equal(
             "2 users, 1 aliases and 1 new domains would be imported; nothing was written.\n", tried.Output);
         Assert.Null(none);
-        Assert.Equal(
-            (0, "2 users, 1 aliases and 1 new domains were imported.\n", ""), (done.Code, done.Output, done.Error));
+        Assert.Equal((0, "2 users, 1 aliases and 1 new domains were imported.\n"), (done.Code, done.Output));
+        Assert.Equal("Warning: the tenant \"Bulk\" did not exist; a new tenant was created.\n", done.Error);
         Assert.Equal(ExitCode.NoInput, again.Code);
         Assert.Contains("line 3: there is a user bob@bulk.test already\n", again.Error, StringComparison.Ordinal);
         Assert.Equal("0 users, 0 aliases and 0 new domains were imported. 3 were there already.\n", kept.Output);
