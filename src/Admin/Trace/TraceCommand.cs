@@ -19,6 +19,10 @@ internal static class TraceCommand
     private static Command Make(Terminal terminal, AdminTarget target)
     {
         var id = new Option<string?>("--id") { Description = "One message: what the 250 and Received: named" };
+        var messageId = new Option<string?>("--message-id")
+        {
+            Description = "Finds accepted messages by their Message-ID header, with or without angle brackets",
+        };
         var address = new Option<string?>("--address")
         {
             Description = "Of a sender, recipient or user; a domain: all of it",
@@ -31,6 +35,47 @@ internal static class TraceCommand
         };
         var since = TimeText.Option("--since", "From then on");
         var until = TimeText.Option("--until", "Before then");
+        var limit = Limit();
+        var json = new Option<bool>("--json") { Description = "One JSON list" };
+        var csv = new Option<bool>("--csv") { Description = "Comma-separated values with a heading" };
+        var command = new Command(
+            "trace", "Says what became of a message or a login, on all nodes")
+        {
+            id, messageId, address, tenant, since, until, reason, kind, limit, json, csv,
+        };
+        command.SetExamples(
+            "trace --id 1A2B", "trace --message-id '<20261218.1@example.test>'",
+            "trace --address ann@example.test --since 2h");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var (from, to) = (TimeText.Value(arguments, since), TimeText.Value(arguments, until));
+            WarnOfEmptyRange(terminal, from, to);
+            var query = new UrlQuery("trace")
+                .Add("id", arguments.GetValue(id))
+                .Add("messageId", arguments.GetValue(messageId))
+                .Add("address", arguments.GetValue(address))
+                .Add("tenant", arguments.GetValue(tenant))
+                .Add("since", from is null ? null : TimeText.ForUrl(from.Value))
+                .Add("until", to is null ? null : TimeText.ForUrl(to.Value))
+                .Add("reason", arguments.GetValue(reason))
+                .Add("event", arguments.GetValue(kind));
+            var (events, isMore) = await ReadAsync(client, query, arguments.GetValue(limit), cancellationToken);
+            Show(terminal, events, arguments.GetValue(json), arguments.GetValue(csv));
+            if (isMore)
+            {
+                await terminal.Error.WriteLineAsync(
+                    "There are older ones: narrow the question (--since, --address, --reason), or raise --limit.");
+            }
+
+            var isOneMessage = (arguments.GetValue(id) ?? arguments.GetValue(messageId)) is not null;
+            return events.Count == 0 && isOneMessage ? ExitCode.Refused : ExitCode.Done;
+        });
+        return command;
+    }
+
+    private static Option<int> Limit()
+    {
         var limit = new Option<int>("--limit")
         {
             Description = "At most so many events, the newest",
@@ -43,36 +88,17 @@ internal static class TraceCommand
                 result.AddError("--limit takes a number from 1 on.");
             }
         });
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
-        var csv = new Option<bool>("--csv") { Description = "Comma-separated values with a heading" };
-        var command = new Command(
-            "trace", "Says what became of a message or a login, on all nodes")
-        {
-            id, address, tenant, since, until, reason, kind, limit, json, csv,
-        };
-        command.SetExamples("trace --id 1A2B", "trace --address ann@example.test --since 2h");
-        command.SetAction(async (arguments, cancellationToken) =>
-        {
-            using var client = target.Connect(arguments);
-            var query = new UrlQuery("trace")
-                .Add("id", arguments.GetValue(id))
-                .Add("address", arguments.GetValue(address))
-                .Add("tenant", arguments.GetValue(tenant))
-                .Add("since", TimeText.Value(arguments, since) is { } from ? TimeText.ForUrl(from) : null)
-                .Add("until", TimeText.Value(arguments, until) is { } to ? TimeText.ForUrl(to) : null)
-                .Add("reason", arguments.GetValue(reason))
-                .Add("event", arguments.GetValue(kind));
-            var (events, isMore) = await ReadAsync(client, query, arguments.GetValue(limit), cancellationToken);
-            Show(terminal, events, arguments.GetValue(json), arguments.GetValue(csv));
-            if (isMore)
-            {
-                await terminal.Error.WriteLineAsync(
-                    "There are older ones: narrow the question (--since, --address, --reason), or raise --limit.");
-            }
+        return limit;
+    }
 
-            return events.Count == 0 && arguments.GetValue(id) is not null ? ExitCode.Refused : ExitCode.Done;
-        });
-        return command;
+    private static void WarnOfEmptyRange(Terminal terminal, DateTimeOffset? since, DateTimeOffset? until)
+    {
+        if (since is { } start && until is { } end && end <= start)
+        {
+            terminal.Error.WriteLine(
+                $"Warning: --until ({TimeText.Write(end)}) is not later than --since ({TimeText.Write(start)}), so no "
+                + "event can match.");
+        }
     }
 
     private static async Task<(List<TraceView> Events, bool IsMore)> ReadAsync(

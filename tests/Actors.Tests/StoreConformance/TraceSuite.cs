@@ -153,6 +153,28 @@ public abstract class TraceSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(traffic, Assert.Single(await UsageAsync(new UsageScope.Tenants())).Traffic);
     }
 
+    [Fact]
+    public async Task A_message_id_finds_the_events_of_every_message_that_has_it()
+    {
+        var mailbox = await Store.AddUserAsync();
+        await using var trace = NewTrace();
+        foreach (var (number, id) in ((long, string)[])[(1, "a@x.test"), (2, "aa@x.test"), (3, "a@x.test")])
+        {
+            // An index entry is also written when it is all that a block holds, or all that was added to it.
+            trace.Add(new TraceEvent(default, TraceKind.MessageId, new BodyId(number), Reason: id));
+            await trace.FlushAsync(Token);
+            Time.Advance(MailTrace.BlockSpan);
+            trace.Add(Delivery(number, mailbox));
+            await trace.FlushAsync(Token);
+        }
+
+        Assert.Equal<long[]>([3, 1], await NumbersAsync(trace, new TraceFilter { MessageId = "A@x.test" }));
+        Assert.Equal<long[]>(
+            [3], await NumbersAsync(trace, new TraceFilter { MessageId = "a@x.test", Since = Time.GetUtcNow() }));
+        Assert.Empty(await NumbersAsync(trace, new TraceFilter { MessageId = "@x.test" }));
+        Assert.Equal<long[]>([3, 2, 1], await NumbersAsync(trace, new TraceFilter { Until = DateTimeOffset.MaxValue }));
+    }
+
     private static TraceEvent Delivery(long number, MailboxId mailbox) => new(
         default, TraceKind.Delivered, new BodyId(number), mailbox, 100, "192.0.2.1", "sender@elsewhere.test",
         "alice@example.test");
