@@ -1,0 +1,173 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Admin;
+
+/// <summary>How the API treats malformed requests and unusual names.</summary>
+public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningNode>
+{
+    private const string Ann = "ann@json.test";
+
+    private static readonly string[] Replacements =
+        ["null", "[null]", "[[]]", "{}", "7", "-1", "1e99", "true", "\"\"", "\"\\u0000\"", "\"\\ud800\""];
+
+    /// <summary>A valid body, with every field, for each route that takes JSON.</summary>
+    private static readonly (string Method, string Path, string Body)[] Requests =
+    [
+        ("POST", "tenants", """{"name":"t","totalStorage":"1G","maxUsers":"1","dmarc":"junk","searchIndex":true}"""),
+        ("PATCH", "tenants/t", """{"suspended":false,"totalStorage":"1G","maxUsers":"1","dmarc":"junk"}"""),
+        ("POST", "domains", """{"name":"more.test","tenant":"t"}"""),
+        ("POST", "users", """{"address":"bob@json.test","password":"x","hash":null}"""),
+        ("PUT", $"users/{Ann}/password", """{"password":"x","hash":null}"""),
+        ("PUT", $"users/{Ann}/suspension", """{"suspended":false}"""),
+        ("POST", $"users/{Ann}/app-passwords", """{"name":"phone"}"""),
+        ("PUT", $"users/{Ann}/reply", """{"text":"x","subject":"x","from":"2026-01-01T00:00:00Z","until":null}"""),
+        ("PUT", $"users/{Ann}/forwarding", """{"targets":["bob@json.test"],"keepsCopy":true,"replaces":true}"""),
+        ("POST", "aliases", """{"address":"info@json.test","targets":["ann@json.test"],"warnings":["x"]}"""),
+        ("POST", "imports", """
+            {"users":[{"address":"cy@json.test","password":"{PLAIN}x","suspended":false,"line":1}],"tenant":"json.test",
+             "aliases":[{"address":"all@json.test","targets":["ann@json.test"],"line":2}],"dryRun":true}
+            """),
+        ("POST", $"mailboxes/{Ann}/messages/known", """{"keys":["a"]}"""),
+        ("POST", $"mailboxes/{Ann}/folders", """{"folders":[{"name":"A","specialUse":"x","isSubscribed":true}]}"""),
+        ("POST", $"mailboxes/{Ann}/folders/ended", """{"folders":[1]}"""),
+        ("POST", $"mailboxes/{Ann}/removed/restore", """{"since":"2026-01-01T00:00:00Z","messages":["A"]}"""),
+        ("PATCH", "quotas/tenants/t", """{"storage":"1G"}"""),
+        ("PATCH", "quotas/domains/json.test", """{"storage":"1G"}"""),
+        ("PATCH", $"quotas/mailboxes/{Ann}", """{"storage":"1G","warning":"90","retention":"30"}"""),
+    ];
+
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Null_or_a_wrong_type_anywhere_in_any_body_is_never_a_server_error()
+    {
+        await AddAnnAsync();
+        using var client = node.Client();
+        var document = await client.GetFromJsonAsync<JsonNode>("/openapi/v1.json", Cancelled);
+        Assert.Equal(
+            document!["paths"]!.AsObject().SelectMany(path => path.Value!.AsObject())
+                .Count(operation => operation.Value!["requestBody"]?["content"]?["application/json"] is not null),
+            Requests.Length);
+
+        foreach (var (method, path, valid) in Requests)
+        {
+            Assert.NotEqual(400, (await SendAsync(method, path, valid)).Status);
+            foreach (var body in Variants(JsonNode.Parse(valid)).SelectMany(
+                variant => Replacements.Select(value => variant.Replace("\"?\"", value, StringComparison.Ordinal))))
+            {
+                var (status, detail) = await SendAsync(method, path, body);
+                var hasNullElement = body.Contains("[null]", StringComparison.Ordinal);
+                Assert.True(hasNullElement ? status == 400 : status < 500, $"{path} {body}: {status} {detail}");
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("aliases", """{"address":"a@x.test","targets":["b@x.test",null]}""", "\"targets\" contains null")]
+    [InlineData("imports", """{"users":[],"aliases":[{"address":"a","targets":[null]}]}""", "$.aliases[0]")]
+    [InlineData("aliases", """{"address":7,"targets":[]}""", "The value at $.address has the wrong type")]
+    [InlineData("imports", """{"users":{},"aliases":[]}""", "The value at $.users has the wrong type")]
+    public async Task The_error_names_the_place_in_the_body(string path, string body, string expected)
+    {
+        var (status, detail) = await SendAsync("POST", path, body);
+
+        Assert.Equal(400, status);
+        Assert.Contains(expected, detail, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("application/json; charset=\"UTF-8\"", 204)]
+    [InlineData("application/json; charset=unknown", 415)]
+    public async Task A_quoted_charset_is_accepted_and_an_unknown_one_is_refused(string type, int status)
+    {
+        await AddAnnAsync();
+
+        Assert.Equal(
+            status, (await SendAsync("PUT", $"users/{Ann}/suspension", """{"suspended":false}""", type)).Status);
+    }
+
+    [Theory]
+    [InlineData("trace?since=0001-01-01T00:00:00Z&until=9999-12-31T00:00:00Z", 200)]
+    [InlineData("reports/daily?day=9999-12-31", 400)]
+    [InlineData("reports/daily?day=0001-01-01", 400)]
+    [InlineData("usage?tenant=a%00b", 400)]
+    [InlineData("trace?messageId=%3C%3E", 400)]
+    public async Task An_extreme_query_value_is_not_a_server_error(string path, int status) =>
+        Assert.Equal(status, (await SendAsync("GET", path, "")).Status);
+
+    [Theory]
+    [InlineData("tenants", "name", "A/B 100%2F?#é")]
+    [InlineData("tenants", "name", "50%41")]
+    [InlineData("domains", "name", "bücher.test")]
+    [InlineData("users", "address", "a/b%41?#@json.test")]
+    [InlineData("aliases", "address", "*@json.test")]
+    [InlineData("aliases", "address", "c/d+é@json.test")]
+    public async Task The_location_of_a_new_resource_can_be_fetched_and_deleted(string path, string field, string name)
+    {
+        await AddAnnAsync();
+        using var client = node.Client();
+        var body = new JsonObject { [field] = name };
+        if (path is "users" or "aliases")
+        {
+            body.Add(path == "users" ? new("password", "x") : new("targets", new JsonArray(Ann)));
+        }
+
+        using var created = await client.PostAsJsonAsync($"/admin/v1/{path}", body, Cancelled);
+
+        var location = created.Headers.Location;
+        Assert.Equal(name, (string?)(await client.GetFromJsonAsync<JsonNode>(location, Cancelled))![field]);
+        Assert.Equal(HttpStatusCode.NoContent, (await client.DeleteAsync(location, Cancelled)).StatusCode);
+        Assert.Equal(HttpStatusCode.NotFound, (await client.GetAsync(location, Cancelled)).StatusCode);
+    }
+
+    [Fact]
+    public async Task The_location_of_a_new_app_password_lists_it()
+    {
+        await AddAnnAsync();
+        await SendAsync("POST", "users", """{"address":"x/y@json.test","password":"x"}""");
+        using var client = node.Client();
+
+        using var created = await client.PostAsJsonAsync(
+            "/admin/v1/users/x%2Fy@json.test/app-passwords", new { name = "tablet" }, Cancelled);
+
+        Assert.Contains(
+            "tablet", await client.GetStringAsync(created.Headers.Location, Cancelled), StringComparison.Ordinal);
+    }
+
+    /// <summary>Returns the document once for each of its values, with "?" in the place of that value.</summary>
+    private static IEnumerable<string> Variants(JsonNode? value) => (value switch
+    {
+        JsonArray items => Variants(items[0]).Select(item => $"[{item}]"),
+        JsonObject members => members.SelectMany(member => Variants(member.Value).Select(variant =>
+        {
+            var copy = members.DeepClone();
+            copy[member.Key] = JsonNode.Parse(variant);
+            return copy.ToJsonString();
+        })),
+        _ => [],
+    }).Append("\"?\"");
+
+    private async Task AddAnnAsync()
+    {
+        await SendAsync("POST", "domains", """{"name":"json.test"}""");
+        await SendAsync("POST", "users", $$"""{"address":"{{Ann}}","password":"x"}""");
+    }
+
+    private async Task<(int Status, string Detail)> SendAsync(
+        string method, string path, string body, string type = "application/json")
+    {
+        using var client = node.Client();
+        using var request = new HttpRequestMessage(new HttpMethod(method), $"/admin/v1/{path}");
+        request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body));
+        request.Content.Headers.Add("Content-Type", type);
+        using var answer = await client.SendAsync(request, Cancelled);
+        return ((int)answer.StatusCode, answer.IsSuccessStatusCode
+            || !(await answer.Content.ReadFromJsonAsync<JsonElement>(Cancelled)).TryGetProperty("detail", out var text)
+            ? "" : text.GetString()!);
+    }
+}
