@@ -1,10 +1,12 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 using Prometheus;
 
 namespace MailCluster.Frontend.Observability;
 
-/// <param name="Status">"live", "ready", "degraded" or "not ready".</param>
-internal sealed record HealthReport(string Status, IReadOnlyList<string> Reasons);
+internal sealed record HealthReport(
+    [property: Description("\"live\", \"ready\", \"degraded\" or \"not ready\".")] string Status,
+    IReadOnlyList<string> Reasons);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(HealthReport))]
