@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Commands;
 
@@ -8,34 +9,29 @@ internal static class TimeText
 {
     public const string Forms = "30m, 2h or 7d ago, or 2026-12-18, or 2026-12-18T09:30 (UTC)";
 
+    private static readonly TimeSpan AgoMax = TimeSpan.FromDays(100 * 366);
+
+    /// <summary>"K" matches "Z", an offset, or nothing.</summary>
     private static readonly string[] Dates =
-        ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mm", "yyyy-MM-dd'T'HH:mm:ss", "yyyy-MM-dd HH:mm", "yyyy-MM-dd HH:mm:ss"];
+    [
+        "yyyy-MM-dd", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mmK",
+        "yyyy-MM-dd HH:mm:ss.FFFFFFFK",
+    ];
 
-    /// <summary>A date or a time, not how long ago.</summary>
-    public static bool TryParseDate(string text, out DateTimeOffset time) =>
-        DateTimeOffset.TryParseExact(
-            text, Dates, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out time)
-        || DateTimeOffset.TryParseExact(
-            text, "yyyy-MM-dd'T'HH:mm:ssK", CultureInfo.InvariantCulture, DateTimeStyles.None, out time);
+    /// <summary>Accepts a date or a time, including every form that the commands print. The default is UTC.</summary>
+    public static bool TryParseDate(string text, out DateTimeOffset time) => DateTimeOffset.TryParseExact(
+        Without(text, " UTC"), Dates, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out time);
 
+    /// <summary>Also accepts a duration before now, such as "2h" or "3 days ago".</summary>
     public static bool TryParse(string text, DateTimeOffset now, out DateTimeOffset time)
     {
-        if (TryParseDate(text, out time))
+        if (Quantity.TryParseDuration(Without(text, " ago"), out var ago) && ago <= AgoMax)
         {
+            time = now - ago;
             return true;
         }
 
-        var minutes = text.Length == 0 ? 0 : text[^1] switch { 'm' => 1, 'h' => 60, 'd' => 24 * 60, _ => 0 };
-        if (minutes == 0
-            || !int.TryParse(text.AsSpan(0, text.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture,
-                out var count)
-            || (long)count * minutes > 100L * 366 * 24 * 60)
-        {
-            return false;
-        }
-
-        time = now.AddMinutes(-(long)count * minutes);
-        return true;
+        return TryParseDate(text, out time);
     }
 
     public static string Write(DateTimeOffset time) =>
@@ -62,4 +58,7 @@ internal static class TimeText
         arguments.GetValue(option) is { } text && TryParse(text, TimeProvider.System.GetUtcNow(), out var time)
             ? time
             : null;
+
+    private static string Without(string text, string suffix) =>
+        (text = text.Trim()).EndsWith(suffix, StringComparison.OrdinalIgnoreCase) ? text[..^suffix.Length] : text;
 }

@@ -29,8 +29,10 @@ internal static class ConfigurationDocument
           errors are given at once, each with the key, the value and what is allowed; the program ends with code 78.
         - A list that is given replaces the default list.
         - `null` in the file, `unlimited` in the file or the environment, means no limit, where the table says so.
-        - Durations are `"hh:mm:ss"` or `"d.hh:mm:ss"`, sizes are octets, endpoints are `address:port`, several
-          separated by commas. Port 0 lets the system choose; `--ready-file` says what it chose.
+        - A duration is `"hh:mm:ss"`, `"d.hh:mm:ss"`, or a number with a unit: `"30s"`, `"5m"`, `"1h30m"`, `"7d"`.
+        - A size is a number of bytes, or a number with a unit: `"64K"`, `"35MB"`, `"1.5GiB"`. Units are powers of 1024.
+        - Endpoints are `address:port`, separated by commas. Port 0 lets the system choose; `--ready-file` says
+          what it chose.
         - Relative paths start at the working directory.
         - A key marked "not yet" is accepted so that a file written today stays valid; it does nothing, opens no port,
           and is named by `check-config` and in one warning at start when it is set.

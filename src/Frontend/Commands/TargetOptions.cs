@@ -1,5 +1,8 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Globalization;
 using MailCluster.Frontend.Conformance;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Commands;
 
@@ -58,11 +61,12 @@ internal sealed class TargetOptions
         Number("--max-local-hops", "Received fields of the server's own, 0: off", Defaults.MaxLocalHops);
 
     private readonly Option<int> _header =
-        Number("--max-header-size", "Octets of a header section", Defaults.MaxHeaderSize);
+        Size("--max-header-size", "Octets of a header section", Defaults.MaxHeaderSize);
 
     private readonly Option<long?> _message = new("--max-message-size")
     {
         Description = "Octets of a message; without it, what SIZE announces.",
+        CustomParser = result => ParseSize(result, long.MaxValue),
     };
 
     private readonly Option<int> _rate = Number("--rate-limit", "Messages per minute, 0: none", Defaults.RateLimit);
@@ -82,13 +86,14 @@ internal sealed class TargetOptions
     private readonly Option<double?> _idle = new("--idle")
     {
         Description = "Seconds of silence that end a session; without it any up to --connection-time are right.",
+        CustomParser = result => ParseSeconds(result),
     };
 
     private readonly Option<double> _tarpit =
         Time("--tarpit", "Seconds that an error is held back, 0: off", Defaults.Tarpit);
 
     private readonly Option<int> _commandSize =
-        Number("--pop3-command-size", "Octets of a POP3 command with its CRLF", Defaults.Pop3CommandSize);
+        Size("--pop3-command-size", "Octets of a POP3 command with its CRLF", Defaults.Pop3CommandSize);
 
     private readonly Option<double> _pop3Idle =
         Time("--pop3-idle", "Seconds of silence that end POP3 before the login", Defaults.Pop3Idle);
@@ -180,20 +185,41 @@ internal sealed class TargetOptions
         return option;
     }
 
-    /// <summary>Up to a day.</summary>
-    private static Option<double> Time(string name, string what, TimeSpan otherwise)
+    private static Option<int> Size(string name, string what, int otherwise) => new(name)
     {
-        var option = new Option<double>(name)
+        Description = $"{what}.",
+        DefaultValueFactory = _ => otherwise,
+        CustomParser = result => (int)ParseSize(result, int.MaxValue),
+    };
+
+    private static Option<double> Time(string name, string what, TimeSpan otherwise) => new(name)
+    {
+        Description = $"{what}.", DefaultValueFactory = _ => otherwise.TotalSeconds, CustomParser = ParseSeconds,
+    };
+
+    private static long ParseSize(ArgumentResult result, long max)
+    {
+        if (!Quantity.TryParseSize(result.Tokens[^1].Value, out var octets) || octets > max)
         {
-            Description = $"{what}.", DefaultValueFactory = _ => otherwise.TotalSeconds,
-        };
-        option.Validators.Add(result =>
-        {
-            if (result.GetValueOrDefault<double>() is not (>= 0 and <= 86_400))
-            {
-                result.AddError($"{name}: 0 to 86400 seconds.");
-            }
-        });
-        return option;
+            result.AddError($"{NameOf(result)}: use a size from 0 to {max} bytes, such as 4096, 64K or 35MB.");
+        }
+
+        return octets;
     }
+
+    /// <summary>Accepts a number of seconds or a duration with a unit, up to one day.</summary>
+    private static double ParseSeconds(ArgumentResult result)
+    {
+        var text = result.Tokens[^1].Value;
+        var seconds = Quantity.TryParseDuration(text, out var duration) ? duration.TotalSeconds
+            : double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : -1;
+        if (seconds is not (>= 0 and <= 86_400))
+        {
+            result.AddError($"{NameOf(result)}: 0 to 86400 seconds, or a duration such as 90s or 5m.");
+        }
+
+        return seconds;
+    }
+
+    private static string? NameOf(ArgumentResult result) => (result.Parent as OptionResult)?.Option.Name;
 }

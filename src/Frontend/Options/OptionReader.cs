@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Options;
 
@@ -196,8 +197,16 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
             && value <= max;
 
     private static bool TrySize(string text, long min, long max, out long value) =>
-        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out value) && value >= min
-            && value <= max;
+        (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out value)
+            || Quantity.TryParseSize(text, out value))
+        && value >= min && value <= max;
+
+    /// <summary>
+    /// A value from the environment often ends in a newline, because it was filled from a file. Only free text keeps
+    /// its spaces.
+    /// </summary>
+    private static string? Trimmed(string? value, bool isText = false) =>
+        isText ? value?.Trim('\r', '\n') : value?.Trim();
 
     private OptionNode? Find(string key) => node?.Children.GetValueOrDefault(key);
 
@@ -235,7 +244,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
             return preset;
         }
 
-        if (given.IsNull || (nullable && "unlimited".Equals(given.Value, StringComparison.OrdinalIgnoreCase)))
+        if (given.IsNull || (nullable && "unlimited".Equals(Trimmed(given.Value), StringComparison.OrdinalIgnoreCase)))
         {
             if (!nullable)
             {
@@ -245,7 +254,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
             return nullable ? default! : preset;
         }
 
-        if (given.Value is { } text && given.Children.Count == 0 && parse(text, out var value))
+        if (Trimmed(given.Value, kind == "text") is { } text && given.Children.Count == 0 && parse(text, out var value))
         {
             return value;
         }
@@ -280,7 +289,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
         foreach (var item in Ordered(given, "a list in square brackets"))
         {
             reading.Given.Add(($"{Definition(key)}[]", item.Path));
-            if (item.Value is { } text && item.Children.Count == 0 && parse(text, out var value))
+            if (Trimmed(item.Value) is { } text && item.Children.Count == 0 && parse(text, out var value))
             {
                 values.Add(value);
             }

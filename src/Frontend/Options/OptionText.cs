@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Options;
 
@@ -9,9 +10,10 @@ internal static class OptionText
 {
     private static readonly string[] DurationFormats = [@"hh\:mm\:ss", @"hh\:mm\:ss\.FFFFFFF", @"d\.hh\:mm\:ss"];
 
-    /// <summary>hh:mm:ss, hh:mm:ss.f or d.hh:mm:ss; nothing shorter, since "5" could be seconds or days.</summary>
+    /// <summary>Accepts hh:mm:ss, d.hh:mm:ss, or "30s". Refuses "5", which could be seconds or days.</summary>
     public static bool TryDuration(string text, out TimeSpan value) =>
-        TimeSpan.TryParseExact(text, DurationFormats, CultureInfo.InvariantCulture, out value);
+        TimeSpan.TryParseExact(text, DurationFormats, CultureInfo.InvariantCulture, out value)
+        || Quantity.TryParseDuration(text, out value);
 
     public static string Write(TimeSpan value) => value.ToString("c", CultureInfo.InvariantCulture);
 

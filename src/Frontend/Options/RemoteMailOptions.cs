@@ -104,7 +104,7 @@ public sealed record RemoteMailOptions
         };
         if (options.MaxBackoff < options.MinBackoff)
         {
-            reader.Fault("MaxRetryAfter", "at least RetryAfter");
+            reader.Fault("MaxRetryAfter", $"at least RetryAfter, which is {OptionText.Write(options.MinBackoff)}");
         }
 
         if (options.Lifetime < Day)

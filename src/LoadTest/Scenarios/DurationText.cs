@@ -1,35 +1,16 @@
-using System.Buffers;
 using System.Globalization;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.LoadTest.Scenarios;
 
 /// <summary>"500ms", "90s", "2m", "1h": from 1 ms to 24 h.</summary>
 public static class DurationText
 {
-    private static readonly SearchValues<char> Digits = SearchValues.Create("0123456789.");
-
     public static bool TryParse(string text, out TimeSpan duration)
     {
-        var digits = text.AsSpan().IndexOfAnyExcept(Digits);
-        var unit = digits < 0 ? 0 : text[digits..] switch
-        {
-            "ms" => 0.001,
-            "s" => 1,
-            "m" => 60,
-            "h" => 3600,
-            _ => 0.0,
-        };
-        duration = default;
-        if (unit == 0
-            || !double.TryParse(
-                text.AsSpan(0, digits), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
-            || number * unit is < 0.001 or > 86_400)
-        {
-            return false;
-        }
-
-        duration = TimeSpan.FromSeconds(number * unit);
-        return true;
+        var isValid = Quantity.TryParseDuration(text, out var read) && read.TotalSeconds is >= 0.001 and <= 86_400;
+        duration = isValid ? read : default;
+        return isValid;
     }
 
     public static string Say(TimeSpan duration) => duration.TotalSeconds switch
