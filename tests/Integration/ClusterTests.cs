@@ -317,7 +317,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         Assert.Contains("synchronous_standby_names", ready, StringComparison.Ordinal);
         string table = cluster.Admin(1, "cluster", "status");
         Assert.Contains(NodeCluster.NameOf(2), table, StringComparison.Ordinal);
-        Assert.Contains("1024 shards, 0 moving, 0 without a home", table, StringComparison.Ordinal);
+        Assert.Contains("1024 shards, 0 moving, 0 without an owner", table, StringComparison.Ordinal);
 
         cluster.Admin(1, "cluster", "drain", NodeCluster.NameOf(2));
         Assert.Equal(0, cluster[2].WaitForExit());

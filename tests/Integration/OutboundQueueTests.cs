@@ -53,7 +53,7 @@ public sealed class OutboundQueueTests
         string[] ids = Queued(node);
         Assert.Equal(2, ids.Length);
         Assert.All(ids, id => node.Admin("queue", "hold", id));
-        Assert.All(ids, id => Assert.Contains("An operator holds it", Why(node, id), StringComparison.Ordinal));
+        Assert.All(ids, id => Assert.Contains("put on hold", Why(node, id), StringComparison.Ordinal));
 
         Volatile.Write(ref isOpen, value: true);
         Submission.Send(node, 1, Letter, "third@slow.test");

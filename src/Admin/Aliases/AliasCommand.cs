@@ -15,11 +15,11 @@ internal static class AliasCommand
     {
         var address = new Argument<string>("address")
         {
-            Description = "The alias, name@domain; '*@domain' for all names there that are no user or alias",
+            Description = "The alias address, or '*@domain' for a catch-all",
         };
         var targets = new Argument<string[]>("target")
         {
-            Description = "Who gets its mail; '*@domain' for the same name in that domain",
+            Description = "The addresses that get the mail; '*@domain' means the same name in that domain",
             Arity = ArgumentArity.OneOrMore,
         };
         var command = new Command("add", "Adds an alias for one or more addresses") { address, targets };
@@ -34,23 +34,23 @@ internal static class AliasCommand
             var added = await client.PostAsync(
                 "aliases", alias, AliasJson.Default.AliasView, AliasJson.Default.AliasView, cancellationToken);
             terminal.Line(alias.Address.StartsWith(CatchAll, StringComparison.Ordinal)
-                ? $"Alias {alias.Address} was added: it gets the mail of all names there that are no user or alias."
+                ? $"Alias {alias.Address} was added: it catches mail for addresses that are not a user or another alias."
                 : $"Alias {alias.Address} was added.");
             foreach (var warning in added.Warnings ?? [])
             {
-                terminal.Error.WriteLine($"Warning: {warning}. Mail for it does not arrive.");
+                terminal.Error.WriteLine($"Warning: {warning}. Mail to this target will not be delivered.");
             }
         });
         return command;
     }
 
-    /// <summary>"@domain" is how other mail servers write "*@domain".</summary>
+    /// <summary>Accepts "@domain", which is how Postfix writes a catch-all.</summary>
     private static string Spell(string address) => address.StartsWith('@') ? CatchAll + address[1..] : address;
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var domain = new Argument<string>("domain");
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
+        var domain = new Argument<string>("domain") { Description = "The domain, such as example.test" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
         var command = new Command("list", "Lists the aliases of a domain") { domain, json };
         command.SetExamples("alias list example.test");
         command.SetAction(async (arguments, cancellationToken) =>
@@ -74,7 +74,7 @@ internal static class AliasCommand
 
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
-        var address = new Argument<string>("address");
+        var address = new Argument<string>("address") { Description = "The alias address" };
         var command = new Command("remove", "Removes an alias") { address };
         command.SetExamples("alias remove info@example.test");
         command.SetAction(async (arguments, cancellationToken) =>

@@ -10,15 +10,15 @@ internal static class AppPasswordCommand
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "app-password", "Manages passwords for single devices, which can be revoked one by one", Add, List, Revoke);
 
-    private static Argument<string> Address() => new("address") { Description = "The user, name@domain" };
+    private static Argument<string> Address() => new("address") { Description = "The user's address" };
 
     private static string PathOf(string address) => $"users/{AdminClient.Escape(address)}/app-passwords";
 
     private static Command Add(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var name = new Argument<string>("name") { Description = "Of the device or program, such as phone" };
-        var command = new Command("add", "Makes a password and shows it, this once") { address, name };
+        var name = new Argument<string>("name") { Description = "The device or program, such as phone" };
+        var command = new Command("add", "Creates an app password and shows it once") { address, name };
         command.SetExamples("app-password add ann@example.test phone");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -35,8 +35,8 @@ internal static class AppPasswordCommand
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
-        var command = new Command("list", "Lists them with their last use") { address, json };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var command = new Command("list", "Lists a user's app passwords and when each was last used") { address, json };
         command.SetExamples("app-password list ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -51,7 +51,7 @@ internal static class AppPasswordCommand
             }
 
             terminal.Table(
-                ["Name", "Made", "Last used"],
+                ["Name", "Created", "Last used"],
                 [.. passwords.Select(row => new[] { row.Name, Write(row.Created), Write(row.LastUsed) })],
                 "The user has no app passwords.");
         });
@@ -61,8 +61,8 @@ internal static class AppPasswordCommand
     private static Command Revoke(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var name = new Argument<string>("name") { Description = "As the list shows it" };
-        var command = new Command("revoke", "Refuses a password from now on") { address, name };
+        var name = new Argument<string>("name") { Description = "The name, from 'app-password list'" };
+        var command = new Command("revoke", "Revokes an app password") { address, name };
         command.SetExamples("app-password revoke ann@example.test phone");
         command.SetAction(async (arguments, cancellationToken) =>
         {

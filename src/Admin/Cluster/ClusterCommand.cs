@@ -4,7 +4,6 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Looks at a cluster and takes a node out of it, through any node that runs.</summary>
 internal static class ClusterCommand
 {
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
@@ -12,8 +11,8 @@ internal static class ClusterCommand
 
     private static Command Status(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "One JSON object" };
-        var command = new Command("status", "Shows who is there and who has what") { json };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var command = new Command("status", "Shows the nodes with their states, leases and shards") { json };
         command.SetExamples("cluster status");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -28,18 +27,18 @@ internal static class ClusterCommand
             terminal.Table(
                 ["Node", "State", "Shards", "Lease", "Address", "Version", "Wire", "Incarnation", "Link"],
                 [.. view.Nodes.Select(Cells)],
-                "No node is there.", "Incarnation", "Wire", "Version", "Address", "Lease");
+                "The cluster has no nodes.", "Incarnation", "Wire", "Version", "Address", "Lease");
             terminal.Line(string.Create(CultureInfo.InvariantCulture,
-                $"{view.Shards} shards, {view.Moving} moving, {view.Unowned} without a home; as {view.Node} sees it."));
+                $"{view.Shards} shards, {view.Moving} moving, {view.Unowned} without an owner; reported by {view.Node}."));
         });
         return command;
     }
 
     private static Command Drain(Terminal terminal, AdminTarget target)
     {
-        var node = new Argument<string>("node") { Description = "Its name, as the status shows it" };
+        var node = new Argument<string>("node") { Description = "The node's name, from 'cluster status'" };
         var command = new Command(
-            "drain", "Has a node hand its shards over, let its sessions finish, and end") { node };
+            "drain", "Tells a node to hand over its shards, finish its sessions and exit") { node };
         command.SetExamples("cluster drain mx2.example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -49,7 +48,7 @@ internal static class ClusterCommand
                 $"cluster/nodes/{AdminClient.Escape(name)}/drain", ClusterJson.Default.ClusterView, cancellationToken);
             var state = view.Nodes.FirstOrDefault(
                 other => other.Name.Equals(name, StringComparison.OrdinalIgnoreCase))?.State;
-            terminal.Line($"{name} is told to drain (now: {state ?? "gone"}). \"mailcluster cluster status\" shows it.");
+            terminal.Line($"{name} is told to drain (state: {state ?? "gone"}). Follow it with 'mailcluster cluster status'.");
         });
         return command;
     }

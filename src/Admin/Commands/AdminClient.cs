@@ -6,12 +6,12 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>The admin API seen from the command line: every refusal becomes one message and one exit code.</summary>
+/// <summary>The command line's client for the admin API. Every refusal becomes a message and an exit code.</summary>
 internal sealed class AdminClient : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>The slowest way that an upload may take, octets per second; below it the node counts as gone.</summary>
+    /// <summary>An upload that is slower than this many bytes per second times out.</summary>
     private const long UploadOctetsPerSecondMin = 128 * 1024;
 
     private readonly HttpClient _http;
@@ -57,7 +57,7 @@ internal sealed class AdminClient : IDisposable
         }
     }
 
-    /// <summary>Every page of a list.</summary>
+    /// <summary>Reads all pages of a list.</summary>
     public async Task<List<T>> ListAsync<T>(
         string path, JsonTypeInfo<Page<T>> type, CancellationToken cancellationToken)
     {
@@ -81,7 +81,7 @@ internal sealed class AdminClient : IDisposable
         return await ReadAsync(answer, type, cancellationToken);
     }
 
-    /// <summary>Asks for something to be done that has no answer.</summary>
+    /// <summary>Posts a request that has no response body.</summary>
     public async Task PostAsync(string path, CancellationToken cancellationToken)
     {
         using var answer =
@@ -110,8 +110,8 @@ internal sealed class AdminClient : IDisposable
         return await ReadAsync(answer, answerType, cancellationToken);
     }
 
-    /// <summary>Sends something large.</summary>
-    /// <param name="octets">Of the content, about.</param>
+    /// <summary>Posts a large body, with a timeout that grows with its size.</summary>
+    /// <param name="octets">The approximate size of the content.</param>
     public async Task<T> PostAsync<T>(
         string path, HttpContent content, long octets, JsonTypeInfo<T> type, CancellationToken cancellationToken)
     {
@@ -139,7 +139,7 @@ internal sealed class AdminClient : IDisposable
         catch (JsonException)
         {
             throw new CommandException(
-                ExitCode.NoNode, $"What answers at {answer.RequestMessage?.RequestUri} is not a MailCluster node.");
+                ExitCode.NoNode, $"The server at {answer.RequestMessage?.RequestUri} is not a MailCluster node.");
         }
     }
 
@@ -159,7 +159,7 @@ internal sealed class AdminClient : IDisposable
         {
             throw new CommandException(ExitCode.NoNode,
                 $"No node answers at {_http.BaseAddress}: {exception.Message}{Environment.NewLine}"
-                    + "Start one with \"mailcluster serve\" (or ./run.sh), or say where it is with --url.")
+                    + "Start one with \"mailcluster serve\" (or ./run.sh), or give its address with --url.")
             {
                 MayPass = true,
             };
@@ -184,8 +184,8 @@ internal sealed class AdminClient : IDisposable
             throw answer.StatusCode == HttpStatusCode.Unauthorized
                 ? new CommandException(ExitCode.NotAllowed,
                     _http.DefaultRequestHeaders.Authorization is null
-                        ? $"The node at {_http.BaseAddress} wants its admin token: --token-file names the file (admin.token in its data directory)."
-                        : $"The node at {_http.BaseAddress} does not take this admin token.")
+                        ? $"The node at {_http.BaseAddress} requires its admin token. Pass --token-file with the file admin.token from its data directory."
+                        : $"The node at {_http.BaseAddress} rejected this admin token.")
                 : new CommandException(ExitCode.Refused, said)
                 {
                     MayPass = answer.StatusCode
@@ -207,7 +207,7 @@ internal sealed class AdminClient : IDisposable
         }
         catch (JsonException)
         {
-            // Not from our API; the status has to do.
+            // The body is not a problem document, so only the status is reported.
         }
 
         return $"The node answered {(int)answer.StatusCode} {answer.ReasonPhrase}.";

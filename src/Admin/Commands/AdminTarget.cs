@@ -4,13 +4,15 @@ using System.Net.Sockets;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>How a command finds the node: what it was told, then the environment, then the configuration.</summary>
+/// <summary>
+/// Finds the node that a command talks to: from the options, then the environment, then the configuration.
+/// </summary>
 internal sealed class AdminTarget
 {
     public const string UrlVariable = "MAILCLUSTER_ADMIN_URL";
     public const string TokenVariable = "MAILCLUSTER_ADMIN_TOKEN";
 
-    /// <summary>Names the configuration of this machine's node; an installed program has it set.</summary>
+    /// <summary>Names the configuration file of the local node. The installed packages set it.</summary>
     public const string ConfigVariable = "MAILCLUSTER_CONFIG";
 
     private readonly Option<string?> _url = new("--url")
@@ -28,7 +30,7 @@ internal sealed class AdminTarget
 
     private readonly Option<string?> _config = new("--config")
     {
-        Description = $"The configuration that the node was started with. Default: {ConfigVariable}.",
+        Description = $"The configuration file that the node was started with. Default: {ConfigVariable}.",
         Recursive = true,
     };
 
@@ -39,7 +41,7 @@ internal sealed class AdminTarget
         command.Add(_config);
     }
 
-    /// <summary>What was said, then the environment; null: there is none, and the defaults hold.</summary>
+    /// <summary>Returns the given file, else the one in the environment. Null means the default settings.</summary>
     public static string? ConfigurationOf(string? given) => given is ""
         ? throw new CommandException(ExitCode.Usage, "--config needs a file name.")
         : given ?? EnvironmentText.Value(ConfigVariable);
@@ -63,7 +65,7 @@ internal sealed class AdminTarget
         return new AdminClient(address, Token(arguments.GetValue(_tokenFile), node, address));
     }
 
-    /// <summary>Of new passwords, as the configuration has it.</summary>
+    /// <summary>The configured SCRAM iteration count for new passwords.</summary>
     public int ScramIterations(ParseResult arguments) => Settings(arguments).ScramIterations;
 
     private NodeSettings Settings(ParseResult arguments) =>
@@ -89,7 +91,7 @@ internal sealed class AdminTarget
         }
         catch (Exception exception) when (exception is FileNotFoundException or DirectoryNotFoundException)
         {
-            // Without a node there is no token either: that is what has to be said then, so ask the node first.
+            // The default file is also missing when no node has ever run. Connect anyway, so that the error says so.
             return file is null ? null
                 : throw new CommandException(ExitCode.NotAllowed, $"There is no token file {path}.");
         }

@@ -2,12 +2,12 @@ using System.CommandLine;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>A question before something is gone; scripts are not asked.</summary>
+/// <summary>Asks for confirmation before a deletion. Scripts are not asked.</summary>
 internal sealed class Confirmation
 {
     private readonly Option<bool> _yes = new("--yes", "-y")
     {
-        Description = "Does not ask. Only a person at a terminal is asked at all.",
+        Description = "Skips the confirmation prompt, which appears only on a terminal",
     };
 
     public void AddTo(Command command) => command.Add(_yes);

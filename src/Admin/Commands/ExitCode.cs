@@ -1,8 +1,6 @@
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>
-/// What the program ends with: the numbers of BSD's sysexits.h, which service managers and scripts know.
-/// </summary>
+/// <summary>The program's exit codes, from BSD's sysexits.h.</summary>
 internal static class ExitCode
 {
     public const int Done = 0;
@@ -13,13 +11,13 @@ internal static class ExitCode
     /// <summary>EX_USAGE: the command line is wrong.</summary>
     public const int Usage = 64;
 
-    /// <summary>EX_NOINPUT: what is to be read is not there, or is not what it should be.</summary>
+    /// <summary>EX_NOINPUT: an input file is missing or invalid.</summary>
     public const int NoInput = 66;
 
     /// <summary>EX_UNAVAILABLE: no node answers.</summary>
     public const int NoNode = 69;
 
-    /// <summary>EX_SOFTWARE: a defect; standard error has all that is known of it.</summary>
+    /// <summary>EX_SOFTWARE: a bug. The details are on standard error.</summary>
     public const int Defect = 70;
 
     /// <summary>EX_OSERR: a port in use, a certificate or a data directory that cannot be used.</summary>
@@ -37,7 +35,7 @@ internal sealed class CommandException(int exitCode, string message) : Exception
 {
     public int Code { get; } = exitCode;
 
-    /// <summary>No node answers, or it cannot take the request now: later it may.</summary>
+    /// <summary>The failure is temporary: no node answers, or the node is busy. A retry may succeed.</summary>
     public bool MayPass { get; init; }
 
     /// <summary>The node answered 404.</summary>

@@ -4,7 +4,7 @@ using System.CommandLine.Invocation;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>The library's --help, then examples.</summary>
+/// <summary>Prints the standard --help text, followed by the command's examples.</summary>
 internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLineAction
 {
     public static void AddTo(RootCommand root)
@@ -15,7 +15,7 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
         }
     }
 
-    /// <summary>Who asks for help has not typed a whole command yet.</summary>
+    /// <summary>--help must work when required arguments are missing.</summary>
     public override bool ClearsParseErrors => true;
 
     public override int Invoke(ParseResult parseResult)

@@ -6,12 +6,12 @@ using Spectre.Console;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Where a command reads and writes: tables and colour for people, tab-separated lines for scripts.</summary>
+/// <summary>A command's input and output: tables on a terminal, tab-separated lines for scripts.</summary>
 internal sealed class Terminal
 {
     private readonly TextReader _input;
 
-    /// <param name="isInteractive">Both ends are a terminal.</param>
+    /// <param name="isInteractive">Standard input and standard output are both a terminal.</param>
     public Terminal(TextReader input, TextWriter output, TextWriter error, bool isInteractive)
     {
         _input = input;
@@ -26,7 +26,7 @@ internal sealed class Terminal
 
     public bool IsInteractive { get; }
 
-    /// <summary>Made when it is first asked for: a node that serves has no need of it.</summary>
+    /// <summary>Created on first use, because "serve" does not need it.</summary>
     public IAnsiConsole Ansi =>
         field ??= AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(Output) });
 
@@ -34,14 +34,15 @@ internal sealed class Terminal
         Console.In, Console.Out, Console.Error, !Console.IsOutputRedirected && !Console.IsInputRedirected);
 
     /// <summary>
-    /// U+FFFD stands where octets were no text in the expected encoding; nobody types it (RFC 4013 §2.3 forbids it).
+    /// True if the text has U+FFFD, which replaces bytes that could not be decoded. RFC 4013 §2.3 forbids it in names
+    /// and passwords.
     /// </summary>
     public static bool IsMisread(string text) => text.Contains('\uFFFD');
 
     public void Line(string text) => Output.WriteLine(text);
 
-    /// <summary>A table on a terminal; otherwise one line per row, tabs between, no heading.</summary>
-    /// <param name="spare">Columns that a narrow terminal does without, the first of them first.</param>
+    /// <summary>Draws a table on a terminal. Otherwise writes tab-separated rows without a heading.</summary>
+    /// <param name="spare">The columns to hide on a narrow terminal, in that order.</param>
     public void Table(
         IReadOnlyList<string> columns, IReadOnlyList<string[]> rows, string whenEmpty, params string[] spare)
     {
@@ -84,11 +85,11 @@ internal sealed class Terminal
         Output.WriteLine(Encoding.UTF8.GetString(text.WrittenSpan));
     }
 
-    /// <summary>Asks without showing what is typed; null where nobody can be asked.</summary>
+    /// <summary>Prompts without echo. Returns null if there is no terminal.</summary>
     public string? Secret(string prompt) =>
         IsInteractive ? Ansi.Prompt(new TextPrompt<string>(prompt) { AllowEmpty = true }.Secret()) : null;
 
-    /// <summary>Everything but yes is no.</summary>
+    /// <summary>Any answer other than "y" or "yes" means no.</summary>
     public bool Confirm(string question)
     {
         Output.Write($"{question} [y/N] ");
@@ -102,7 +103,8 @@ internal sealed class Terminal
     public string? ReadLine() => _input.ReadLine()?.TrimStart(EnvironmentText.ByteOrderMark);
 
     /// <summary>
-    /// Some cells are what strangers said: a control character would move the cursor, or begin a cell of its own.
+    /// Replaces control characters. Cells can hold text from remote clients, which could move the cursor or split a
+    /// row.
     /// </summary>
     private static string Visible(string cell) => cell.Any(char.IsControl)
         ? string.Concat(cell.Select(character => char.IsControl(character) ? '\uFFFD' : character))
@@ -133,10 +135,10 @@ internal sealed class Terminal
         if (shown.Count < columns.Count)
         {
             var hidden = columns.Where((_, column) => !shown.Contains(column));
-            Output.WriteLine($"Left out, as the terminal is narrow: {string.Join(", ", hidden)}. --json has all.");
+            Output.WriteLine($"Columns hidden to fit the terminal: {string.Join(", ", hidden)}. Use --json to see all.");
         }
 
-        // With its border and a space on each side.
+        // A column also needs its border and a space on each side.
         int WidthOf(int column) =>
             Math.Max(rows.Max(row => row[column].GetCellWidth()), columns[column].GetCellWidth()) + 3;
     }

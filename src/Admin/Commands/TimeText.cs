@@ -4,10 +4,10 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Times as an administrator writes them: a date, a time of UTC, or how long ago.</summary>
+/// <summary>Parses and formats times on the command line.</summary>
 internal static class TimeText
 {
-    public const string Forms = "30m, 2h or 7d ago, or 2026-12-18, or 2026-12-18T09:30 (UTC)";
+    public const string Forms = "30m, 2h or 7d ago, 2026-12-18, or 2026-12-18T09:30 (UTC)";
 
     private static readonly TimeSpan AgoMax = TimeSpan.FromDays(100 * 366);
 
@@ -39,7 +39,7 @@ internal static class TimeText
 
     public static string ForUrl(DateTimeOffset time) => time.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
 
-    /// <summary>An option that takes such a time.</summary>
+    /// <summary>Creates an option that takes a time in one of the <see cref="Forms"/>.</summary>
     public static Option<string?> Option(string name, string description)
     {
         var option = new Option<string?>(name) { Description = $"{description}: {Forms}" };
@@ -53,7 +53,7 @@ internal static class TimeText
         return option;
     }
 
-    /// <summary>Of such an option; null: it was not given.</summary>
+    /// <summary>Returns the value of a time option, or null if it was not given.</summary>
     public static DateTimeOffset? Value(ParseResult arguments, Option<string?> option) =>
         arguments.GetValue(option) is { } text && TryParse(text, TimeProvider.System.GetUtcNow(), out var time)
             ? time

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>A path of the admin API with what is asked; what is null is left out.</summary>
+/// <summary>Builds a path with a query string. Null values are omitted.</summary>
 internal sealed class UrlQuery(string path)
 {
     private readonly StringBuilder _text = new(path);
@@ -19,7 +19,7 @@ internal sealed class UrlQuery(string path)
         return this;
     }
 
-    /// <summary>A copy with one more.</summary>
+    /// <summary>Returns a copy with one more parameter.</summary>
     public UrlQuery With(string name, string? value) =>
         new UrlQuery(_text.ToString()) { _next = _next }.Add(name, value);
 

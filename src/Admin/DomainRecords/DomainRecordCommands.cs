@@ -4,7 +4,7 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>What a domain publishes in DNS, and the keys that sign its mail.</summary>
+/// <summary>"domain dns" and "domain key".</summary>
 internal static class DomainRecordCommands
 {
     public static void AddTo(AdminCommands commands) => commands.AddToGroup("domain", Records, Keys);
@@ -12,9 +12,9 @@ internal static class DomainRecordCommands
     private static Command Records(Terminal terminal, AdminTarget target)
     {
         var name = Name();
-        var json = new Option<bool>("--json") { Description = "One JSON object" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
         var command = new Command(
-            "dns", "Prints the records that a domain should publish, and says which are there and right") { name, json };
+            "dns", "Prints the DNS records that a domain should publish, and checks them") { name, json };
         command.SetExamples("domain dns example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -44,7 +44,7 @@ internal static class DomainRecordCommands
 
     private static Command Keys(Terminal terminal, AdminTarget target)
     {
-        var command = new Command("key", "Keys that sign mail of a domain (DKIM)");
+        var command = new Command("key", "Manages the DKIM keys of a domain");
         command.Add(List(terminal, target));
         command.Add(Add(terminal, target));
         command.Add(Remove(terminal, target));
@@ -54,8 +54,8 @@ internal static class DomainRecordCommands
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var name = Name();
-        var json = new Option<bool>("--json") { Description = "One JSON object" };
-        var command = new Command("list", "Lists them, newest first") { name, json };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var command = new Command("list", "Lists the DKIM keys of a domain, newest first") { name, json };
         command.SetExamples("domain key list example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -76,7 +76,7 @@ internal static class DomainRecordCommands
     private static Command Add(Terminal terminal, AdminTarget target)
     {
         var name = Name();
-        var command = new Command("add", "Makes new ones; they sign once 'domain dns' has found their records") { name };
+        var command = new Command("add", "Creates DKIM keys, which sign once 'domain dns' finds their records") { name };
         command.SetExamples("domain key add example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -90,8 +90,8 @@ internal static class DomainRecordCommands
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
         var name = Name();
-        var selector = new Argument<string>("selector") { Description = "As the list shows it" };
-        var command = new Command("remove", "Removes one; leave its record in DNS for some days") { name, selector };
+        var selector = new Argument<string>("selector") { Description = "The selector, from 'domain key list'" };
+        var command = new Command("remove", "Removes a DKIM key; keep its DNS record for a few days") { name, selector };
         command.SetExamples("domain key remove example.test rsa20260101-000000");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -105,7 +105,7 @@ internal static class DomainRecordCommands
     }
 
     private static void Print(Terminal terminal, SigningKeysView found) => terminal.Table(
-        ["Selector", "Algorithm", "Made", "Signs"],
+        ["Selector", "Algorithm", "Created", "Signs"],
         [
             .. found.Keys.Select(static key => new[]
             {
@@ -113,9 +113,9 @@ internal static class DomainRecordCommands
                 key.Signs ? "yes" : "not yet",
             }),
         ],
-        "There is none yet; 'mailcluster domain dns' makes the first ones.");
+        "The domain has no DKIM keys. 'mailcluster domain dns' creates the first ones.");
 
-    private static Argument<string> Name() => new("domain") { Description = "Its name, such as example.test" };
+    private static Argument<string> Name() => new("domain") { Description = "The domain, such as example.test" };
 
     private static string Path(string domain) => $"domains/{AdminClient.Escape(domain)}/keys";
 }

@@ -13,16 +13,16 @@ internal static class ForwardingCommand
         var address = Address();
         var targets = new Argument<string[]>("to")
         {
-            Description = "Who gets the user's mail", Arity = ArgumentArity.ZeroOrMore,
+            Description = "The addresses to forward to", Arity = ArgumentArity.ZeroOrMore,
         };
-        var keep = new Option<bool>("--keep") { Description = "The user's own mailbox gets it too" };
+        var keep = new Option<bool>("--keep") { Description = "Keeps a copy in the user's mailbox" };
         var replace = new Option<bool>("--replace")
         {
-            Description = "In the place of where it goes now; without it another target is refused",
+            Description = "Replaces the current targets. Required if the mail is already forwarded elsewhere",
         };
-        var off = new Option<bool>("--off") { Description = "Ends it" };
-        var json = new Option<bool>("--json") { Description = "One JSON object of what is set" };
-        var command = new Command("forward", "Forwards the mail of a user; without a target: shows where it goes")
+        var off = new Option<bool>("--off") { Description = "Stops forwarding" };
+        var json = new Option<bool>("--json") { Description = "Prints the current setting as a JSON object" };
+        var command = new Command("forward", "Sets or shows where a user's mail is forwarded")
         {
             address, targets, keep, replace, off, json,
         };
@@ -33,7 +33,7 @@ internal static class ForwardingCommand
             if (actions.Count(static isAsked => isAsked) > 1
                 || (!hasTargets && (result.GetValue(keep) || result.GetValue(replace))))
             {
-                result.AddError("Give targets with or without --keep and --replace, or --off, or --json.");
+                result.AddError("Use only one of: targets, --off, --json. --keep and --replace need targets.");
             }
         });
         command.SetExamples(
@@ -61,7 +61,7 @@ internal static class ForwardingCommand
         return command;
     }
 
-    private static Argument<string> Address() => new("address") { Description = "name@domain" };
+    private static Argument<string> Address() => new("address") { Description = "The user's address" };
 
     private static void Show(Terminal terminal, string user, ForwardingView forwarding, bool isJson)
     {
@@ -76,7 +76,7 @@ internal static class ForwardingCommand
                 + (forwarding.KeepsCopy ? " and into the user's own mailbox." : " only."));
         foreach (var warning in forwarding.Warnings ?? [])
         {
-            terminal.Error.WriteLine($"Warning: {warning}. Mail for it does not arrive.");
+            terminal.Error.WriteLine($"Warning: {warning}. Mail to this target will not be delivered.");
         }
     }
 }

@@ -16,7 +16,7 @@ internal static class AdminDocument
                 Title = "MailCluster node",
                 Version = "v1",
                 Description =
-                    "Domains, users, aliases, mailboxes, quotas and the queue of a running node, and its health. Failures are problem details (RFC 9457).",
+                    "Manages the domains, users, aliases, mailboxes, quotas and queue of a running node. Errors are problem details (RFC 9457).",
             };
             document.Servers = [];
             document.Components ??= new OpenApiComponents();
@@ -25,7 +25,7 @@ internal static class AdminDocument
             {
                 Type = SecuritySchemeType.Http,
                 Scheme = "bearer",
-                Description = "The content of the file that Http.AdminTokenFile names, made at first start (RFC 6750).",
+                Description = "The content of Http.AdminTokenFile, which the node creates at first start (RFC 6750).",
             };
             return Task.CompletedTask;
         });

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Primitives;
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>
-/// Adds the admin API and its OpenAPI document to the routes when one of them is first asked for. Most nodes of a pool
-/// are only ever asked for health and metrics, and ASP.NET Core builds every known route for the first request.
+/// Maps the admin API and its OpenAPI document at the first request for either. Most nodes only get health and metrics
+/// requests, and ASP.NET Core builds every mapped route at the first request.
 /// </summary>
 internal sealed class AdminRoutes(IEndpointRouteBuilder app) : EndpointDataSource, IEndpointRouteBuilder
 {
@@ -23,7 +23,7 @@ internal sealed class AdminRoutes(IEndpointRouteBuilder app) : EndpointDataSourc
         var routes = new AdminRoutes(app);
         ((IEndpointRouteBuilder)app).DataSources.Add(routes);
 
-        // Not on the thread of the request, which serves the sockets of mail clients as well.
+        // Mapping is slow, and the request's thread also serves the sockets of mail clients.
         var mapped = new Lazy<Task>(() => Task.Run(routes.Map));
         app.Use(async (context, next) =>
         {

@@ -5,7 +5,7 @@ using MailCluster.Storage;
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>
-/// The bearer token of the admin API (RFC 6750): a file of one line, made at first start, readable by its owner only.
+/// The bearer token of the admin API (RFC 6750). Its file has one line and is readable only by its owner.
 /// </summary>
 internal sealed class AdminToken
 {
@@ -15,8 +15,8 @@ internal sealed class AdminToken
 
     private AdminToken(string text) => _digest = SHA256.HashData(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Reads the file, or makes it with 32 random octets in hexadecimal.</summary>
-    /// <exception cref="IOException">The file can be neither read nor made, or is empty.</exception>
+    /// <summary>Reads the file. If it does not exist, first creates it with 32 random bytes in hexadecimal.</summary>
+    /// <exception cref="IOException">The file is empty, or cannot be read or created.</exception>
     public static AdminToken LoadOrMake(string file)
     {
         var full = Path.GetFullPath(file);
@@ -29,7 +29,7 @@ internal sealed class AdminToken
         return text.Length > 0 ? new AdminToken(text) : throw new IOException($"The admin token file {full} is empty.");
     }
 
-    /// <summary>In constant time, and of equal length whatever was given.</summary>
+    /// <summary>Compares hashes in constant time, so that timing reveals neither the token nor its length.</summary>
     public bool Matches(string given) =>
         CryptographicOperations.FixedTimeEquals(_digest, SHA256.HashData(Encoding.UTF8.GetBytes(given)));
 }

@@ -11,9 +11,9 @@ internal static class MailboxCommand
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
-        var address = new Argument<string>("address") { Description = "name@domain" };
-        var json = new Option<bool>("--json") { Description = "One JSON object" };
-        var command = new Command("show", "Shows how much is in a mailbox") { address, json };
+        var address = new Argument<string>("address") { Description = "The user's address" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var command = new Command("show", "Shows the number and size of the messages in a mailbox") { address, json };
         command.SetExamples("mailbox show ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {

@@ -4,7 +4,7 @@ namespace MailCluster.Frontend.Admin;
 
 internal static class GeneratedPassword
 {
-    /// <summary>Without characters that look alike; 20 of 56 are 116 bits.</summary>
+    /// <summary>Omits characters that look alike. 20 of these 56 characters give 116 bits.</summary>
     private const string Characters = "abcdefghijkmnpqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";
 
     private const int Length = 20;

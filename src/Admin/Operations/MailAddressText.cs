@@ -5,8 +5,8 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>
-/// Names as an administrator gives them. Narrower than SMTP: a local part of ours is a dot-atom (RFC 5321 §4.1.2, RFC
-/// 6531 §3.3), since a quoted one only makes trouble.
+/// Validates the domains and addresses that an administrator enters. The rules are stricter than SMTP's: a local part
+/// must be a dot-atom (RFC 5321 §4.1.2, RFC 6531 §3.3), not a quoted string.
 /// </summary>
 internal static class MailAddressText
 {
@@ -14,20 +14,20 @@ internal static class MailAddressText
     private const int LabelOctetsMax = 63;
     private const int LocalPartOctetsMax = 64;
 
-    /// <summary>Null when the name is a domain; otherwise what is wrong, for the administrator.</summary>
+    /// <summary>Says what is wrong with a domain name. Returns null if it is valid.</summary>
     public static string? DomainFault(string name)
     {
-        // DNS has the A-labels, whatever was typed.
+        // The length limits apply to the A-label form.
         var labels = DomainName.ToAscii(name).Split('.');
         if (name.Length == 0 || labels.Sum(static label => label.Length + 1) - 1 > DomainOctetsMax)
         {
-            return $"a domain has 1 to {DomainOctetsMax} octets (RFC 5321 §4.5.3.1.2)";
+            return $"a domain has 1 to {DomainOctetsMax} bytes (RFC 5321 §4.5.3.1.2)";
         }
 
         if (name.EndsWith('.') || labels.Any(static label => label.Length is 0 or > LabelOctetsMax
             || !Ascii.IsValid(label) || label.StartsWith('-') || label.EndsWith('-')))
         {
-            return $"each label of a domain has 1 to {LabelOctetsMax} octets and no hyphen at its ends (RFC 1035 §2.3.1)";
+            return $"each label of a domain has 1 to {LabelOctetsMax} bytes and no hyphen at its ends (RFC 1035 §2.3.1)";
         }
 
         foreach (var character in name)
@@ -46,19 +46,19 @@ internal static class MailAddressText
     {
         if (localPart.Length == 0 || Encoding.UTF8.GetByteCount(localPart) > LocalPartOctetsMax)
         {
-            return $"the part before the @ has 1 to {LocalPartOctetsMax} octets (RFC 5321 §4.5.3.1.1)";
+            return $"the part before the @ has 1 to {LocalPartOctetsMax} bytes (RFC 5321 §4.5.3.1.1)";
         }
 
         if (localPart[0] == '.' || localPart[^1] == '.' || localPart.Contains("..", StringComparison.Ordinal))
         {
-            return "dots stand between other characters only (RFC 5321 §4.1.2)";
+            return "the part before the @ cannot start or end with a dot, or have two in a row (RFC 5321 §4.1.2)";
         }
 
         foreach (var character in localPart)
         {
             if (!(char.IsAscii(character) ? IsAtomText(character) : IsVisible(character)))
             {
-                return $"'{(char.IsControl(character) ? '?' : character)}' cannot stand before the @ (RFC 5321 §4.1.2)";
+                return $"'{(char.IsControl(character) ? '?' : character)}' is not allowed before the @ (RFC 5321 §4.1.2)";
             }
         }
 
@@ -66,14 +66,14 @@ internal static class MailAddressText
     }
 
     /// <summary>
-    /// What is wrong with a new name that has an asterisk in it: taken by the letter it would match nothing else.
+    /// Refuses an asterisk in a new name, because it looks like a wildcard but would match only itself.
     /// </summary>
-    /// <param name="mayBeCatchAll">Of an alias or its target; a user is one name.</param>
+    /// <param name="mayBeCatchAll">Allows "*" alone, as in a catch-all alias or its target.</param>
     public static string? PatternFault(string localPart, bool mayBeCatchAll) =>
         !localPart.Contains('*') || (mayBeCatchAll && localPart == AliasRecord.CatchAll) ? null
-        : "* is no part of a name; an alias *@domain gets the mail of all names there that are no user or alias";
+        : "* is not allowed in a name, except in the catch-all alias *@domain";
 
-    /// <summary>False with what is wrong.</summary>
+    /// <summary>Splits and validates an address. On failure, the fault says what is wrong.</summary>
     public static bool TrySplit(string address, out string localPart, out string domain, out string fault)
     {
         var at = address.LastIndexOf('@');

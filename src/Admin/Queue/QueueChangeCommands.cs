@@ -4,13 +4,13 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Why a message waits, and holding, letting go and dropping it.</summary>
+/// <summary>"queue why", "hold", "release" and "remove".</summary>
 internal static class QueueChangeCommands
 {
     public static Command Why(Terminal terminal, AdminTarget target)
     {
         var id = Id();
-        var command = new Command("why", "Says why one of them is still here") { id };
+        var command = new Command("why", "Explains why a message is still queued") { id };
         command.SetExamples("queue why 42");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -26,7 +26,7 @@ internal static class QueueChangeCommands
     public static Command Hold(Terminal terminal, AdminTarget target)
     {
         var id = Id();
-        var command = new Command("hold", "Keeps one that is for another host from being sent") { id };
+        var command = new Command("hold", "Holds an outbound message until it is released") { id };
         command.SetExamples("queue hold 42");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -42,7 +42,7 @@ internal static class QueueChangeCommands
     public static Command Release(Terminal terminal, AdminTarget target)
     {
         var which = new HeldOptions();
-        var command = new Command("release", "Lets go what is held");
+        var command = new Command("release", "Releases held messages for delivery");
         which.AddTo(command);
         command.SetExamples("queue release 42", "queue release --user ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
@@ -60,16 +60,16 @@ internal static class QueueChangeCommands
         var which = new HeldOptions();
         var isReturned = new Option<bool>("--return")
         {
-            Description = "Tells the sender that nobody tries any more; without it he hears nothing",
+            Description = "Sends a bounce to the sender. By default the sender is not notified",
         };
         var confirmation = new Confirmation();
-        var command = new Command("remove", "Drops one of them, or what is held") { isReturned };
+        var command = new Command("remove", "Deletes a queued message, or held messages") { isReturned };
         which.AddTo(command);
         confirmation.AddTo(command);
         command.SetExamples("queue remove 42 --return", "queue remove --user ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
-            confirmation.Require(arguments, terminal, "Nobody will get these messages. Remove them?");
+            confirmation.Require(arguments, terminal, "These messages will never be delivered. Remove them?");
             using var client = target.Connect(arguments);
             var done = await client.PostAsync(
                 which.Path(arguments, "remove", arguments.GetValue(isReturned) ? "return=true" : null),
@@ -79,18 +79,18 @@ internal static class QueueChangeCommands
         return command;
     }
 
-    private static Argument<string> Id() => new("id") { Description = "As the list shows it" };
+    private static Argument<string> Id() => new("id") { Description = "The queue id, from 'queue list'" };
 
     private static string Count(QueueChangeView done, string what) => done.Changed == 1
         ? $"1 queued message was {what}."
         : string.Create(CultureInfo.InvariantCulture, $"{done.Changed} queued messages were {what}.");
 
-    /// <summary>One by its id, or those of a user or of everybody that are held.</summary>
+    /// <summary>Selects one message by its id, the held messages of one user, or all held messages.</summary>
     private sealed class HeldOptions
     {
         private readonly Argument<string?> _id = QueueCommand.OptionalId();
-        private readonly Option<string?> _user = new("--user") { Description = "All that are held of this sender" };
-        private readonly Option<bool> _all = new("--all") { Description = "All that are held" };
+        private readonly Option<string?> _user = new("--user") { Description = "Selects this user's held messages" };
+        private readonly Option<bool> _all = new("--all") { Description = "Selects all held messages" };
 
         public void AddTo(Command command)
         {

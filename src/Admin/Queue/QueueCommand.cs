@@ -11,13 +11,13 @@ internal static class QueueCommand
         "queue", "Manages messages that wait for local or remote delivery", List, Show, Retry,
         QueueChangeCommands.Why, QueueChangeCommands.Hold, QueueChangeCommands.Release, QueueChangeCommands.Remove);
 
-    /// <summary>The id of a command that can also be for all rows.</summary>
+    /// <summary>The id argument of a command that also has --all.</summary>
     public static Argument<string?> OptionalId()
     {
-        var id = new Argument<string?>("id") { Description = "As the list shows it", Arity = ArgumentArity.ZeroOrOne };
+        var id = new Argument<string?>("id") { Description = "The queue id, from 'queue list'", Arity = ArgumentArity.ZeroOrOne };
         id.Validators.Add(static result =>
         {
-            // A URL drops such a step, and what is left is the route for all rows.
+            // A URL drops these path segments, which would leave the route that changes all messages.
             if (result.Tokens is [{ Value: "" or "." or ".." }])
             {
                 result.AddError("An id is a number.");
@@ -28,24 +28,24 @@ internal static class QueueCommand
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var mailbox = new Option<string?>("--mailbox") { Description = "Only for the mailbox of this user" };
+        var mailbox = new Option<string?>("--mailbox") { Description = "Lists only messages for this user's mailbox" };
         var recipient =
-            new Option<string?>("--recipient") { Description = "Only for this address, which may be an alias" };
-        var domain = new Option<string?>("--domain") { Description = "Only for addresses of this domain" };
-        var held = new Option<bool>("--held") { Description = "Only what is held" };
-        var user = new Option<string?>("--user") { Description = "Only what this user has sent" };
-        var limit = new Option<int?>("--limit") { Description = "At most so many rows; without it: all" };
+            new Option<string?>("--recipient") { Description = "Lists only messages sent to this address or alias" };
+        var domain = new Option<string?>("--domain") { Description = "Lists only messages sent to this domain" };
+        var held = new Option<bool>("--held") { Description = "Lists only held messages" };
+        var user = new Option<string?>("--user") { Description = "Lists only messages sent by this user" };
+        var limit = new Option<int?>("--limit") { Description = "Lists at most this many entries. Default: all" };
         limit.Validators.Add(result =>
         {
             if (result.Tokens is [var token] && long.TryParse(token.Value, out var rows) && rows < 1)
             {
-                result.AddError("--limit takes a number from 1 on.");
+                result.AddError("--limit must be at least 1.");
             }
         });
-        var after = new Option<string?>("--after") { Description = "Goes on behind the row with this id" };
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
+        var after = new Option<string?>("--after") { Description = "Lists entries after this queue id" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
         var command =
-            new Command("list", "Lists them, oldest first")
+            new Command("list", "Lists queued messages, oldest first")
             {
                 mailbox, recipient, domain, held, user, limit, after, json,
             };
@@ -70,16 +70,16 @@ internal static class QueueCommand
             terminal.Table(
                 ["Id", "Message", "Sender", "Recipient", "Octets", "Queued", "Attempts", "Next attempt", "Last error"],
                 [.. rows.Select(Cells)],
-                "Nothing waits.", "Message", "Attempts", "Octets", "Sender", "Queued", "Last error");
+                "No queued message matches.", "Message", "Attempts", "Octets", "Sender", "Queued", "Last error");
         });
         return command;
     }
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
-        var id = new Argument<string>("id") { Description = "As the list shows it" };
-        var json = new Option<bool>("--json") { Description = "One JSON object" };
-        var command = new Command("show", "Shows one of them") { id, json };
+        var id = new Argument<string>("id") { Description = "The queue id, from 'queue list'" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var command = new Command("show", "Shows a queued message") { id, json };
         command.SetExamples("queue show 42");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -112,9 +112,9 @@ internal static class QueueCommand
     private static Command Retry(Terminal terminal, AdminTarget target)
     {
         var id = OptionalId();
-        var all = new Option<bool>("--all") { Description = "All of them, those that were given up too" };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Says how many, does nothing" };
-        var command = new Command("retry", "Tries to deliver now") { id, all, dryRun };
+        var all = new Option<bool>("--all") { Description = "Retries every message that is not held" };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Counts the messages and changes nothing" };
+        var command = new Command("retry", "Retries delivery now, also for messages that were given up") { id, all, dryRun };
         command.Validators.Add(result =>
         {
             if (result.GetValue(id) is null != result.GetValue(all))

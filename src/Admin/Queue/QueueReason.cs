@@ -4,64 +4,64 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>Why a message is still here, for people.</summary>
+/// <summary>Explains to an administrator why a message is still queued.</summary>
 internal static class QueueReason
 {
-    /// <param name="trouble">What it waits for at its domain; null: nothing.</param>
-    /// <param name="isOn">Mail is sent to other hosts.</param>
+    /// <param name="trouble">The failure to reach the recipient's domain, or null if there is none.</param>
+    /// <param name="isOn">Outbound delivery is enabled.</param>
     public static string Of(SpoolRow row, DomainTrouble? trouble, bool isOn, DateTimeOffset now)
     {
         if (row.Remote is not { } remote)
         {
             return row.LastError is { } error
-                ? $"It is not in its mailbox yet: {error}. {Attempts(row, now)}"
-                : "It is on its way into its mailbox.";
+                ? $"Delivery to the mailbox failed: {error}. {Attempts(row, now)}"
+                : "It is being delivered to its mailbox.";
         }
 
         if (remote.IsHeld && row.Traits.HasFlag(MessageTraits.Junk))
         {
             return "It is held as junk: a filter has quarantined it, or it fails the DMARC policy of its author. "
-                + "'mailcluster queue release' lets it go, 'mailcluster queue remove' drops it.";
+                + "'mailcluster queue release' releases it, 'mailcluster queue remove' deletes it.";
         }
 
         if ((remote.Marks & SpoolMarks.HeldByOperator) != 0)
         {
-            return "An operator holds it. 'mailcluster queue release' lets it go.";
+            return "It was put on hold by an administrator. 'mailcluster queue release' releases it.";
         }
 
         if ((remote.Marks & SpoolMarks.HeldByLimit) != 0)
         {
-            return $"It is held, since {row.Envelope.AuthenticatedUser} has sent to more recipients than one user may "
-                + "(Outbound.MaxRecipientsPerUserAndHour, …AndDay). 'mailcluster queue release' lets it go, "
-                + "'mailcluster queue remove' drops it.";
+            return $"It is held because {row.Envelope.AuthenticatedUser} has exceeded the sending limit "
+                + "(Outbound.MaxRecipientsPerUserAndHour, …AndDay). 'mailcluster queue release' releases it, "
+                + "'mailcluster queue remove' deletes it.";
         }
 
         if (!isOn)
         {
-            return "Mail is not sent to other hosts: Outbound.Enabled is false.";
+            return "Outbound delivery is off: Outbound.Enabled is false.";
         }
 
         if (remote.HasFailed)
         {
-            return $"It has failed ({row.LastError}). Its report waits briefly for the message's other recipients.";
+            return $"It has failed ({row.LastError}). The bounce waits briefly for the results of the other recipients.";
         }
 
         if (trouble is not null)
         {
             var next = QueueTroubles.Apply(row, trouble).NextAttempt!.Value;
             var host = trouble.Host.Length > 0 ? $"{trouble.Host} was tried last: " : "";
-            return $"No host of {trouble.Domain} takes mail since {Time(trouble.Since)} ({Count(trouble.Failures)}). "
+            return $"No server of {trouble.Domain} has accepted mail since {Time(trouble.Since)} ({Count(trouble.Failures)}). "
                 + $"{host}{trouble.Answer}. Next attempt {In(next, now)}.";
         }
 
         return row.LastError is { } last
             ? $"{last}. {Attempts(row, now)}"
-            : $"It is its turn soon: nothing has been said by a host for {remote.Queue.Domain} yet.";
+            : $"It is waiting for its first delivery attempt to {remote.Queue.Domain}.";
     }
 
     private static string Attempts(SpoolRow row, DateTimeOffset now) => row.NextAttempt is { } next
-        ? $"{Count(row.Attempts)} until now, next attempt {In(next, now)}."
-        : $"{Count(row.Attempts)}; nobody tries any more. 'mailcluster queue retry' does.";
+        ? $"{Count(row.Attempts)} so far, next attempt {In(next, now)}."
+        : $"{Count(row.Attempts)}; delivery was given up. 'mailcluster queue retry' tries again.";
 
     private static string Count(int attempts) =>
         attempts == 1 ? "1 attempt" : string.Create(CultureInfo.InvariantCulture, $"{attempts} attempts");

@@ -3,10 +3,14 @@ using MailCluster.Remote;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>What happens to the mail of an unreachable domain is noted once for the domain, not in its rows.</summary>
+/// <summary>
+/// Adds domain failures to queue entries. A failure to reach a domain is stored once, not in each of its entries.
+/// </summary>
 internal sealed class QueueTroubles(IOutboundStore store, IRouteFinder routes)
 {
-    /// <summary>The trouble that each row waits for, by the row's id; rows that wait for none are left out.</summary>
+    /// <summary>
+    /// Returns the domain failure that delays each row, by row id. Rows that are not delayed are omitted.
+    /// </summary>
     public async Task<Dictionary<long, DomainTrouble>> FindAsync(
         IEnumerable<SpoolRow> rows, CancellationToken cancellationToken)
     {
@@ -25,7 +29,7 @@ internal sealed class QueueTroubles(IOutboundStore store, IRouteFinder routes)
         return found;
     }
 
-    /// <summary>The row as it would be if the attempts at its domain were noted in it.</summary>
+    /// <summary>Returns the row with its domain's attempts, next attempt and last error merged in.</summary>
     public static SpoolRow Apply(SpoolRow row, DomainTrouble? trouble) => trouble is null ? row : row with
     {
         Attempts = row.Attempts + trouble.Failures,

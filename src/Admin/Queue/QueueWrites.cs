@@ -7,13 +7,13 @@ using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>What an operator does to waiting messages, and who hears of it.</summary>
+/// <summary>Commits an administrator's changes to the queue and notifies the actors that deliver the mail.</summary>
 internal sealed class QueueWrites(
     ICommitter committer, Spool delivery, OutboundMail outbound, SenderReports reports, TimeProvider time)
 {
     private static readonly RemoteReply Removed = new(0, "5.7.1", "An operator has removed the message from the queue");
 
-    /// <exception cref="StoreUnavailableException">It could not be written (503).</exception>
+    /// <exception cref="StoreUnavailableException">The change could not be committed.</exception>
     public async Task MakeDueAsync(ImmutableArray<SpoolRow> rows)
     {
         var now = time.GetUtcNow();
@@ -40,7 +40,7 @@ internal sealed class QueueWrites(
         [
             .. rows.Select(row => Due(row, now) with
             {
-                // The report of a failed row is made from its last error.
+                // The bounce for a failed row quotes its last error, so that error is kept.
                 LastError = row.Remote is { HasFailed: true } ? row.LastError : null,
             }),
             .. rows.Select(static row => new StoreOperation.MarkSpooled(
@@ -49,7 +49,7 @@ internal sealed class QueueWrites(
         Wake(rows);
     }
 
-    /// <param name="isReturned">Senders are told that nobody tries any more.</param>
+    /// <param name="isReturned">Sends a bounce to each sender.</param>
     /// <inheritdoc cref="MakeDueAsync"/>
     public async Task RemoveAsync(ImmutableArray<SpoolRow> rows, bool isReturned)
     {
@@ -69,7 +69,9 @@ internal sealed class QueueWrites(
     private static StoreOperation.DeferSpooled Due(SpoolRow row, DateTimeOffset now) =>
         new(row.Id, row.Attempts, now, row.LastError);
 
-    /// <summary>The home of a domain may have these rows in memory, unless they were held already.</summary>
+    /// <summary>
+    /// Tells the node that owns each domain to drop the rows from memory. Held rows are not in memory.
+    /// </summary>
     private void Withdraw(IEnumerable<SpoolRow> rows)
     {
         foreach (var queue in rows.Where(static row => row.Remote is { IsHeld: false })
@@ -100,7 +102,7 @@ internal sealed class QueueWrites(
         var outcome = await unit.Completion;
         if (outcome != CommitOutcome.Committed)
         {
-            throw new StoreUnavailableException($"The store does not take writes now: {outcome}.");
+            throw new StoreUnavailableException($"The store is not accepting writes: {outcome}.");
         }
     }
 }

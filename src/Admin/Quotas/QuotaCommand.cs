@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Commands;
 
 internal static class QuotaCommand
 {
-    private const string Values = "none, or inherit (from the domain, its tenant, the configuration)";
+    private const string Values = "none, or inherit (from the domain, the tenant or the configuration)";
 
     private static readonly Argument<string?> Name = new("name")
     {
@@ -15,14 +15,14 @@ internal static class QuotaCommand
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private static readonly Option<string?> Tenant = new("--tenant") { Description = "Of this customer instead" };
+    private static readonly Option<string?> Tenant = new("--tenant") { Description = "Selects a tenant, not a mailbox" };
 
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "quota", "Manages storage quotas and retention times", Show, Set);
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "One JSON object" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
         var command = new Command("show", "Shows the limits in force and where each comes from")
         {
             Name, Tenant, json,
@@ -52,10 +52,10 @@ internal static class QuotaCommand
 
     private static Command Set(Terminal terminal, AdminTarget target)
     {
-        var storage = new Option<string?>("--storage") { Description = $"Octets (500M, 10G), {Values}" };
-        var warning = new Option<string?>("--warning") { Description = $"Percent of the storage, {Values}" };
-        var retention = new Option<string?>("--retention") { Description = $"Days that messages are kept, {Values}" };
-        var command = new Command("set", "Sets limits; what is not named stays")
+        var storage = new Option<string?>("--storage") { Description = $"{LimitText.SizeForms}, {Values}" };
+        var warning = new Option<string?>("--warning") { Description = $"Warns at this percentage; {Values}" };
+        var retention = new Option<string?>("--retention") { Description = $"Keeps mail this long (30, 30d, 4w, 1y); {Values}" };
+        var command = new Command("set", "Sets the given limits and leaves the others unchanged")
         {
             Name, Tenant, storage, warning, retention,
         };

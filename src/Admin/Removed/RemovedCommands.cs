@@ -4,7 +4,7 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>What brings removed messages and users back, under "mailbox" and "user".</summary>
+/// <summary>The "removed" and "restore" subcommands of "mailbox" and "user".</summary>
 internal static class RemovedCommands
 {
     public static void AddTo(AdminCommands commands)
@@ -16,8 +16,8 @@ internal static class RemovedCommands
     private static Command ListMessages(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
-        var command = new Command("removed", "Lists removed messages that can be brought back") { address, json };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var command = new Command("removed", "Lists removed messages that can be restored") { address, json };
         command.SetExamples("mailbox removed ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -37,7 +37,7 @@ internal static class RemovedCommands
                     row.Message, row.Octets.ToString("N0", CultureInfo.InvariantCulture),
                     TimeText.Write(row.Received), TimeText.Write(row.Removed),
                 })],
-                "No removed message is left.");
+                "There are no removed messages to restore.");
         });
         return command;
     }
@@ -47,12 +47,12 @@ internal static class RemovedCommands
         var address = Address();
         var messages = new Argument<string[]>("message")
         {
-            Description = "The id that the 250, Received: or \"mailbox removed\" names. Default: all",
+            Description = "The message ids, from 'mailbox removed' or the 250 reply. Default: all",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        var since = TimeText.Option("--since", "Only those removed since then");
+        var since = TimeText.Option("--since", "Restores only messages removed since this time");
         var command = new Command(
-            "restore", "Brings removed messages back; mail programs see them as new, and they count against the quota")
+            "restore", "Restores removed messages; mail clients download them again, and they count against the quota")
         {
             address, messages, since,
         };
@@ -75,7 +75,7 @@ internal static class RemovedCommands
     private static Command RestoreUser(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var command = new Command("restore", "Brings a removed user back, with password and mailbox") { address };
+        var command = new Command("restore", "Restores a removed user with the password and the mailbox") { address };
         command.SetExamples("user restore ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -89,9 +89,9 @@ internal static class RemovedCommands
 
     private static Command ListUsers(Terminal terminal, AdminTarget target)
     {
-        var domain = new Argument<string>("domain");
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
-        var command = new Command("removed", "Lists removed users who can be brought back") { domain, json };
+        var domain = new Argument<string>("domain") { Description = "The domain, such as example.test" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var command = new Command("removed", "Lists removed users who can be restored") { domain, json };
         command.SetExamples("user removed example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -106,10 +106,10 @@ internal static class RemovedCommands
 
             terminal.Table(
                 ["User", "Removed"], [.. users.Select(row => new[] { row.Address, TimeText.Write(row.Removed) })],
-                "No removed user is left.");
+                "There are no removed users to restore.");
         });
         return command;
     }
 
-    private static Argument<string> Address() => new("address") { Description = "name@domain" };
+    private static Argument<string> Address() => new("address") { Description = "The user's address" };
 }

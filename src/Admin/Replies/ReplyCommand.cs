@@ -13,16 +13,16 @@ internal static class ReplyCommand
     private static Command Reply(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var text = new Option<string?>("--text") { Description = "What senders are answered" };
+        var text = new Option<string?>("--text") { Description = "The text of the reply" };
         var subject = new Option<string?>("--subject")
         {
-            Description = "Default: \"Automatic reply\" and the subject of what is answered",
+            Description = "The subject of the reply. Default: \"Automatic reply\" followed by the original subject",
         };
-        var from = Date("--from", "When it begins; default: at once");
-        var until = Date("--until", "From when on there is none any more; default: until --off");
-        var off = new Option<bool>("--off") { Description = "Ends it" };
-        var json = new Option<bool>("--json") { Description = "One JSON object of what is set" };
-        var command = new Command("reply", "Has mail for a user who is away answered; without an option: shows the reply")
+        var from = Date("--from", "When replies start (default: now)");
+        var until = Date("--until", "When replies stop; a date means the start of that day (default: never)");
+        var off = new Option<bool>("--off") { Description = "Turns the reply off" };
+        var json = new Option<bool>("--json") { Description = "Prints the current setting as a JSON object" };
+        var command = new Command("reply", "Sets or shows a user's out-of-office reply")
         {
             address, text, subject, from, until, off, json,
         };
@@ -33,7 +33,7 @@ internal static class ReplyCommand
             var actions = new[] { result.GetResult(text) is not null, result.GetValue(off), result.GetValue(json) };
             if (actions.Count(static isAsked => isAsked) > 1 || (isTextNeeded && !actions[0]))
             {
-                result.AddError("Give --text with or without --subject, --from and --until, or --off, or --json.");
+                result.AddError("Use only one of --text, --off and --json. --subject, --from and --until need --text.");
             }
         });
         command.SetExamples(
@@ -47,7 +47,7 @@ internal static class ReplyCommand
             if (arguments.GetValue(off))
             {
                 await client.DeleteAsync(path, cancellationToken);
-                terminal.Line($"Mail for {user} is not answered any more.");
+                terminal.Line($"The automatic reply of {user} was turned off.");
             }
             else if (arguments.GetValue(text) is { } wanted)
             {
@@ -65,7 +65,7 @@ internal static class ReplyCommand
         return command;
     }
 
-    private static Argument<string> Address() => new("address") { Description = "name@domain" };
+    private static Argument<string> Address() => new("address") { Description = "The user's address" };
 
     private static void Show(Terminal terminal, string user, ReplyView reply, bool isJson)
     {
@@ -77,7 +77,7 @@ internal static class ReplyCommand
 
         if (reply.Text.Length == 0)
         {
-            terminal.Line($"Mail for {user} is not answered.");
+            terminal.Line($"{user} has no automatic reply.");
             return;
         }
 

@@ -7,28 +7,28 @@ namespace MailCluster.Frontend.Commands;
 
 internal static class TenantCommand
 {
-    private static readonly Argument<string> Name = new("name") { Description = "Of the customer" };
+    private static readonly Argument<string> Name = new("name") { Description = "The tenant's name" };
 
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "tenant", "Manages tenants, the customers who own domains", Add, List, Show, Set, Suspend, Resume, Remove);
 
     private static Option<string?> TotalStorage() => new("--total-storage")
     {
-        Description = "What all its mailboxes may hold together: octets (500M, 10G), or none. "
-            + "For each mailbox: \"mailcluster quota set --tenant\"",
+        Description = $"Limits the storage of all mailboxes together. {LimitText.SizeForms}, or none. "
+            + "To limit each mailbox, use 'quota set --tenant'",
     };
 
     private static Option<string?> MaxUsers() => new("--max-users")
     {
-        Description = "How many users it may have, or none. The postmaster of a domain does not count",
+        Description = "Limits the number of users, not counting each domain's postmaster. A number, or none",
     };
 
     private static Option<string?> Dmarc()
     {
         var option = new Option<string?>("--dmarc")
         {
-            Description = "Of messages that DMARC says to quarantine or reject: none only marks them, junk delivers them "
-                + "as junk, refuse refuses what is to be rejected. For bindings with SenderChecks \"Policy\"",
+            Description = "Sets what happens to mail that fails DMARC: none only adds a header, junk delivers it as "
+                + "junk, refuse also honours p=reject. Applies to listeners with SenderChecks \"Policy\"",
         };
         option.AcceptOnlyFromAmong("none", "junk", "refuse");
         return option;
@@ -38,21 +38,20 @@ internal static class TenantCommand
     {
         var option = new Option<string?>("--search-index")
         {
-            Description = "Whether IMAP searches in the texts of its messages are made quick by a filter of their words, "
-                + "which is kept with them: on or off. Off removes what is there",
+            Description = "Keeps a full-text index that speeds up IMAP searches. Turning it off deletes the index",
         };
         option.AcceptOnlyFromAmong("on", "off");
         return option;
     }
 
-    /// <summary>Null: it was not named.</summary>
+    /// <summary>Returns null if the option was not given.</summary>
     private static bool? IsOn(string? word) => word is null ? null : word == "on";
 
     private static Command Add(Terminal terminal, AdminTarget target)
     {
         var (storage, users, dmarc, index) = (TotalStorage(), MaxUsers(), Dmarc(), SearchIndex());
         var command = new Command(
-            "add", "Adds a customer.")
+            "add", "Adds a tenant; add its domains with 'domain add DOMAIN --tenant NAME'")
         {
             Name, storage, users, dmarc, index,
         };
@@ -74,8 +73,8 @@ internal static class TenantCommand
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
-        var command = new Command("list", "Lists the customers") { json };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var command = new Command("list", "Lists the tenants") { json };
         command.SetExamples("tenant list");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -88,7 +87,7 @@ internal static class TenantCommand
             }
 
             terminal.Table(
-                ["Tenant", "State", "Domains", "Total storage", "Users at most", "DMARC"],
+                ["Tenant", "State", "Domains", "Total storage", "User limit", "DMARC"],
                 [.. tenants.Select(row => new[]
                 {
                     row.Name, State(row), row.Domains.ToString(CultureInfo.InvariantCulture), Storage(row), Users(row),
@@ -101,8 +100,8 @@ internal static class TenantCommand
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "One JSON object" };
-        var command = new Command("show", "Shows a customer, its limits and what its domains use") { Name, json };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var command = new Command("show", "Shows a tenant with its limits, usage and domains") { Name, json };
         command.SetExamples("tenant show 'Example Ltd'");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -135,7 +134,7 @@ internal static class TenantCommand
     private static Command Set(Terminal terminal, AdminTarget target)
     {
         var (storage, users, dmarc, index) = (TotalStorage(), MaxUsers(), Dmarc(), SearchIndex());
-        var command = new Command("set", "Sets what a customer may have and wants; what is not named stays")
+        var command = new Command("set", "Changes the given settings of a tenant and leaves the others unchanged")
         {
             Name, storage, users, dmarc, index,
         };
@@ -159,7 +158,7 @@ internal static class TenantCommand
                     null, arguments.GetValue(storage), arguments.GetValue(users), arguments.GetValue(dmarc),
                     IsOn(arguments.GetValue(index))),
                 TenantJson.Default.TenantChange, cancellationToken);
-            terminal.Line($"The terms of {name} were set.");
+            terminal.Line($"The settings of {name} were changed.");
         });
         return command;
     }
@@ -191,7 +190,7 @@ internal static class TenantCommand
 
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
-        var command = new Command("remove", "Removes a customer that has no domain any more") { Name };
+        var command = new Command("remove", "Removes a tenant that has no domains") { Name };
         command.SetExamples("tenant remove 'Example Ltd'");
         command.SetAction(async (arguments, cancellationToken) =>
         {

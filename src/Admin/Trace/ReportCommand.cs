@@ -9,8 +9,8 @@ internal static class ReportCommand
 {
     public static Command Make(Terminal terminal, AdminTarget target)
     {
-        var daily = new Option<bool>("--daily") { Description = "Of one day: the only report so far, and the default" };
-        var day = new Option<string?>("--day") { Description = "Such as 2026-12-18 (UTC). Default: the last 24 hours" };
+        var daily = new Option<bool>("--daily") { Description = "Selects the daily report, which is the default" };
+        var day = new Option<string?>("--day") { Description = "A date such as 2026-12-18 (UTC). Default: last 24 hours" };
         day.Validators.Add(result =>
         {
             if (result.Tokens is [var token] && !IsDay(token.Value))
@@ -18,9 +18,9 @@ internal static class ReportCommand
                 result.AddError($"--day takes a date such as 2026-12-18, not \"{token.Value}\".");
             }
         });
-        var json = new Option<bool>("--json") { Description = "One JSON object" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
         var command = new Command(
-            "report", "A day in numbers: mail, refusals by reason, senders and users.")
+            "report", "Summarizes one day: mail counts and the most frequent refusals, senders and recipients")
         {
             daily, day, json,
         };
@@ -45,7 +45,7 @@ internal static class ReportCommand
     private static void Show(Terminal terminal, ReportView report)
     {
         terminal.Line($"{TimeText.Write(report.Since)} to {TimeText.Write(report.Until)} UTC"
-            + (report.IsPartial ? ", of which the newest events were counted" : ""));
+            + (report.IsPartial ? " (incomplete: only the newest events were counted)" : ""));
         terminal.Table(["Event", "Count"], [
             ["Delivered", $"{Number(report.Delivered)} ({StorageText.Size(report.DeliveredOctets)})"],
             ["Waiting", Number(report.Waiting)],

@@ -18,28 +18,28 @@ internal static class TraceCommand
 
     private static Command Make(Terminal terminal, AdminTarget target)
     {
-        var id = new Option<string?>("--id") { Description = "One message: what the 250 and Received: named" };
+        var id = new Option<string?>("--id") { Description = "Finds a message by the id in its 250 reply" };
         var messageId = new Option<string?>("--message-id")
         {
             Description = "Finds accepted messages by their Message-ID header, with or without angle brackets",
         };
         var address = new Option<string?>("--address")
         {
-            Description = "Of a sender, recipient or user; a domain: all of it",
+            Description = "Finds events of this sender, recipient or user, or of a whole domain",
         };
-        var tenant = new Option<string?>("--tenant") { Description = "To or from the domains of this customer" };
-        var reason = new Option<string?>("--reason") { Description = "A part of it, such as 5.1.1 or unknown" };
+        var tenant = new Option<string?>("--tenant") { Description = "Finds mail to or from this tenant's domains" };
+        var reason = new Option<string?>("--reason") { Description = "Finds events whose reason has this text" };
         var kind = new Option<string?>("--event")
         {
-            Description = "delivered, waiting, refused, fetched, removed, login-failed or erased",
+            Description = $"Finds one kind of event: {TraceRequest.Events}",
         };
-        var since = TimeText.Option("--since", "From then on");
-        var until = TimeText.Option("--until", "Before then");
+        var since = TimeText.Option("--since", "Starts at this time");
+        var until = TimeText.Option("--until", "Stops before this time");
         var limit = Limit();
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
-        var csv = new Option<bool>("--csv") { Description = "Comma-separated values with a heading" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var csv = new Option<bool>("--csv") { Description = "Prints CSV with a header row" };
         var command = new Command(
-            "trace", "Says what became of a message or a login, on all nodes")
+            "trace", "Shows what happened to messages and logins, on all nodes")
         {
             id, messageId, address, tenant, since, until, reason, kind, limit, json, csv,
         };
@@ -65,7 +65,7 @@ internal static class TraceCommand
             if (isMore)
             {
                 await terminal.Error.WriteLineAsync(
-                    "There are older ones: narrow the question (--since, --address, --reason), or raise --limit.");
+                    "There are older events. Narrow the search (--since, --address, --reason), or raise --limit.");
             }
 
             var isOneMessage = (arguments.GetValue(id) ?? arguments.GetValue(messageId)) is not null;
@@ -78,14 +78,14 @@ internal static class TraceCommand
     {
         var limit = new Option<int>("--limit")
         {
-            Description = "At most so many events, the newest",
+            Description = "Shows at most this many of the newest events",
             DefaultValueFactory = _ => RowsPreset,
         };
         limit.Validators.Add(result =>
         {
             if (result.Tokens is [var token] && long.TryParse(token.Value, out var rows) && rows < 1)
             {
-                result.AddError("--limit takes a number from 1 on.");
+                result.AddError("--limit must be at least 1.");
             }
         });
         return limit;
@@ -117,7 +117,7 @@ internal static class TraceCommand
         }
         while (after is not null && events.Count < limit);
 
-        // As it happened.
+        // The API returns the newest event first; people read the oldest first.
         events.Reverse();
         return (events, after is not null);
     }
@@ -145,9 +145,9 @@ internal static class TraceCommand
         }
 
         terminal.Table(
-            ["Time (UTC)", "Event", "Message", "What"],
+            ["Time (UTC)", "Event", "Message", "Details"],
             [.. events.Select(row => new[] { TimeText.Write(row.Time), row.Event, row.Message ?? "-", Sentence(row) })],
-            "Nothing of that kind is known.");
+            "No event matches.");
     }
 
     /// <summary>Such as "from &lt;a@b.test&gt; at 192.0.2.1 to &lt;c@d.test&gt;: 550 5.1.1 User unknown".</summary>

@@ -7,25 +7,28 @@ using Microsoft.AspNetCore.WebUtilities;
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>
-/// Takes the messages of a request one after the other: each takes its place in the mailbox before the next is read,
-/// and their commits run together.
+/// Reads the messages of an upload one by one. Each gets its position in the mailbox before the next is read, and their
+/// commits run concurrently.
 /// </summary>
 internal sealed class MessageUpload(IMailStore store, MessageImporter importer) : IDisposable
 {
-    /// <summary>Of one request: their heads stay in memory until they are committed, 4 MiB at the most.</summary>
+    /// <summary>
+    /// The limit per request. The first 64 KiB of each message stay in memory until the commit, 4 MiB in all.
+    /// </summary>
     public const int MessagesMax = 64;
 
-    /// <summary>Requests at once; more are refused with 429.</summary>
+    /// <summary>The limit on concurrent uploads. Further requests are refused with 429.</summary>
     public const int UploadsMax = 8;
 
     /// <summary>
-    /// Of one request under way to another home: with those of all requests they fit into what may wait for a link.
+    /// The messages of one request that may be in flight to another node. All uploads together must fit into a link's
+    /// send queue.
     /// </summary>
     private const int ForwardedMax = 16;
 
     private readonly SemaphoreSlim _places = new(UploadsMax);
 
-    /// <summary>Null: all places are taken.</summary>
+    /// <summary>Takes an upload slot. Returns null if none is free.</summary>
     public IDisposable? TryEnter() => _places.Wait(0) ? new Place(_places) : null;
 
     public void Dispose() => _places.Dispose();
@@ -46,9 +49,10 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
     }
 
     /// <summary>
-    /// One result per message, in order; fewer when one could not be taken now, which leaves the rest for another time.
+    /// Returns one result per message, in order. Stops after a message that is temporarily refused; the client resends
+    /// the rest.
     /// </summary>
-    /// <exception cref="InvalidDataException">It is no multipart content.</exception>
+    /// <exception cref="InvalidDataException">The content is not multipart.</exception>
     public async Task<IReadOnlyList<UploadResult>> RunAsync(
         MailboxId mailbox, MultipartReader parts, CancellationToken cancellationToken)
     {
@@ -58,7 +62,8 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
         {
             while (results.Count < MessagesMax && await parts.ReadNextSectionAsync(cancellationToken) is { } part)
             {
-                // UIDs have to come in their order, which messages of several parts do not keep on their way.
+                // UIDs must arrive in order, but messages that are sent to another node in several parts can overtake
+                // each other.
                 var isPlaced = part.Headers?.ContainsKey(UploadHeaders.Folder) == true;
                 results.Add(await TakeAsync(mailbox, home, part, cancellationToken));
                 if (home is not null && (isPlaced || results.Count % ForwardedMax == 0))
@@ -75,14 +80,16 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
         }
         finally
         {
-            // A client that left does not stop what it has sent: its heads are read until their commits have ended.
+            // Commits continue after the client disconnects, and they read the buffers until they end.
             await Task.WhenAll(results);
         }
 
         return await Task.WhenAll(results);
     }
 
-    /// <summary>The outer task: it is read and has its place. The inner: it is committed, or is not to be.</summary>
+    /// <summary>
+    /// The outer task completes when the message has been read and ordered, the inner when it is committed or refused.
+    /// </summary>
     private async Task<Task<UploadResult>> TakeAsync(
         MailboxId mailbox, NodePeer? home, MultipartSection part, CancellationToken cancellationToken)
     {
@@ -134,7 +141,7 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
             var verdict = await importer.ImportAsync(message, home);
             if (verdict is not (ImportVerdict.Stored or ImportVerdict.StoredWithoutKeywords))
             {
-                // Of what was stored after all nothing is staged any more.
+                // If the message was stored after all, it has no staged chunks left to discard.
                 body.Discard();
             }
 

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.WebUtilities;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>What stands before each message of an upload.</summary>
+/// <summary>The MIME part headers of one uploaded message.</summary>
 internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPlace? Place)
 {
     /// <summary>1 to 64 characters 0x21 to 0x7E that name the message at its source. Required.</summary>
@@ -17,22 +17,22 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
     /// <summary>A date and time of RFC 3339. Required.</summary>
     public const string InternalDate = "Internal-Date";
 
-    /// <summary>The POP3 unique-id that it had elsewhere (RFC 1939 §7).</summary>
+    /// <summary>The message's POP3 unique-id on the other server (RFC 1939 §7).</summary>
     public const string UniqueId = "Unique-Id";
 
-    /// <summary>System flags of RFC 9051 §2.3.2 without their backslash, spaces between.</summary>
+    /// <summary>System flags (RFC 9051 §2.3.2) without the backslash, separated by spaces.</summary>
     public const string Flags = "Flags";
 
-    /// <summary>The number of the folder that it is for, and needed for what follows here. Absent: INBOX.</summary>
+    /// <summary>The number of the target folder; the default is INBOX. The headers below require it.</summary>
     public const string Folder = "Folder";
 
-    /// <summary>UIDVALIDITY of the folder that it comes from.</summary>
+    /// <summary>The UIDVALIDITY of the source folder.</summary>
     public const string UidValidity = "Uid-Validity";
 
     /// <summary>UID that the message has in that folder.</summary>
     public const string Uid = "Uid";
 
-    /// <summary>Keywords of IMAP (RFC 9051 §2.3.2), spaces between.</summary>
+    /// <summary>IMAP keywords (RFC 9051 §2.3.2), separated by spaces.</summary>
     public const string Keywords = "Keywords";
 
     private const int KeyLengthMax = 64;
@@ -41,7 +41,7 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
     private static readonly SearchValues<char> KeywordText = SearchValues.Create(
         [.. Enumerable.Range('!', '~' - '!' + 1).Select(static code => (char)code).Except("(){%*\"\\]")]);
 
-    /// <summary>Null with the fault when they cannot be used.</summary>
+    /// <summary>Returns null if the headers are invalid. The fault then says why.</summary>
     public static UploadHeaders? Read(MultipartSection part, out string fault)
     {
         var key = Of(part, IdempotencyKey);
@@ -49,27 +49,27 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
         fault = "";
         if (key is not { Length: > 0 and <= KeyLengthMax } || key.AsSpan().ContainsAnyExceptInRange('!', '~'))
         {
-            fault = $"{IdempotencyKey} is 1 to {KeyLengthMax} visible characters.";
+            fault = $"{IdempotencyKey} must be 1 to {KeyLengthMax} visible characters.";
         }
         else if (uniqueId is not null && !ForeignUniqueId.IsValid(uniqueId))
         {
-            fault = $"{UniqueId} is 1 to {ForeignUniqueId.OctetsMax} visible characters (RFC 1939 §7).";
+            fault = $"{UniqueId} must be 1 to {ForeignUniqueId.OctetsMax} visible characters (RFC 1939 §7).";
         }
 
         if (!DateTimeOffset.TryParse(
             Of(part, InternalDate), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var date))
         {
-            fault = $"{InternalDate} is a date and time of RFC 3339.";
+            fault = $"{InternalDate} must be an RFC 3339 date and time.";
         }
 
         if (!TryReadFlags(Of(part, Flags) ?? "", out var flags))
         {
-            fault = $"{Flags} has one or more of seen, answered, flagged, deleted and draft.";
+            fault = $"{Flags} may contain only seen, answered, flagged, deleted and draft.";
         }
 
         if (!TryReadPlace(part, out var place))
         {
-            fault = $"{Folder}, {UidValidity} and {Uid} are numbers, {Keywords} those of IMAP.";
+            fault = $"{Folder}, {UidValidity} and {Uid} must be numbers, and {Keywords} valid IMAP keywords.";
         }
 
         return fault.Length == 0 ? new UploadHeaders(key!, new MessageOrigin(date, flags, uniqueId), place) : null;

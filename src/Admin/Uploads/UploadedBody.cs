@@ -7,13 +7,15 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>
-/// Takes one message from a request's body: a head in memory, everything behind it staged in chunks while it arrives,
-/// as BodySpool does with SMTP's. Octets pass as they are.
+/// Reads one uploaded message without changing it. The head stays in memory, and the rest is staged in the store in
+/// chunks as it arrives.
 /// </summary>
-/// <param name="headOctetsMax">What stands behind is staged.</param>
+/// <param name="headOctetsMax">The size of the head. Everything after it is staged.</param>
 internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDisposable
 {
-    /// <summary>Above it no number of octets fits: WireOctets may be more than what is stored.</summary>
+    /// <summary>
+    /// Leaves room for <see cref="WireOctets"/>, which can be twice the stored size and must fit into 32 bits.
+    /// </summary>
     public const long OctetsMax = uint.MaxValue / 2;
 
     private byte[] _head = ArrayPool<byte>.Shared.Rent(headOctetsMax);
@@ -32,7 +34,8 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
     public uint WireOctets => (uint)_wire.Total(finish: true);
 
     /// <summary>
-    /// False: the store did not take a chunk, or the message is larger than <see cref="OctetsMax"/>; not all was read.
+    /// Returns false, without reading the rest, if the store refuses a chunk or the message exceeds <see
+    /// cref="OctetsMax"/>.
     /// </summary>
     public async ValueTask<bool> TryReadAsync(Stream content, CancellationToken cancellationToken)
     {
@@ -42,7 +45,7 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
         return _headLength < headOctetsMax || await TryReadRestAsync(content, cancellationToken);
     }
 
-    /// <summary>The staged chunks are not wanted.</summary>
+    /// <summary>Deletes the staged chunks.</summary>
     public void Discard() => staging.Discard();
 
     public void Dispose()

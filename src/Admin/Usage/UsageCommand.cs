@@ -12,16 +12,16 @@ internal static class UsageCommand
 
     private static Command Make(Terminal terminal, AdminTarget target)
     {
-        var tenant = new Option<string?>("--tenant") { Description = "A row for each domain of this customer" };
-        var domain = new Option<string?>("--domain") { Description = "A row for each user of this domain" };
+        var tenant = new Option<string?>("--tenant") { Description = "Lists the domains of this tenant" };
+        var domain = new Option<string?>("--domain") { Description = "Lists the users of this domain" };
         var month = new Option<string?>("--month")
         {
-            Description = "Whose traffic is meant, such as 2026-12 (UTC). Default: this one",
+            Description = "The month of the traffic counts, such as 2026-12 (UTC). Default: this month",
         };
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
-        var csv = new Option<bool>("--csv") { Description = "Comma-separated values with a heading" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var csv = new Option<bool>("--csv") { Description = "Prints CSV with a header row" };
         var command = new Command(
-            "usage", "Who uses how much: users, messages, storage and traffic, a row for each customer")
+            "usage", "Lists users, messages, storage and traffic by tenant, domain or user")
         {
             tenant, domain, month, json, csv,
         };
@@ -88,7 +88,7 @@ internal static class UsageCommand
                     $"{Number(row.Received)} ({StorageText.Size(row.ReceivedOctets)})",
                     $"{Number(row.Fetched)} ({StorageText.Size(row.FetchedOctets)})",
                 })],
-                "There is nobody yet.");
+                "There is nothing to list.");
         }
     }
 

@@ -3,12 +3,12 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Where a new password comes from: the command line, standard input, a question, or chance.</summary>
+/// <summary>Gets a new password from the command line, standard input or a prompt, or generates one.</summary>
 internal sealed class PasswordSource
 {
     private readonly Option<string?> _password = new("--password")
     {
-        Description = "The password; other users of this machine may see it in the list of processes.",
+        Description = "The password; other users of this machine can see it in the process list.",
     };
 
     private readonly Option<bool> _standardInput = new("--password-stdin")
@@ -18,8 +18,8 @@ internal sealed class PasswordSource
 
     private readonly Option<string?> _hash = new("--hash")
     {
-        Description = "Instead of a password: what another server has of it, '{SCHEME}…' or '$6$…', in single quotes. "
-            + "It works until the first login, which replaces it.",
+        Description = "A password hash from another server, '{SCHEME}…' or '$6$…', in single quotes. "
+            + "The first login replaces it with SCRAM credentials.",
     };
 
     public void AddTo(Command command)
@@ -40,7 +40,7 @@ internal sealed class PasswordSource
     public string? HashOf(ParseResult arguments) => arguments.GetValue(_hash)?.Trim('\r', '\n');
 
     /// <summary>
-    /// On a terminal it is asked for, and made up when nothing is typed; elsewhere it is made up, and shown once.
+    /// Without an option, prompts on a terminal. Generates a password if nothing is typed or there is no terminal.
     /// </summary>
     public (string Text, bool IsGenerated) Read(ParseResult arguments, Terminal terminal)
     {
@@ -54,7 +54,7 @@ internal sealed class PasswordSource
             return (FromStandardInput(terminal), false);
         }
 
-        return terminal.Secret("Password (nothing: one is made up):") is { Length: > 0 } typed
+        return terminal.Secret("Password (leave empty to generate one):") is { Length: > 0 } typed
             ? (typed, false)
             : (GeneratedPassword.Make(), true);
     }

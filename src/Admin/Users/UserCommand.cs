@@ -9,7 +9,7 @@ internal static class UserCommand
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "user", "Manages users, their passwords, forwarding and replies", Add, List, SetPassword, Suspend, Remove);
 
-    private static Argument<string> Address() => new("address") { Description = "name@domain" };
+    private static Argument<string> Address() => new("address") { Description = "The user's address" };
 
     private static Command Add(Terminal terminal, AdminTarget target)
     {
@@ -43,8 +43,8 @@ internal static class UserCommand
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var domain = new Argument<string>("domain");
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
+        var domain = new Argument<string>("domain") { Description = "The domain, such as example.test" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
         var command = new Command("list", "Lists the users of a domain") { domain, json };
         command.SetExamples("user list example.test");
         command.SetAction(async (arguments, cancellationToken) =>
@@ -66,7 +66,9 @@ internal static class UserCommand
         return command;
     }
 
-    /// <summary>A hash of another server is named: until its user has logged in, SCRAM is not offered.</summary>
+    /// <summary>
+    /// Names the scheme of an imported hash, because SCRAM does not work until the user has logged in once.
+    /// </summary>
     private static string State(UserView user) =>
         user.Suspended ? "suspended"
         : !user.CanLogIn ? "no password"
@@ -78,7 +80,7 @@ internal static class UserCommand
         var address = Address();
         var password = new PasswordSource();
         var command = new Command(
-            "passwd", "Sets a user's password: without an option it is asked for, or made up and shown") { address };
+            "passwd", "Sets a user's password; prompts for it or generates one if none is given") { address };
         password.AddTo(command);
         command.SetExamples(
             "user passwd ann@example.test",
@@ -101,7 +103,7 @@ internal static class UserCommand
     {
         var address = Address();
         var undo = new Option<bool>("--undo") { Description = "Lets the user log in again" };
-        var command = new Command("suspend", "Keeps a user from logging in; the mail stays") { address, undo };
+        var command = new Command("suspend", "Suspends a user; the stored mail is kept") { address, undo };
         command.SetExamples("user suspend ann@example.test", "user suspend ann@example.test --undo");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -119,10 +121,10 @@ internal static class UserCommand
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var forGood = new Option<bool>("--for-good") { Description = "Nothing can be brought back" };
+        var forGood = new Option<bool>("--for-good") { Description = "Deletes the user and the mail permanently" };
         var confirmation = new Confirmation();
         var command = new Command(
-            "remove", "Removes a user with the mailbox; \"user restore\" brings both back for a while") { address, forGood };
+            "remove", "Removes a user with the mailbox; 'user restore' can undo this for a limited time") { address, forGood };
         confirmation.AddTo(command);
         command.SetExamples("user remove ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>

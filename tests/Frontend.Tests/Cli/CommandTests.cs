@@ -112,7 +112,7 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
 
         var added = await Run("alias", "add", address, "postmaster@star.test");
 
-        Assert.Equal("Alias *@star.test was added: it gets the mail of all names there that are no user or alias.\n",
+        Assert.Equal("Alias *@star.test was added: it catches mail for addresses that are not a user or another alias.\n",
             added.Output);
         Assert.Equal("*@star.test\tpostmaster@star.test\n", (await Run("alias", "list", "star.test")).Output);
         Assert.Equal("Alias *@star.test was removed.\n", (await Run("alias", "remove", address)).Output);
@@ -169,7 +169,7 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
         File.Delete(file);
 
         Assert.Equal(ExitCode.NotAllowed, result.Code);
-        Assert.Contains("does not take this admin token", result.Error, StringComparison.Ordinal);
+        Assert.Contains("rejected this admin token", result.Error, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -76,7 +76,7 @@ public sealed class HelpTests
         var lines = output.ToString().Split('\n');
         Assert.All(lines, line => Assert.True(line.GetCellWidth() <= 80, line));
         Assert.Contains(lines, line => line.Contains("ann@example.test", StringComparison.Ordinal));
-        Assert.Contains("Left out, as the terminal is narrow: Sender. --json has all.", lines);
+        Assert.Contains("Columns hidden to fit the terminal: Sender. Use --json to see all.", lines);
     }
 
     private static IEnumerable<Command> Below(Command command) =>

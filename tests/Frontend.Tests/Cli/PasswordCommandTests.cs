@@ -123,9 +123,9 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
 
         Assert.Equal(0, added.Code);
         Assert.Equal(
-            "Warning: nobody@warn.test has no mailbox. Mail for it does not arrive.\n"
+            "Warning: nobody@warn.test has no mailbox. Mail to this target will not be delivered.\n"
             + "Warning: ann@elsewhere.example is at another server, and outbound delivery is off (Outbound.Enabled). "
-            + "Mail for it does not arrive.\n", added.Error);
+            + "Mail to this target will not be delivered.\n", added.Error);
     }
 
     [Theory]

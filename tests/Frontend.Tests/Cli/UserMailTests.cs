@@ -28,7 +28,7 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
     public async Task A_reply_is_set_shown_changed_and_ended()
     {
         var ann = await AddUsersAsync();
-        Assert.Equal($"Mail for {Ann} is not answered.\n", await DoneAsync("user", "reply", Ann));
+        Assert.Equal($"{Ann} has no automatic reply.\n", await DoneAsync("user", "reply", Ann));
 
         const string text = "<b>Grüße</b>\n=1+1\tback soon";
         await DoneAsync(
@@ -94,7 +94,7 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
         Assert.Equal(
             $"Mail for {Ann} goes to {Bob}, ann@elsewhere.example and into the user's own mailbox.\nWarning: "
             + "ann@elsewhere.example is at another server, and outbound delivery is off (Outbound.Enabled). "
-            + "Mail for it does not arrive.\n",
+            + "Mail to this target will not be delivered.\n",
             await DoneAsync("user", "forward", Ann, Bob, "ann@elsewhere.example", "--keep"));
         var both = await ResolveAsync();
         Assert.Equal([ann, bob], both.Mailboxes);
@@ -117,7 +117,7 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
         await AddUsersAsync();
         await DoneAsync("user", "forward", Bob, Ann);
         Assert.Contains(
-            $"Warning: {Bob} has no mailbox. Mail for it does not arrive.", await DoneAsync("user", "forward", Ann, Bob),
+            $"Warning: {Bob} has no mailbox. Mail to this target will not be delivered.", await DoneAsync("user", "forward", Ann, Bob),
             StringComparison.Ordinal);
     }
 
