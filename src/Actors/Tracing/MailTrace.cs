@@ -67,7 +67,10 @@ public sealed class MailTrace : IAsyncDisposable
                 return;
             }
 
-            if (what.Kind is TraceKind.Refused or TraceKind.LoginFailed && IsTooMany(what.Source, now))
+            // An index entry has a source only if its message was refused.
+            if (what is { Kind: TraceKind.Refused or TraceKind.LoginFailed }
+                    or { Kind: TraceKind.MessageId, Source.Length: > 0 }
+                && IsTooMany(what.Source, now))
             {
                 _metrics.Dropped(isOfSource: true);
                 return;

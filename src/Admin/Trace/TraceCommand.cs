@@ -21,7 +21,7 @@ internal static class TraceCommand
         var id = new Option<string?>("--id") { Description = "Finds a message by the id in its 250 reply" };
         var messageId = new Option<string?>("--message-id")
         {
-            Description = "Finds accepted messages by their Message-ID header, with or without angle brackets",
+            Description = "Finds messages by their Message-ID header, with or without angle brackets",
         };
         var address = new Option<string?>("--address")
         {

@@ -44,7 +44,7 @@ internal readonly record struct TraceRequest(
     [property: Description("Events before this time (RFC 3339)")] DateTimeOffset? Until,
     [property: Description("Text that the reason contains, such as 5.1.1 or unknown")] string? Reason,
     [property: Description(TraceRequest.Events)] string? Event,
-    [property: Description("The Message-ID header of an accepted message, with or without angle brackets")]
+    [property: Description("The Message-ID header of a message, with or without angle brackets")]
     string? MessageId)
 {
     public const string Events =

@@ -31,7 +31,7 @@ public enum TraceKind
     Returned = 9,
 
     /// <summary>
-    /// An index entry, not an event: the reason is the Message-ID header of an accepted message. A search returns it
+    /// An index entry, not an event: the reason is the Message-ID header of a received message. A search returns it
     /// only when it asks for this kind.
     /// </summary>
     MessageId = 32,

@@ -87,6 +87,18 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
     }
 
     [Fact]
+    public async Task A_message_that_is_refused_after_its_data_is_found_by_its_message_id()
+    {
+        await AddAsync(_domain, DmarcAction.Refuse);
+        await SendAsync("reject", Forger, fields: "Message-ID: <refused@x>\r\n");
+        await SendAsync("reject", Forger);
+
+        var found = await Cli.CommandRun.ToAsync(node.Running, "trace", "--message-id", "refused@x");
+
+        Assert.Matches("^[^\t]+\trefused\t[0-9A-F]+\tfrom <x@reject.example>[^\n]+550 5.7.1[^\n]+\n$", found.Output);
+    }
+
+    [Fact]
     public async Task The_mildest_of_several_customers_decides()
     {
         await AddAsync(_domain, DmarcAction.Refuse);

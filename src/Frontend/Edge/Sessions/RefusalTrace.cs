@@ -1,4 +1,5 @@
 using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
 
@@ -7,6 +8,8 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// <summary>Tells the message trace which senders, recipients and messages an SMTP session refuses, and why.</summary>
 internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, MailTrace trace)
 {
+    private BodyId _rejected;
+
     /// <summary>The transaction whose body is being received, or was received last.</summary>
     public SmtpTransaction? Transaction { private get; set; }
 
@@ -14,7 +17,11 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
     /// <param name="known">Effects of earlier steps.</param>
     public void Note(List<SmtpEffect> effects, int known)
     {
-        Transaction = session.CommandName == "MAIL" ? null : Transaction;
+        if (session.CommandName == "MAIL")
+        {
+            (Transaction, _rejected) = (null, default);
+        }
+
         for (var i = known; i < effects.Count; i++)
         {
             if (effects[i] is SmtpEffect.Reply { Value: { IsError: true } reply })
@@ -34,6 +41,18 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
         }
     }
 
+    /// <summary>Lets the refusals that follow be found by the message's queue id and its Message-ID.</summary>
+    public void NoteRejected(BodyId message, ReadOnlySpan<byte> head)
+    {
+        _rejected = message;
+        if (MessageIdText.FromMessage(head) is { Length: > 0 } id)
+        {
+            trace.Add(new TraceEvent(
+                default, TraceKind.MessageId, message, Source: EdgeText.Of(turns.Connection.Remote.Address),
+                Reason: id));
+        }
+    }
+
     private void Refused(SmtpReply reply)
     {
         switch (session.CommandName)
@@ -48,18 +67,20 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
                 Transaction = null;
                 foreach (var recipient in transaction.Recipients)
                 {
-                    Add(reply, transaction.From, recipient.Path);
+                    Add(reply, transaction.From, recipient.Path, _rejected);
                 }
 
+                _rejected = default;
                 break;
         }
     }
 
-    private void Add(SmtpReply reply, SmtpPath sender, SmtpPath? recipient) => trace.Add(new TraceEvent(
-        default, TraceKind.Refused,
-        Source: EdgeText.Of(turns.Connection.Remote.Address),
-        Sender: TraceHeaders.AddressOf(sender),
-        Recipient: recipient is null ? "" : TraceHeaders.AddressOf(recipient),
-        User: session.User?.Address ?? "",
-        Reason: reply.FirstLine));
+    private void Add(SmtpReply reply, SmtpPath sender, SmtpPath? recipient, BodyId message = default) =>
+        trace.Add(new TraceEvent(
+            default, TraceKind.Refused, message,
+            Source: EdgeText.Of(turns.Connection.Remote.Address),
+            Sender: TraceHeaders.AddressOf(sender),
+            Recipient: recipient is null ? "" : TraceHeaders.AddressOf(recipient),
+            User: session.User?.Address ?? "",
+            Reason: reply.FirstLine));
 }

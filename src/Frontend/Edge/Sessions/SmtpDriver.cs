@@ -323,6 +323,11 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         }
 
         // Refused, or taken and thrown away.
+        if (outcome.Verdict != AcceptVerdict.Committed)
+        {
+            _refusals.NoteRejected(body.Body, body.Head.Span);
+        }
+
         services.Metrics.MessageReceived(outcome.Verdict == AcceptVerdict.Committed, body.StoredOctets);
         EndSpan(outcome.Verdict == AcceptVerdict.Committed ? null : outcome.Verdict.ToString());
         body.Discard();
