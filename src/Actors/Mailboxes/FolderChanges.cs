@@ -152,6 +152,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book)
 
         var isCertain = operations.Count > 0;
         operations.AddRange(bodies);
+        operations.AddRange(put.Restored.Select(restored => RemovedMessage.Mark(state.Mailbox, restored)));
         var modSeq = NextModSeq;
         var events = ImmutableArray.CreateBuilder<MailboxEvent>(put.Messages.Length + 1);
         var number = Insert(put, first, modSeq, now, operations, events);

@@ -25,7 +25,7 @@ public sealed record RetentionOptions
 /// <summary>
 /// Removes messages that are older than their mailbox keeps them, one mailbox after the other and through its actor,
 /// which removes the numbers it is told and no other (I5). Each node does so for the
-/// mailboxes whose home it is. Where nothing is swept, a sweep is one read.
+/// mailboxes whose home it is. Only mailboxes that have a retention are visited.
 /// </summary>
 public sealed class RetentionSweep : IAsyncDisposable
 {
@@ -67,11 +67,17 @@ public sealed class RetentionSweep : IAsyncDisposable
     public async Task<int> SweepAsync(CancellationToken cancellationToken)
     {
         var (messages, mailboxes) = (0, 0);
-        for (MailboxId? from = new MailboxId(0); from is { } after;)
+        var isFirst = true;
+        await foreach (var page in _store.FindRetentionAsync(
+            _options.PresetDays, _time.GetUtcNow(), _options.PageMailboxes, cancellationToken))
         {
-            var page = await _store.ListRetentionAsync(
-                after, _options.PresetDays, _time.GetUtcNow(), _options.PageMailboxes, cancellationToken);
-            foreach (var candidate in page.Candidates)
+            if (!isFirst)
+            {
+                await Task.Delay(_options.Pause, _time, cancellationToken);
+            }
+
+            isFirst = false;
+            foreach (var candidate in page)
             {
                 if (!_maildrops.IsHome(candidate.Mailbox))
                 {
@@ -81,12 +87,6 @@ public sealed class RetentionSweep : IAsyncDisposable
                 var gone = await SweepAsync(candidate, cancellationToken);
                 messages += gone;
                 mailboxes += gone > 0 ? 1 : 0;
-            }
-
-            from = page.Next;
-            if (from is not null)
-            {
-                await Task.Delay(_options.Pause, _time, cancellationToken);
             }
         }
 

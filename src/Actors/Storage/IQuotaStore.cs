@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 
@@ -65,7 +66,7 @@ public interface IQuotaStore
     /// </summary>
     ValueTask<long> UsedOctetsAsync(MailboxId mailbox, CancellationToken cancellationToken);
 
-    /// <summary>Size of all messages of a tenant as committed: a sum over its mailboxes.</summary>
+    /// <summary>Size of all messages of a tenant as committed: a counter, whatever its size.</summary>
     ValueTask<long> UsedByTenantAsync(TenantId tenant, CancellationToken cancellationToken);
 
     /// <summary>
@@ -75,6 +76,27 @@ public interface IQuotaStore
     /// <param name="presetDays">Retention of mailboxes for which no level sets one; null: they keep everything.</param>
     ValueTask<RetentionPage> ListRetentionAsync(
         MailboxId after, int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Yields every mailbox that may hold expired messages, in any order. A store can do that without visiting the
+    /// mailboxes that have no retention. About <paramref name="limit"/> rows are read for each page.
+    /// </summary>
+    internal IAsyncEnumerable<ImmutableArray<RetentionCandidate>> FindRetentionAsync(
+        int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
+        ScanRetentionAsync(this, presetDays, now, limit, cancellationToken);
+
+    /// <summary>Yields the pages of <see cref="ListRetentionAsync"/>, which visits every mailbox.</summary>
+    internal static async IAsyncEnumerable<ImmutableArray<RetentionCandidate>> ScanRetentionAsync(
+        IQuotaStore store, int? presetDays, DateTimeOffset now, int limit,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        for (MailboxId? from = new MailboxId(0); from is { } after;)
+        {
+            var page = await store.ListRetentionAsync(after, presetDays, now, limit, cancellationToken);
+            yield return page.Candidates;
+            from = page.Next;
+        }
+    }
 
     /// <summary>The least retention in days that any level sets; null: none does.</summary>
     ValueTask<int?> ShortestRetentionAsync(CancellationToken cancellationToken);

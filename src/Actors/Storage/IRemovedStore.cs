@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Storage;
 
@@ -15,7 +16,26 @@ public sealed record RemovedKeeping(
 /// <param name="Number">It had; none is given twice, so it comes back under another one (I4).</param>
 public sealed record RemovedMessage(
     MessageNumber Number, BodyId Body, uint Octets, uint WireOctets, MessageTraits Traits, DateTimeOffset Received,
-    DateTimeOffset Removed);
+    DateTimeOffset Removed)
+{
+    /// <summary>With the number after it, this is the import mark that the commit of a restore writes.</summary>
+    internal const string MarkPrefix = "removed ";
+
+    internal FolderId FolderId { get; init; } = FolderId.Inbox;
+
+    /// <summary>Its folder as it is now, or as it was when it was deleted. Null if that was not recorded.</summary>
+    internal NewFolder? Folder { get; init; }
+
+    internal MessageAttributes Flags { get; init; }
+
+    internal ImmutableArray<string> Keywords { get; init; } = [];
+
+    /// <summary>A restore has put it back, but was interrupted before it took it off this list.</summary>
+    internal bool IsRestored { get; init; }
+
+    internal static StoreOperation Mark(MailboxId mailbox, MessageNumber number) =>
+        new StoreOperation.RecordImport(mailbox, FormattableString.Invariant($"{MarkPrefix}{number.Value}"));
+}
 
 /// <summary>A user who can still be brought back, with the mailbox as it was.</summary>
 public sealed record RemovedAccount(AccountId Id, string Address, DateTimeOffset Removed);
@@ -39,9 +59,10 @@ public interface IRemovedStore
         string domain, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// The one of this name that was removed last is a user again, with number, password and mailbox. AlreadyExists
-    /// when a user or an alias has the name by now; NotFound as well when the domain is another tenant's by now (I9);
-    /// Conflict when the tenant has as many users as it may have.
+    /// Restores the user of this name that was removed last, with its id, mailbox, forwarding and all settings.
+    /// If its domain was removed and added again, the domain's aliases, signing keys and limits return too.
+    /// AlreadyExists if a user or an alias has the name by now. NotFound also if the domain belongs to another tenant
+    /// by now (I9). Conflict if the tenant has as many users as it may have.
     /// </summary>
     Task<DirectoryChange> RestoreAccountAsync(string localPart, string domain, CancellationToken cancellationToken);
 

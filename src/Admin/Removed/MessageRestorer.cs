@@ -1,72 +1,134 @@
 using System.Collections.Immutable;
-using System.Globalization;
+using MailCluster.Actors;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>
-/// Brings removed messages back the way that mail comes: through the spool, so that their mailbox's home gives each a
-/// new number (I4), whichever node was asked. A mark in the same commit sees to it that none comes twice (I2).
+/// Puts removed messages back into their folders, with their flags, keywords and dates. The mailbox's owner gives them
+/// new ids (I4), whichever node was asked. A mark in the same commit keeps a message from coming back twice (I2).
 /// </summary>
-internal sealed class MessageRestorer(
-    IRemovedStore removed, ISpoolStore spool, ICommitter committer, Spool delivery, TimeProvider time)
+internal sealed class MessageRestorer(IRemovedStore removed, OpenFolders folders)
 {
-    /// <summary>How many are on their way; others were brought back before.</summary>
-    /// <exception cref="StoreUnavailableException">The store takes no writes now; what was begun is finished by asking
-    /// again.</exception>
-    public async Task<int> RestoreAsync(AccountRecord account, ImmutableArray<RemovedMessage> messages)
-    {
-        if (messages.IsEmpty)
-        {
-            return 0;
-        }
+    private const int PerCommit = 250;
 
-        var restored = messages.Length;
-        if (!await TryCommitAsync(account, messages))
+    /// <summary>A commit conflicts if a client deletes the folder meanwhile, or another restore is faster.</summary>
+    private const int ConflictsMax = 5;
+
+    /// <returns>The number of messages that were restored.</returns>
+    /// <exception cref="StoreUnavailableException">The restore is incomplete. Repeating it is safe.</exception>
+    public async Task<long> RestoreAsync(
+        MailboxId mailbox, Func<RemovedMessage, bool> isWanted, CancellationToken cancellationToken)
+    {
+        var (restored, conflicts, after) = (0L, 0, default(MessageNumber));
+        var targets = new Dictionary<FolderId, FolderId>();
+        while (await removed.ListMessagesAsync(mailbox, after, PerCommit, cancellationToken) is [.., var last] rows)
         {
-            // One of them is back already, after an answer that was lost.
-            restored = 0;
-            foreach (var message in messages)
+            await ForgetAsync(mailbox, rows.Where(static row => row.IsRestored));
+            var isComplete = true;
+            foreach (var group in rows.Where(row => !row.IsRestored && isWanted(row)).GroupBy(row => row.FolderId))
             {
-                restored += await TryCommitAsync(account, [message]) ? 1 : 0;
+                if (!targets.TryGetValue(group.Key, out var target))
+                {
+                    target = targets[group.Key] = await FindOrCreateAsync(mailbox, group.First(), cancellationToken);
+                }
+
+                if (await TryPutAsync(mailbox, target, [.. group]))
+                {
+                    restored += group.Count();
+                    await ForgetAsync(mailbox, group);
+                }
+                else
+                {
+                    targets.Remove(group.Key);
+                    isComplete = false;
+                }
+            }
+
+            (after, conflicts) = isComplete ? (last.Number, 0) : (after, conflicts + 1);
+            if (conflicts == ConflictsMax)
+            {
+                throw Incomplete("the mailbox keeps changing");
             }
         }
 
-        await removed.ForgetMessagesAsync(
-            account.Id.Mailbox, [.. messages.Select(message => message.Number)], CancellationToken.None);
-        delivery.Wake([account.Id.Mailbox]);
         return restored;
     }
 
-    private async Task<bool> TryCommitAsync(AccountRecord account, ImmutableArray<RemovedMessage> messages)
+    /// <summary>Follows a renamed folder. A new folder of the same name replaces a deleted one.</summary>
+    private static FolderRow? Find(MailboxFolders existing, RemovedMessage message) =>
+        existing.Folders.FirstOrDefault(folder => folder.Id == message.FolderId)
+            ?? existing.Find(message.Folder?.Name ?? FolderName.Inbox);
+
+    private static FolderPlan Plan(MailboxFolders existing, RemovedMessage message)
     {
-        var unit = new CommitUnit(1);
-        unit.Contribute(committer, null, [.. messages.SelectMany(message => Operations(account, message))]);
-        return await unit.Completion switch
+        if (Find(existing, message) is not null || message.Folder is not { } deleted)
         {
-            CommitOutcome.Committed => true,
-            CommitOutcome.Refused => false,
-            var outcome => throw new StoreUnavailableException($"The store does not take writes now: {outcome}."),
-        };
+            return new([], [], []);
+        }
+
+        var use = existing.Folders.Any(folder => folder.SpecialUse == deleted.SpecialUse) ? null : deleted.SpecialUse;
+        ImmutableArray<string> names = [.. existing.MissingFor(deleted.Name)];
+
+        // Clients unsubscribe from a folder when they delete it, and many show only subscribed folders.
+        return new([], [.. names.Select(name => new NewFolder(name, name == deleted.Name ? use : null))], names);
     }
 
-    private StoreOperation[] Operations(AccountRecord account, RemovedMessage message)
+    // \Deleted is cleared, or the next EXPUNGE would remove the message again.
+    private static MailboxChange.Put Put(FolderId folder, ImmutableArray<RemovedMessage> messages, bool withKeywords) =>
+        new(
+            folder,
+            [
+                .. messages.Select(message => new PutMessage(
+                    message.Body, message.Octets, message.WireOctets, message.Traits,
+                    message.Received.ToUnixTimeMilliseconds(), message.Flags & ~MessageAttributes.Deleted,
+                    withKeywords ? message.Keywords : [])),
+            ])
+        {
+            Restored = [.. messages.Select(static message => message.Number)],
+        };
+
+    private static StoreUnavailableException Incomplete(string reason) =>
+        new($"Not all messages were restored: {reason}. Repeat the restore; no message will be restored twice.");
+
+    private async Task<FolderId> FindOrCreateAsync(
+        MailboxId mailbox, RemovedMessage message, CancellationToken stop) =>
+        await new FolderSetup(folders).ApplyAsync(mailbox, existing => Plan(existing, message), stop) switch
+        {
+            (ChangeOutcome.Done, { } existing) => Find(existing, message)!.Id,
+            (ChangeOutcome.LimitReached, _) => FolderId.Inbox,
+            _ => throw Incomplete("a folder could not be created"),
+        };
+
+    /// <returns>False on a conflict. Nothing was changed then.</returns>
+    private async Task<bool> TryPutAsync(MailboxId mailbox, FolderId folder, ImmutableArray<RemovedMessage> messages)
     {
-        var mailbox = account.Id.Mailbox;
-        var isBinary = message.Traits.HasFlag(MessageTraits.Binary);
-        return
-        [
-            new StoreOperation.RecordImport(
-                mailbox, string.Create(CultureInfo.InvariantCulture, $"removed {message.Number.Value}")),
-            new StoreOperation.InsertSpool(new SpoolRow(
-                spool.NextId(), mailbox, message.Body, message.Octets, message.WireOctets,
-                new SpoolEnvelope(
-                    "", account.Address, isBinary ? SmtpBodyKind.BinaryMime : SmtpBodyKind.EightBitMime,
-                    message.Traits.HasFlag(MessageTraits.Utf8Header), null),
-                time.GetUtcNow(), 0, DateTimeOffset.UnixEpoch, null, message.Traits)),
-        ];
+        try
+        {
+            var changed = await folders.ChangeAsync(mailbox, Put(folder, messages, withKeywords: true), []);
+            if (changed.Outcome == ChangeOutcome.LimitReached)
+            {
+                // The mailbox has no room for more keywords. The mail matters more than its labels.
+                changed = await folders.ChangeAsync(mailbox, Put(folder, messages, withKeywords: false), []);
+            }
+
+            return changed.Outcome is ChangeOutcome.Done or ChangeOutcome.Conflict
+                ? changed.Outcome == ChangeOutcome.Done
+                : throw Incomplete("the mailbox does not accept writes now");
+        }
+        catch (AskFailedException)
+        {
+            throw Incomplete("the node that owns the mailbox did not answer");
+        }
     }
+
+    private Task ForgetAsync(MailboxId mailbox, IEnumerable<RemovedMessage> messages) =>
+        messages.Select(static message => message.Number).ToImmutableArray() is { IsEmpty: false } numbers
+            ? removed.ForgetMessagesAsync(mailbox, numbers, CancellationToken.None)
+            : Task.CompletedTask;
 }

@@ -31,11 +31,11 @@ internal static class RemovedCommands
             }
 
             terminal.Table(
-                ["Message", "Octets", "Received", "Removed"],
+                ["Message", "Octets", "Received", "Removed", "Folder"],
                 [.. messages.Select(row => new[]
                 {
                     row.Message, row.Octets.ToString("N0", CultureInfo.InvariantCulture),
-                    TimeText.Write(row.Received), TimeText.Write(row.Removed),
+                    TimeText.Write(row.Received), TimeText.Write(row.Removed), row.Folder ?? "",
                 })],
                 "There are no removed messages to restore.");
         });

@@ -17,8 +17,9 @@ internal static class RemovedEndpoints
                     removed.RestoreMessagesAsync(caller, address, wanted, cancel).OkAsync())
             .Describe("restoreMessages", "Restores removed messages", 404)
             .WithDescription(
-                "Restored messages get new UIDs, so mail clients download them again. They count against the quota, "
-                + "but are restored even if the mailbox is full.");
+                "Each message returns to its folder with its flags, keywords and date. A deleted folder is created "
+                + "again. Restored messages get new UIDs, so mail clients download them again. They count against the "
+                + "quota, but are restored even if the mailbox is full.");
         api.MapGet("/domains/{domain}/removed-users",
                 (string domain, Caller caller, RemovedOperations removed, CancellationToken cancel) =>
                     removed.ListUsersAsync(caller, domain, cancel).OkAsync())
@@ -26,6 +27,9 @@ internal static class RemovedEndpoints
         api.MapPost("/users/{address}/restore",
                 (string address, Caller caller, RemovedOperations removed, CancellationToken cancel) =>
                     removed.RestoreUserAsync(caller, address, cancel).NoContentAsync())
-            .Describe("restoreUser", "Restores a removed user with the password and the mailbox", 404, 409);
+            .Describe("restoreUser", "Restores a removed user with the mailbox and all settings", 404, 409)
+            .WithDescription(
+                "If the user's domain was removed, add it to the same tenant first. Its aliases, DKIM keys and limits "
+                + "return with the first user who is restored.");
     }
 }

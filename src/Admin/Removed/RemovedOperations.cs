@@ -1,15 +1,13 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>Lists and restores removed messages and users (Quota.KeepRemovedMessages, KeepRemovedUsers).</summary>
 internal sealed class RemovedOperations(CallerDirectory lookup, IRemovedStore removed, MessageRestorer restorer)
 {
-    private const int PerCommit = 100;
-
     public async Task<Outcome<Page<RemovedMessageView>>> ListMessagesAsync(
         Caller caller, string address, PageRequest page, CancellationToken cancellationToken)
     {
@@ -32,7 +30,10 @@ internal sealed class RemovedOperations(CallerDirectory lookup, IRemovedStore re
             account.Id.Mailbox, new MessageNumber(after), page.RowsToRead, cancellationToken);
         return page.Of(
             rows,
-            row => new RemovedMessageView(Text(row.Body), row.Octets, row.Received, row.Removed),
+            row => new RemovedMessageView(Text(row.Body), row.Octets, row.Received, row.Removed)
+            {
+                Folder = row.Folder?.Name ?? FolderName.Inbox,
+            },
             row => row.Number.Value.ToString(CultureInfo.InvariantCulture));
     }
 
@@ -46,18 +47,9 @@ internal sealed class RemovedOperations(CallerDirectory lookup, IRemovedStore re
 
         HashSet<string>? ids = wanted.Messages is null ? null : new(wanted.Messages, StringComparer.OrdinalIgnoreCase);
         var since = wanted.Since ?? DateTimeOffset.MinValue;
-        var restored = 0L;
-        var after = default(MessageNumber);
-        ImmutableArray<RemovedMessage> rows;
-        do
-        {
-            rows = await removed.ListMessagesAsync(account.Id.Mailbox, after, PerCommit, cancellationToken);
-            ImmutableArray<RemovedMessage> chosen =
-                [.. rows.Where(row => row.Removed >= since && ids?.Contains(Text(row.Body)) != false)];
-            restored += await restorer.RestoreAsync(account, chosen);
-            after = rows.IsEmpty ? after : rows[^1].Number;
-        }
-        while (rows.Length == PerCommit);
+        var restored = await restorer.RestoreAsync(
+            account.Id.Mailbox, row => row.Removed >= since && ids?.Contains(Text(row.Body)) != false,
+            cancellationToken);
         return restored == 0 && ids is not null
             ? Refusal.NotFound("removed message", string.Join(", ", ids))
             : new RestoredView(restored);

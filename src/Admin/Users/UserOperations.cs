@@ -106,15 +106,7 @@ internal sealed class UserOperations(
             return Refusal.NotFound("user", address);
         }
 
-        var forwarding = await directory.FindAccountAsync(localPart, domain, cancellationToken) is { } account
-            ? await ForwardingOperations.FindAliasAsync(account, directory, cancellationToken) : null;
         var change = await directory.RemoveAccountAsync(localPart, domain, cancellationToken);
-        if (change == DirectoryChange.Done && forwarding is not null)
-        {
-            // The alias would go on forwarding mail, and its name would block a restore of the user.
-            _ = await directory.RemoveAliasAsync(forwarding.LocalPart, forwarding.DomainName, cancellationToken);
-        }
-
         if (forGood && change is DirectoryChange.Done or DirectoryChange.NotFound
             && await removed.EraseAccountsAsync(localPart, found.Name, cancellationToken) > 0)
         {

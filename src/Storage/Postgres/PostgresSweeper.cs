@@ -55,6 +55,7 @@ internal sealed class PostgresSweeper : IAsyncDisposable
     /// <summary>All that is due now and that no other node is at work on. The number of bodies that went.</summary>
     public async Task<int> SweepAsync(CancellationToken cancellationToken)
     {
+        _ = await AllAsync(UsageMerge.RunAsync, cancellationToken).ConfigureAwait(false);
         _ = await AllAsync(
             (connection, stop) => PostgresRemovals.DropDueAsync(
                 connection, Before(_options.Removed.MessagesFor), stop),

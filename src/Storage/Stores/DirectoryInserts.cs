@@ -101,6 +101,16 @@ internal static class DirectoryInserts
         }
     }
 
+    /// <returns>NotFound if there is no such alias.</returns>
+    public static async ValueTask<DirectoryChange> DeleteAliasAsync(
+        this ISqlSession session, DomainId domain, string folded)
+    {
+        _ = await session.RunAsync("DELETE FROM alias_target WHERE domain = $1 AND folded = $2", domain.Value, folded)
+            .ConfigureAwait(false);
+        return await session.ChangeRowAsync("DELETE FROM alias WHERE domain = $1 AND folded = $2", domain.Value, folded)
+            .ConfigureAwait(false);
+    }
+
     private static async ValueTask InsertMailboxesAsync(
         ISqlSession session, TenantId tenant, long[] ids, DateTimeOffset now)
     {

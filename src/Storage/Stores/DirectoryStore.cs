@@ -140,13 +140,9 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
         string localPart, string domain, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             new ChangeNotice(domain),
-            async session =>
-            {
-                const string OfAlias = " WHERE domain = (SELECT id FROM domain WHERE folded = $1) AND folded = $2";
-                object[] name = [Folded.Domain(domain), Folded.LocalPart(localPart)];
-                _ = await session.RunAsync("DELETE FROM alias_target" + OfAlias, name).ConfigureAwait(false);
-                return await session.ChangeRowAsync("DELETE FROM alias" + OfAlias, name).ConfigureAwait(false);
-            },
+            async session => await session.FindDomainAsync(domain).ConfigureAwait(false) is { } found
+                ? await session.DeleteAliasAsync(found.Id, Folded.LocalPart(localPart)).ConfigureAwait(false)
+                : DirectoryChange.NotFound,
             cancellationToken);
 
     private static object[] Values(ScramKeys keys) =>

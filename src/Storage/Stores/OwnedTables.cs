@@ -16,9 +16,10 @@ internal sealed record MailboxTable(string Name, string Key, string Owner = "mai
 }
 
 /// <summary>A table whose rows belong to a domain, which its column "domain" names.</summary>
-/// <param name="Key">The column that tells the domain's entries apart.</param>
+/// <param name="Key">The text column that tells the domain's entries apart.</param>
 /// <param name="IsByName">The domain is named in ASCII form, not by its id.</param>
-internal sealed record DomainTable(string Name, string Key, bool IsByName = false);
+/// <param name="IsAddress">The key is a local part, so a row is not restored if a user has that name by then.</param>
+internal sealed record DomainTable(string Name, string Key, bool IsByName = false, bool IsAddress = false);
 
 /// <summary>
 /// Lists the tables that belong to a mailbox or to a domain. Removal, restore and erasure work from these lists, so a
@@ -45,13 +46,15 @@ internal static class OwnedTables
         new("sent_recipients", "hour", Owner: "account"),
         new("unfinished_copy", "mailbox"),
         new("folder", "id"),
+        new("removed_folder", "id"),
         new("mailbox", "id", Owner: "id"),
     ];
 
+    /// <summary>These rows are hidden, restored and erased by <see cref="RemovedDomains"/>.</summary>
     public static readonly IReadOnlyList<DomainTable> OfDomain =
     [
-        new("alias_target", "folded"),
-        new("alias", "folded"),
+        new("alias_target", "folded", IsAddress: true),
+        new("alias", "folded", IsAddress: true),
         new("signing_key", "selector", IsByName: true),
     ];
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -74,6 +75,13 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageBook? usage = null) : I
         MailboxId after, int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => RetentionReads.ListAsync(session, after, presetDays, now, limit), cancellationToken);
+
+    // A preset applies to nearly every mailbox, so there is nothing to skip.
+    IAsyncEnumerable<ImmutableArray<RetentionCandidate>> IQuotaStore.FindRetentionAsync(
+        int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
+        presetDays > 0
+            ? IQuotaStore.ScanRetentionAsync(this, presetDays, now, limit, cancellationToken)
+            : new RetentionSearch(engine, now, limit).RunAsync(cancellationToken);
 
     public ValueTask<int?> ShortestRetentionAsync(CancellationToken cancellationToken) =>
         engine.ReadAsync(RetentionReads.ShortestAsync, cancellationToken);

@@ -1,32 +1,14 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Shared.Mailboxes;
-using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>
-/// Removes, restores and erases users, and lists removed messages. A removed message has the negative id of its
-/// mailbox, and a removed account has the negative ids of its domain and tenant (decision 31).
-/// </summary>
+/// <summary>Removes, restores and erases users and domains, and lists removed messages (decision 31).</summary>
 internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, TimeProvider time) : IRemovedStore
 {
     /// <summary>If removed users are not kept, a removal erases this many at once. The sweeper does the rest.</summary>
     private const int ErasedAtOnceMax = 100;
-
-    // The id in the folded name keeps removed accounts of the same name apart.
-    private const string HideAccounts =
-        "UPDATE account SET removed = $1, removed_from = $2, domain = -domain, tenant = -tenant, "
-        + "folded = folded || '/' || id WHERE ";
-
-    private const string FindAccount =
-        "SELECT id FROM account WHERE removed >= 0 AND removed_from = $1 AND folded = $2 || '/' || id AND tenant = $3 "
-        + "ORDER BY removed DESC, id DESC LIMIT 1";
-
-    private const string ShowAccount =
-        "UPDATE account SET domain = $1, tenant = -tenant, folded = $2, removed = NULL, removed_from = NULL, "
-        + "credential_version = credential_version + 1 WHERE id = $3";
 
     private const string ListAccounts =
         "SELECT id, local_part || '@' || removed_from, removed FROM account WHERE removed >= 0 AND "
@@ -36,9 +18,14 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
         "UPDATE account SET removed = $3 WHERE removed IS NOT NULL AND removed_from = $1 AND folded = $2 || '/' || id "
         + "RETURNING id";
 
-    private const string ListMessages =
-        "SELECT number, body, octets, wire_octets, traits, internal_date, removed FROM message WHERE mailbox = $1 "
-        + "AND number > $2 ORDER BY number LIMIT $3";
+    private const string FindDueDomain = "SELECT id FROM removed_domain WHERE removed <= $1 LIMIT 1";
+
+    private const string FindDueFolder = "SELECT mailbox FROM removed_folder WHERE removed <= $1 LIMIT 1";
+
+    private const string ForgetFolders = "DELETE FROM removed_folder WHERE mailbox = $1 AND removed <= $2";
+
+    /// <summary>The database's clock dates a deleted folder, and a node's clock dates its messages.</summary>
+    private static readonly TimeSpan s_clockTolerance = TimeSpan.FromHours(1);
 
     private readonly AccountEraser _eraser = new(engine, time);
 
@@ -49,14 +36,7 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
 
     public ValueTask<ImmutableArray<RemovedMessage>> ListMessagesAsync(
         MailboxId mailbox, MessageNumber after, int limit, CancellationToken cancellationToken) =>
-        engine.ReadAsync(
-            session => session.ListAsync(
-                ListMessages,
-                static row => new RemovedMessage(
-                    new(row.Number(0)), new(row.Number(1)), (uint)row.Number(2), (uint)row.Number(3),
-                    (MessageTraits)row.Number(4), row.Time(5), row.Time(6)),
-                -mailbox.Value, after.Value, limit),
-            cancellationToken);
+        engine.ReadAsync(session => RemovedMessageReads.ListAsync(session, mailbox, after, limit), cancellationToken);
 
     public Task ForgetMessagesAsync(
         MailboxId mailbox, ImmutableArray<MessageNumber> numbers, CancellationToken cancellationToken) =>
@@ -91,7 +71,8 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
                     return (DirectoryChange.NotFound, []);
                 }
 
-                _ = await session.RunAsync(HideAccounts + "id = $3", RemovalTime, Folded.Domain(domain), found.Id.Value)
+                await RemovedAccounts.HideAsync(
+                    session, new(found.Domain, found.Tenant, found.DomainName), [found.Id.Value], RemovalTime)
                     .ConfigureAwait(false);
                 return (DirectoryChange.Done, [found.Id.Value]);
             },
@@ -104,8 +85,8 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
     public Task<DirectoryChange> RestoreAccountAsync(
         string localPart, string domain, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(domain, Limits: true), session => RestoreAsync(session, localPart, domain),
-            cancellationToken);
+            new ChangeNotice(domain, Limits: true),
+            session => RemovedAccounts.RestoreAsync(session, localPart, domain, RemovalTime), cancellationToken);
 
     public async Task<int> EraseAccountsAsync(string localPart, string domain, CancellationToken cancellationToken)
     {
@@ -117,29 +98,30 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
         return accounts.Length;
     }
 
-    /// <summary>Erases the users whose time is over, and finishes erasures that were interrupted.</summary>
-    public Task SweepAsync(CancellationToken cancellationToken) =>
-        _eraser.EraseDueAsync((time.GetUtcNow() - keeping.AccountsFor).ToUnixTimeMilliseconds(), cancellationToken);
-
-    private static async ValueTask<DirectoryChange> RestoreAsync(ISqlSession session, string localPart, string domain)
+    /// <summary>
+    /// Erases the users, domains and folder names whose time is over, and finishes erasures that were interrupted.
+    /// </summary>
+    public async Task SweepAsync(CancellationToken cancellationToken)
     {
-        if (await session.FindDomainAsync(domain).ConfigureAwait(false) is not { } found
-            || await session.NumberAsync(
-                FindAccount, Folded.Domain(domain), Folded.LocalPart(localPart), -found.Tenant.Value)
-                .ConfigureAwait(false) is not { } account)
+        var now = time.GetUtcNow();
+        var before = (now - keeping.AccountsFor).ToUnixTimeMilliseconds();
+        await _eraser.EraseDueAsync(before, cancellationToken).ConfigureAwait(false);
+        while (await FindAsync(FindDueDomain).ConfigureAwait(false) is { } domain)
         {
-            return DirectoryChange.NotFound;
-        }
-
-        if (await session.IsTakenAsync(found.Id, localPart).ConfigureAwait(false))
-        {
-            return DirectoryChange.AlreadyExists;
-        }
-
-        return await session.UsersLeftAsync(found.Tenant).ConfigureAwait(false) <= 0
-            ? DirectoryChange.Conflict
-            : await session.ChangeRowAsync(ShowAccount, found.Id.Value, Folded.LocalPart(localPart), account)
+            _ = await engine.ChangeAsync(
+                session => RemovedDomains.EraseAsync(session, domain), static _ => default, cancellationToken)
                 .ConfigureAwait(false);
+        }
+
+        before = (now - keeping.MessagesFor - s_clockTolerance).ToUnixTimeMilliseconds();
+        while (await FindAsync(FindDueFolder).ConfigureAwait(false) is { } mailbox)
+        {
+            _ = await engine.WriteAsync(session => session.RunAsync(ForgetFolders, mailbox, before), cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        ValueTask<long?> FindAsync(string sql) =>
+            engine.ReadAsync(session => session.NumberAsync(sql, before), cancellationToken);
     }
 
     private async ValueTask<(DirectoryChange, ImmutableArray<long>)> RemoveDomainAsync(
@@ -157,19 +139,14 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
             return (DirectoryChange.Conflict, []);
         }
 
-        var folded = Folded.Domain(domain);
-        var accounts = await session.NumbersAsync(
-            HideAccounts + "domain = $3 RETURNING id", RemovalTime, folded, found.Id.Value).ConfigureAwait(false);
-        _ = await session.RunAsync("DELETE FROM domain WHERE id = $1", found.Id.Value).ConfigureAwait(false);
-
-        // Both forms of an internationalized name may exist as domains. They share the rows that go by name.
-        var sharesName = DomainName.OtherForm(folded) is { } other
-            && await session.FindDomainAsync(other).ConfigureAwait(false) is not null;
-        foreach (var table in OwnedTables.OfDomain.Where(table => !(table.IsByName && sharesName)))
+        var removed = RemovalTime;
+        var accounts = await session.NumbersAsync("SELECT id FROM account WHERE domain = $1", found.Id.Value)
+            .ConfigureAwait(false);
+        await RemovedAccounts.HideAsync(session, found, accounts.Sort(), removed).ConfigureAwait(false);
+        await RemovedDomains.HideAsync(session, found, removed).ConfigureAwait(false);
+        if (!KeepsAccounts)
         {
-            _ = await session.RunAsync(
-                $"DELETE FROM {table.Name} WHERE domain = $1",
-                table.IsByName ? DomainName.ToAscii(folded) : found.Id.Value).ConfigureAwait(false);
+            _ = await RemovedDomains.EraseAsync(session, found.Id.Value).ConfigureAwait(false);
         }
 
         return (DirectoryChange.Done, accounts);

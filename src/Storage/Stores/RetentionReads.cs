@@ -64,7 +64,7 @@ internal static class RetentionReads
     }
 
     /// <summary>Reads a mailbox, its retention in days and its oldest date. Null: nothing in it has expired.</summary>
-    private static RetentionCandidate? Candidate(ISqlRow row, DateTimeOffset now) =>
+    public static RetentionCandidate? Candidate(ISqlRow row, DateTimeOffset now) =>
         row.Number(1) is > 0 and var days && now.AddDays(-days) is var before
         && row.Number(2) < before.ToUnixTimeMilliseconds()
             ? new(new MailboxId(row.Number(0)), before)

@@ -21,15 +21,14 @@ internal static class TenantSql
 
     public const string ListDomains = "SELECT name FROM domain WHERE tenant = $1 ORDER BY folded LIMIT $2";
 
-    /// <summary>Octets of all messages of a tenant.</summary>
+    /// <summary>The size of all messages of a tenant; NULL if it never had any.</summary>
     public const string UsedOctets =
-        "SELECT CAST(coalesce(sum(f.octets), 0) AS bigint) FROM account a JOIN folder f ON f.mailbox = a.id "
-        + "WHERE a.tenant = $1";
+        "SELECT CAST(sum(octets) AS bigint) FROM usage_total WHERE month = 0 AND scope = 0 - $1";
 
     /// <summary>Users that a tenant may still get; the greatest number: as many as it likes.</summary>
     public const string UsersLeft =
         "SELECT CASE WHEN t.users_max IS NULL THEN 9223372036854775807 ELSE t.users_max - "
-        + "(SELECT count(*) FROM account a WHERE a.tenant = t.id AND a.folded <> 'postmaster') END "
+        + "(SELECT CAST(coalesce(sum(users), 0) AS bigint) FROM usage_total WHERE month = 0 AND scope = -t.id) END "
         + "FROM tenant t WHERE t.id = $1";
 
     /// <summary>The same by the tenant's folded name; no row: there is no such tenant yet.</summary>
@@ -42,28 +41,30 @@ internal static class TenantSql
         + "(SELECT count(*) FROM domain d WHERE d.tenant = t.id) "
         + "FROM tenant t ";
 
+    // Each query of usage takes the month ($1), a limit ($2) and the last name of the page before ($3).
     public static readonly string UsageOfTenants =
-        $"SELECT t.name, {Usage("a.tenant = t.id", "x.tenant = t.id")} FROM tenant t WHERE t.folded > $3 "
-        + "ORDER BY t.folded LIMIT $2";
+        $"SELECT t.name, {Totals("-t.id")} FROM tenant t WHERE t.folded > $3 ORDER BY t.folded LIMIT $2";
 
     public static readonly string UsageOfDomains =
-        $"SELECT t.name, {Usage("a.domain = t.id", "x.tenant = t.tenant AND x.domain = t.id")} FROM domain t "
+        $"SELECT t.name, {Totals("t.id")} FROM domain t "
         + "WHERE t.folded > $3 AND t.tenant = (SELECT id FROM tenant WHERE folded = $4) ORDER BY t.folded LIMIT $2";
 
     public static readonly string UsageOfUsers =
-        "SELECT t.local_part, "
-        + Usage("a.id = t.id", "x.tenant = t.tenant AND x.domain = t.domain AND x.mailbox = t.id")
+        "SELECT t.local_part, CAST(t.folded <> 'postmaster' AS integer), "
+        + Sums("folder x WHERE x.mailbox = t.id", "messages", "octets") + ", "
+        + Traffic(
+            "traffic x WHERE x.month = $1 AND x.tenant = t.tenant AND x.domain = t.domain AND x.mailbox = t.id")
         + " FROM account t WHERE t.folded > $3 AND t.domain = (SELECT id FROM domain WHERE folded = $4) "
         + "ORDER BY t.folded LIMIT $2";
 
-    /// <summary>Users, messages, octets and the four counts of traffic.</summary>
-    /// <param name="accounts">Which accounts (a) are meant.</param>
-    /// <param name="traffic">Which rows of traffic (x).</param>
-    private static string Usage(string accounts, string traffic) =>
-        $"(SELECT count(*) FROM account a WHERE {accounts} AND a.folded <> 'postmaster'), "
-        + $"(SELECT count(*) FROM account a JOIN message m ON m.mailbox = a.id WHERE {accounts}), "
-        + "(SELECT CAST(coalesce(sum(f.octets), 0) AS bigint) FROM account a JOIN folder f ON f.mailbox = a.id "
-        + $"WHERE {accounts}), "
-        + string.Join(", ", ((string[])["received", "received_octets", "fetched", "fetched_octets"]).Select(column =>
-            $"(SELECT CAST(coalesce(sum(x.{column}), 0) AS bigint) FROM traffic x WHERE x.month = $1 AND {traffic})"));
+    /// <summary>Selects users, messages, bytes and traffic from the running totals of a domain or tenant.</summary>
+    private static string Totals(string scope) =>
+        Sums($"usage_total x WHERE x.month = 0 AND x.scope = {scope}", "users", "messages", "octets") + ", "
+        + Traffic($"usage_total x WHERE x.month = $1 AND x.scope = {scope}");
+
+    private static string Traffic(string rows) =>
+        Sums(rows, "received", "received_octets", "fetched", "fetched_octets");
+
+    private static string Sums(string rows, params string[] columns) => string.Join(
+        ", ", columns.Select(column => $"(SELECT CAST(coalesce(sum(x.{column}), 0) AS bigint) FROM {rows})"));
 }

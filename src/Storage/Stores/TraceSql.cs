@@ -37,6 +37,8 @@ internal static class TraceSql
 
     public const string TrimTraffic = "DELETE FROM traffic WHERE month < $1";
 
+    public const string TrimTrafficTotals = "DELETE FROM usage_total WHERE month > 0 AND month < $1";
+
     public const string FindBody = "SELECT octets FROM body WHERE id = $1";
 
     public const string FindCopies =

@@ -65,8 +65,9 @@ internal sealed class TraceStore(
             {
                 var surplus = await session.ListAsync(TraceSql.FindSurplus, row => row.Number(0), eventsMax)
                     .ConfigureAwait(false);
-                _ = await session.RunAsync(TraceSql.TrimTraffic, TraceSql.FirstMonth(TracePacking.StartOf(before)))
-                    .ConfigureAwait(false);
+                var firstMonth = TraceSql.FirstMonth(TracePacking.StartOf(before));
+                _ = await session.RunAsync(TraceSql.TrimTraffic, firstMonth).ConfigureAwait(false);
+                _ = await session.RunAsync(TraceSql.TrimTrafficTotals, firstMonth).ConfigureAwait(false);
                 before = Math.Max(before, surplus[0] + 1);
                 var blocks = await session.RunAsync(TraceSql.Trim, before, (long)TraceSql.BlocksPerTrim)
                     .ConfigureAwait(false);

@@ -20,7 +20,7 @@ internal static class OldSpool
         """;
 
     /// <summary>Undoes the full-text index and all later migrations, which differ between the engines.</summary>
-    public const string UndoSqliteIndex =
+    public const string UndoSqliteIndex = UndoSqliteRestoreAndUsage +
         """
         DROP TABLE indexed_text; DROP TABLE text_index;
         DROP TRIGGER count_inserted_message; DROP TRIGGER count_deleted_message; DROP TRIGGER count_updated_message;
@@ -28,11 +28,34 @@ internal static class OldSpool
         """ + UndoFolderCounts;
 
     /// <inheritdoc cref="UndoSqliteIndex"/>
-    public const string UndoPostgresIndex =
+    public const string UndoPostgresIndex = UndoPostgresRestoreAndUsage +
         """
         DROP TABLE indexed_text; DROP FUNCTION text_tokens, text_candidates;
         DROP FUNCTION count_messages, count_recent_messages CASCADE;
         """ + UndoFolderCounts;
+
+    private const string UndoSqliteRestoreAndUsage =
+        """
+        DROP TRIGGER keep_folder_name; DROP TRIGGER keep_keyword_name;
+        DROP TRIGGER usage_of_inserted_tenant; DROP TRIGGER usage_of_deleted_tenant;
+        DROP TRIGGER usage_of_inserted_domain; DROP TRIGGER usage_of_deleted_domain;
+        DROP TRIGGER usage_of_inserted_account; DROP TRIGGER usage_of_removed_account;
+        DROP TRIGGER usage_of_restored_account; DROP TRIGGER usage_of_inserted_message;
+        DROP TRIGGER usage_of_deleted_message; DROP TRIGGER usage_of_removed_message;
+        DROP TRIGGER usage_of_inserted_traffic; DROP TRIGGER usage_of_updated_traffic;
+        """ + UndoRestoreAndUsage;
+
+    private const string UndoPostgresRestoreAndUsage =
+        """
+        DROP FUNCTION keep_keyword_name, keep_folder_name, add_mail_usage, usage_of_messages, usage_of_users,
+            usage_of_removed_users, usage_of_traffic CASCADE;
+        """ + UndoRestoreAndUsage;
+
+    private const string UndoRestoreAndUsage =
+        """
+        DROP TABLE usage_total; DROP TABLE removed_domain; DROP TABLE removed_folder;
+        ALTER TABLE account DROP COLUMN removed_forwarding; ALTER TABLE message DROP COLUMN former_keywords;
+        """;
 
     private const string UndoFolderCounts =
         """

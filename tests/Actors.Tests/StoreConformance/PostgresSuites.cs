@@ -43,3 +43,10 @@ public sealed class PostgresStreamTests() : StreamSuite(new PostgresEngine());
 
 public sealed class PostgresErasureTests() : ErasureSuite(
     new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
+
+public sealed class PostgresRestoreTests() : RestoreSuite(
+    new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
+
+public sealed class PostgresUsageTests() : UsageSuite(
+    new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } },
+    OldSpool.UndoPostgresIndex);

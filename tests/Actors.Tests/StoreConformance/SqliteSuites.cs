@@ -43,3 +43,10 @@ public sealed class SqliteStreamTests() : StreamSuite(new SqliteEngine());
 
 public sealed class SqliteErasureTests() : ErasureSuite(
     new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
+
+public sealed class SqliteRestoreTests() : RestoreSuite(
+    new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
+
+public sealed class SqliteUsageTests() : UsageSuite(
+    new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } },
+    OldSpool.UndoSqliteIndex);

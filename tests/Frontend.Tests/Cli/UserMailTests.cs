@@ -131,6 +131,7 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
 
         Assert.Null(await node.Node.Store.Directory.FindAliasAsync("ann", _domain, Cancelled));
         await DoneAsync("user", "restore", Ann);
+        Assert.Equal([Bob], (await node.Node.Store.Directory.FindAliasAsync("ann", _domain, Cancelled))!.Targets);
     }
 
     [Theory]

@@ -138,6 +138,7 @@ internal static class ChangeWire
         var written = new Wire.PutMessages
         {
             Folder = put.Folder.Value,
+            Restored = put.Restored.IsEmpty ? null : Write(put.Restored),
             Messages =
             {
                 put.Messages.Select(static message => new Wire.PutMessage
@@ -172,7 +173,10 @@ internal static class ChangeWire
             new(message.Body), message.Octets, message.WireOctets, (MessageTraits)message.Traits,
             message.InternalDateMilliseconds, (MessageAttributes)message.Flags, [.. message.Keywords]))],
         put.From == 0 ? null : new FolderId(put.From),
-        put.From == 0 ? default : Read(put.Moved));
+        put.From == 0 ? default : Read(put.Moved))
+    {
+        Restored = Read(put.Restored),
+    };
 
     private static ImmutableArray<StoreOperation.InsertBody> BodiesOf(Wire.PutMessages put) =>
     [

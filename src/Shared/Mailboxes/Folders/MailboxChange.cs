@@ -25,7 +25,13 @@ public abstract record MailboxChange
         FolderId Folder,
         ImmutableArray<PutMessage> Messages,
         FolderId? From = null,
-        ImmutableArray<MessageNumber> Moved = default) : MailboxChange;
+        ImmutableArray<MessageNumber> Moved = default) : MailboxChange
+    {
+        /// <summary>
+        /// The numbers of the removed messages that this change restores. It conflicts if one was restored before.
+        /// </summary>
+        internal ImmutableArray<MessageNumber> Restored { get; init; } = [];
+    }
 
     /// <summary>
     /// Adds a message of another server, once, under the UID that it had there where that can be (<see

@@ -1,0 +1,100 @@
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>
+/// Removes and restores accounts inside a change of the directory. A removed account has the negative ids of its
+/// domain and tenant, so no query finds it, while its mailbox and settings stay in place (decision 31).
+/// </summary>
+internal static class RemovedAccounts
+{
+    // The id in the folded name keeps removed accounts of the same name apart.
+    private const string Hide =
+        "UPDATE account SET removed = $2, removed_from = $3, removed_forwarding = NULL, domain = -domain, "
+        + "tenant = -tenant, folded = folded || '/' || id WHERE id = ANY ($1)";
+
+    // A user's forwarding is an alias with the user's name.
+    private const string ListForwarding =
+        "SELECT a.id, a.folded, t.target FROM account a JOIN alias_target t ON t.domain = a.domain "
+        + "AND t.folded = a.folded WHERE a.id = ANY ($1) ORDER BY a.id, t.position";
+
+    private const string Find =
+        "SELECT id, -domain, local_part, removed_forwarding FROM account WHERE removed >= 0 AND removed_from = $1 "
+        + "AND folded = $2 || '/' || id AND tenant = $3 ORDER BY removed DESC, id DESC LIMIT 1";
+
+    private const string Show =
+        "UPDATE account SET domain = $1, tenant = -tenant, folded = $2, removed = NULL, removed_from = NULL, "
+        + "removed_forwarding = NULL, credential_version = credential_version + 1 WHERE id = $3";
+
+    private const string FindUnusedPostmaster =
+        $"SELECT id FROM account a WHERE domain = $1 AND folded = $2 AND {PasswordStore.HasNoPassword} "
+        + "AND NOT EXISTS (SELECT 1 FROM message m WHERE m.mailbox = a.id) "
+        + "AND NOT EXISTS (SELECT 1 FROM alias l WHERE l.domain = $1 AND l.folded = $2)";
+
+    /// <summary>Removes accounts of one domain. Their forwarding stops, and is kept in their rows.</summary>
+    /// <param name="removed">The time of the removal, or <see cref="AccountEraser.Erasing"/>.</param>
+    public static async ValueTask HideAsync(
+        ISqlSession session, DomainRecord domain, IEnumerable<long> accounts, long removed)
+    {
+        foreach (var batch in accounts.Chunk(DirectoryInserts.BatchRows))
+        {
+            var targets = await session.ListAsync(
+                ListForwarding, static row => (Account: (Id: row.Number(0), Name: row.Text(1)), Target: row.Text(2)),
+                batch).ConfigureAwait(false);
+            _ = await session.RunAsync(Hide, batch, removed, Folded.Domain(domain.Name)).ConfigureAwait(false);
+            foreach (var forwarding in targets.GroupBy(static row => row.Account, static row => row.Target))
+            {
+                _ = await session.RunAsync(
+                    "UPDATE account SET removed_forwarding = $2 WHERE id = $1", forwarding.Key.Id,
+                    string.Join('\n', forwarding)).ConfigureAwait(false);
+                _ = await session.DeleteAliasAsync(domain.Id, forwarding.Key.Name).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <inheritdoc cref="IRemovedStore.RestoreAccountAsync"/>
+    public static async ValueTask<DirectoryChange> RestoreAsync(
+        ISqlSession session, string localPart, string domainName, long now)
+    {
+        var name = Folded.LocalPart(localPart);
+        if (await session.FindDomainAsync(domainName).ConfigureAwait(false) is not { } domain
+            || await session.FindAsync(Find, Read, Folded.Domain(domainName), name, -domain.Tenant.Value)
+                .ConfigureAwait(false) is not { } account)
+        {
+            return DirectoryChange.NotFound;
+        }
+
+        // A domain that was added again came with a new postmaster, which gives way to the old one if it is unused.
+        var isPostmaster = name == ImportPlan.Postmaster;
+        if (isPostmaster && account.Domain != domain.Id.Value
+            && await session.NumberAsync(FindUnusedPostmaster, domain.Id.Value, name).ConfigureAwait(false)
+                is { } unused)
+        {
+            await HideAsync(session, domain, [unused], now).ConfigureAwait(false);
+        }
+        else if (await session.IsTakenAsync(domain.Id, name).ConfigureAwait(false))
+        {
+            return DirectoryChange.AlreadyExists;
+        }
+        else if (!isPostmaster && await session.UsersLeftAsync(domain.Tenant).ConfigureAwait(false) <= 0)
+        {
+            return DirectoryChange.Conflict;
+        }
+
+        _ = await session.RunAsync(Show, domain.Id.Value, name, account.Id).ConfigureAwait(false);
+        if (account.Forwarding is { } targets)
+        {
+            await session.InsertAliasesAsync(domain.Id, [(account.LocalPart, [.. targets.Split('\n')])])
+                .ConfigureAwait(false);
+        }
+
+        await RemovedDomains.RestoreAsync(session, account.Domain, domain).ConfigureAwait(false);
+        return DirectoryChange.Done;
+    }
+
+    private static Hidden Read(ISqlRow row) =>
+        new(row.Number(0), row.Number(1), row.Text(2), row.IsNull(3) ? null : row.Text(3));
+
+    /// <param name="Domain">The id that its domain had at the removal.</param>
+    private sealed record Hidden(long Id, long Domain, string LocalPart, string? Forwarding);
+}
