@@ -163,14 +163,14 @@ public abstract class TraceSuite(IStoreEngine engine) : StoreSuite(engine)
             // An index entry is also written when it is all that a block holds, or all that was added to it.
             trace.Add(new TraceEvent(default, TraceKind.MessageId, new BodyId(number), Reason: id));
             await trace.FlushAsync(Token);
-            Time.Advance(MailTrace.BlockSpan);
+            Time.Move(MailTrace.BlockSpan);
             trace.Add(Delivery(number, mailbox));
             await trace.FlushAsync(Token);
         }
 
         Assert.Equal<long[]>([3, 1], await NumbersAsync(trace, new TraceFilter { MessageId = "A@x.test" }));
-        Assert.Equal<long[]>(
-            [3], await NumbersAsync(trace, new TraceFilter { MessageId = "a@x.test", Since = Time.GetUtcNow() }));
+        var since = Time.GetUtcNow() - (MailTrace.BlockSpan / 2);
+        Assert.Equal<long[]>([3], await NumbersAsync(trace, new TraceFilter { MessageId = "a@x.test", Since = since }));
         Assert.Empty(await NumbersAsync(trace, new TraceFilter { MessageId = "@x.test" }));
         Assert.Equal<long[]>([3, 2, 1], await NumbersAsync(trace, new TraceFilter { Until = DateTimeOffset.MaxValue }));
     }
