@@ -254,7 +254,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
                 break;
             case ImapEffect.LeaveFolder:
                 break;
-            case ImapEffect.Refresh when _failsToRefresh:
+            case ImapEffect.Refresh or ImapEffect.FindRemoved when _failsToRefresh:
                 _failsToRefresh = false;
                 Session.HasNews = _settings.ContainsKey("hears");
                 Session.Unavailable(_effects);

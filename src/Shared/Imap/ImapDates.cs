@@ -34,9 +34,10 @@ internal static class ImapDates
 
         if (day is not null && hour < 24 && minute < 60 && second <= 60)
         {
-            var ticks = day.Value.ToDateTime(new TimeOnly(hour, minute, Math.Min(second, 59))).Ticks
-                - (OffsetMinutes(rest is [var zone, ..] ? zone : "") * TimeSpan.TicksPerMinute);
-            date = ticks >= 0 && ticks <= DateTime.MaxValue.Ticks ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
+            var offset = OffsetMinutes(rest is [var zone, ..] ? zone : "");
+            var ticks = (day.Value.DayNumber * TimeSpan.TicksPerDay)
+                + new TimeSpan(hour, minute - offset, Math.Min(second, 59)).Ticks;
+            date = ticks >= 0 && ticks <= DateTimeOffset.MaxValue.Ticks ? new(ticks, TimeSpan.Zero) : null;
         }
 
         return true;
@@ -53,7 +54,8 @@ internal static class ImapDates
             return false;
         }
 
-        date = year > 0 && day > 0 && day <= DateTime.DaysInMonth(year, month) ? new DateOnly(year, month, day) : null;
+        date = year > 0 && day > 0 && day <= CultureInfo.InvariantCulture.Calendar.GetDaysInMonth(year, month)
+            ? new DateOnly(year, month, day) : null;
         return true;
     }
 

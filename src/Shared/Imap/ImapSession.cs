@@ -360,7 +360,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         }
         else if (HasNews && (isUid || _row.ReadsView))
         {
-            this.RunAfterNews(command.ToArray(), _row, isUid);
+            this.RunAfterNews(command.ToArray(), _row, isUid, arguments);
             return;
         }
         else

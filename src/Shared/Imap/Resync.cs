@@ -95,6 +95,12 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
                 }
 
                 then();
+            },
+            () =>
+            {
+                // No mailbox is selected after a SELECT that fails (RFC 9051 §6.3.2).
+                session.Leave();
+                session.TryLater();
             });
     }
 

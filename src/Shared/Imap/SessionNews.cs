@@ -35,17 +35,31 @@ internal static class SessionNews
     /// Updates the view and then runs the command, or answers NO (I11). A client may know a UID from another
     /// connection before this one has announced the message.
     /// </summary>
-    public static void RunAfterNews(this ImapSession session, byte[] command, ImapCommandSpec row, bool isUid)
+    public static void RunAfterNews(
+        this ImapSession session, byte[] command, ImapCommandSpec row, bool isUid, ImapArguments arguments)
     {
+        var isSaving = row.Verb == Commands.Search.Spec.Verb && Commands.Search.SavesResult(arguments);
         session.HasNews = false;
-        session.Ask(new ImapEffect.Refresh(default), opened =>
-        {
-            var news = isUid ? row.NewsBeforeUid : ImapNews.WithoutRemovals;
-            if (row.SendsFetch ? session.TryAdvance(opened, news) : session.TakeNews(opened, news))
+        session.Ask(
+            new ImapEffect.Refresh(default),
+            opened =>
             {
-                session.Run(command);
-            }
-        });
+                var news = isUid ? row.NewsBeforeUid : ImapNews.WithoutRemovals;
+                if (row.SendsFetch ? session.TryAdvance(opened, news) : session.TakeNews(opened, news))
+                {
+                    session.Run(command);
+                }
+            },
+            () =>
+            {
+                if (isSaving)
+                {
+                    // A pipelined command must not apply "$" to the result of an earlier search (RFC 5182 §2.1).
+                    session.Selection!.SavedUids = new([]);
+                }
+
+                session.TryLater();
+            });
     }
 
     /// <summary>The same for pipelined downloads. All of them have arrived, so one read serves them all.</summary>

@@ -25,6 +25,10 @@ internal static class Search
         Save = 16,
     }
 
+    /// <param name="arguments">What follows the command's name.</param>
+    public static bool SavesResult(ImapArguments arguments) =>
+        arguments.TryTakeSpace() && TryTakeResults(ref arguments, out var results) && (results & Results.Save) != 0;
+
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
         Execute(session, ref arguments, isUid: false);
 
