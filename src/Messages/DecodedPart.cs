@@ -1,5 +1,4 @@
 using MimeKit;
-using MimeKit.Encodings;
 
 namespace MailCluster.Frontend.Imap;
 
@@ -10,9 +9,9 @@ namespace MailCluster.Frontend.Imap;
 /// <param name="start">Where its text begins in the message.</param>
 internal sealed class DecodedPart(long start, long end, ContentEncoding encoding)
 {
-    private readonly byte[] _stored = new byte[32 * 1024];
-    private IMimeDecoder? _decoder;
-    private byte[] _octets = [];
+    private readonly byte[] _stored = new byte[Math.Min(end - start, 32 * 1024)];
+    private TransferDecoder? _decoder;
+    private ReadOnlyMemory<byte> _octets;
 
     /// <summary>Stored octets that were read of it.</summary>
     private long _done;
@@ -27,7 +26,7 @@ internal sealed class DecodedPart(long start, long end, ContentEncoding encoding
         var hasNul = false;
         while (await DecodeMoreAsync(text).ConfigureAwait(false))
         {
-            hasNul |= _octets.AsSpan(0, _length).Contains((byte)0);
+            hasNul |= _octets.Span.Contains((byte)0);
         }
 
         var length = _first;
@@ -47,7 +46,7 @@ internal sealed class DecodedPart(long start, long end, ContentEncoding encoding
             }
         }
 
-        return _octets.AsMemory((int)(offset - _first), _length - (int)(offset - _first));
+        return _octets[(int)(offset - _first)..];
     }
 
     private async ValueTask<bool> DecodeMoreAsync(MessageText text)
@@ -61,19 +60,9 @@ internal sealed class DecodedPart(long start, long end, ContentEncoding encoding
             return false;
         }
 
-        _done += count;
-        _decoder ??= DecoderOf(encoding);
-        var most = _decoder.EstimateOutputLength(count);
-        _octets = _octets.Length < most ? new byte[most] : _octets;
-        _length = _decoder.Decode(_stored, 0, count, _octets);
+        _decoder ??= new(encoding);
+        _octets = _decoder.Decode(_stored, count, isLast: start + _done + count == end, out var consumed);
+        (_done, _length) = (_done + consumed, _octets.Length);
         return true;
     }
-
-    private static IMimeDecoder DecoderOf(ContentEncoding encoding) => encoding switch
-    {
-        ContentEncoding.Base64 => new Base64Decoder(),
-        ContentEncoding.QuotedPrintable => new QuotedPrintableDecoder(),
-        ContentEncoding.UUEncode => new UUDecoder(),
-        _ => new PassThroughDecoder(encoding),
-    };
 }

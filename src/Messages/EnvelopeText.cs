@@ -1,130 +1,91 @@
 using System.Buffers;
-using System.Collections.Immutable;
 using System.Text;
+using System.Text.Unicode;
+using MailCluster.Frontend.Surrogates;
 using MailCluster.Shared.Imap;
-using MimeKit;
-using MimeKit.Utils;
+using MailCluster.Shared.Mime;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// ENVELOPE (RFC 9051 §7.5.2): fields of the header as they were written; what was written in 8 bits, and names of
-/// people, as encoded words.
+/// Writes ENVELOPE (RFC 9051 §7.5.2) with the fields as the sender wrote them. Only UTF-8 is changed, for clients that
+/// have not enabled it: text becomes encoded words, and domains become A-labels.
 /// </summary>
 internal static class EnvelopeText
 {
-    private static readonly ImmutableArray<string> Fields =
-    [
-        "Date", "Subject", "From", "Sender", "Reply-To", "To", "Cc", "Bcc", "In-Reply-To", "Message-ID",
-    ];
-
-    /// <summary>The ENVELOPE of a message with this header section; only the fields that it takes are parsed.</summary>
-    public static byte[] Of(ReadOnlyMemory<byte> header)
+    public static byte[] Of(ReadOnlyMemory<byte> header, bool isUtf8 = false)
     {
-        HeaderList fields;
-        try
-        {
-            var chosen = HeaderChoice.Of(header.Span, Fields, isWanted: true);
-            fields = new MimeParser(new MemoryStream(chosen), MimeFormat.Entity).ParseHeaders();
-        }
-        catch (FormatException)
-        {
-            fields = [];
-        }
-
         var output = new ArrayBufferWriter<byte>(512);
-        Write(output, new MimeMessage((IEnumerable<Header>)fields));
+        Write(output, header, isUtf8);
         return output.WrittenSpan.ToArray();
     }
 
-    public static void Write(IBufferWriter<byte> output, MimeMessage message)
+    public static void Write(IBufferWriter<byte> output, ReadOnlyMemory<byte> header, bool isUtf8 = false)
     {
         output.Say("(");
-        output.SayNullable(FieldText(message.Headers, HeaderId.Date));
+        output.SayRaw(Structured("Date"));
         output.Say(" ");
-        output.SayNullable(FieldText(message.Headers, HeaderId.Subject));
-        var from = message.From;
-        foreach (var list in (InternetAddressList[])
-            [from, Senders(message.Headers) ?? from, message.ReplyTo.Count > 0 ? message.ReplyTo : from,
-                message.To, message.Cc, message.Bcc])
+        output.SayRaw(isUtf8 ? First("Subject") : EncodedWords.EncodeUtf8(First("Subject")));
+        var from = Addresses("From");
+        foreach (var name in (ReadOnlySpan<string>)["From", "Sender", "Reply-To", "To", "Cc", "Bcc"])
         {
+            var addresses = name == "From" ? from : Addresses(name);
             output.Say(" ");
-            Write(output, list);
+            Write(output, addresses.Count == 0 && name is "Sender" or "Reply-To" ? from : addresses, isUtf8);
         }
 
         output.Say(" ");
-        output.SayNullable(FieldText(message.Headers, HeaderId.InReplyTo));
+        output.SayRaw(Structured("In-Reply-To"));
         output.Say(" ");
-        output.SayNullable(FieldText(message.Headers, HeaderId.MessageId));
+        output.SayRaw(Structured("Message-ID"));
         output.Say(")");
+
+        string? First(string name) => HeaderText.RawTexts(header, name).FirstOrDefault();
+
+        string? Structured(string name) => First(name) is { } raw
+            ? isUtf8 || !NeedsEncoding(raw) ? raw : StructuredField.EncodeProse(raw, hasPhrases: name != "Message-ID")
+            : null;
+
+        List<WrittenAddress> Addresses(string name) =>
+            [.. HeaderText.RawTexts(header, name).SelectMany(AddressField.Parse)];
     }
 
-    /// <summary>In US-ASCII; names too are encoded as text, since clients show any quotes. Null stays null.</summary>
-    public static string? Encode(string? text) => text is null || Ascii.IsValid(text)
-        ? text : Encoding.ASCII.GetString(Rfc2047.EncodeText(Encoding.UTF8, text));
-
-    /// <summary>MimeKit takes one address, but the field may be a group (RFC 6854 §2.1). Null: none.</summary>
-    private static InternetAddressList? Senders(HeaderList headers) =>
-        headers.IndexOf(HeaderId.Sender) is >= 0 and var at
-            && InternetAddressList.TryParse(headers[at].RawValue, out var list) && list.Count > 0 ? list : null;
-
-    private static string? FieldText(HeaderList headers, HeaderId id)
+    /// <summary>Writes raw text (<see cref="FieldText"/>) as an nstring, byte for byte.</summary>
+    public static void SayRaw(this IBufferWriter<byte> output, string? raw)
     {
-        var at = headers.IndexOf(id);
-        if (at < 0)
-        {
-            return null;
-        }
-
-        var raw = headers[at].RawValue;
-        return Ascii.IsValid(raw)
-            ? Header.Unfold(Encoding.ASCII.GetString(raw)).Trim() : Encode(headers[at].Value.Trim());
-    }
-
-    private static void Write(IBufferWriter<byte> output, InternetAddressList addresses)
-    {
-        if (addresses.Count == 0)
+        if (raw is null)
         {
             output.Say("NIL");
-            return;
         }
-
-        output.Say("(");
-        foreach (var address in addresses)
+        else
         {
-            Write(output, address);
+            output.SayString(FieldText.Bytes(raw));
         }
-
-        output.Say(")");
     }
 
-    private static void Write(IBufferWriter<byte> output, InternetAddress address)
+    private static bool NeedsEncoding(string raw) => !Ascii.IsValid(raw) && Utf8.IsValid(FieldText.Bytes(raw));
+
+    private static void Write(IBufferWriter<byte> output, List<WrittenAddress> addresses, bool isUtf8)
     {
-        switch (address)
+        output.Say(addresses.Count == 0 ? "NIL" : "(");
+        foreach (var (name, route, mailbox, host) in addresses)
         {
-            case MailboxAddress mailbox:
-                var at = mailbox.Address.LastIndexOf('@');
-                output.Say("(");
-                output.SayNullable(Encode(string.IsNullOrEmpty(mailbox.Name) ? null : mailbox.Name));
-                output.Say(" ");
-                output.SayNullable(mailbox.Route.Count == 0 ? null : Encode("@" + string.Join(",@", mailbox.Route)));
-                output.Say(" ");
-                output.SayString(MimeUtils.Unquote(at < 0 ? mailbox.Address : mailbox.Address[..at]));
-                output.Say(" ");
-                output.SayString(at < 0 ? "" : mailbox.Address[(at + 1)..]);
-                output.Say(")");
-                break;
-            case GroupAddress group:
-                output.Say("(NIL NIL ");
-                output.SayString(Encode(group.Name) ?? "");
-                output.Say(" NIL)");
-                foreach (var member in group.Members)
-                {
-                    Write(output, member);
-                }
-
-                output.Say("(NIL NIL NIL NIL)");
-                break;
+            output.Say("(");
+            output.SayRaw(isUtf8 ? name : EncodedWords.EncodeUtf8(name));
+            output.Say(" ");
+            output.SayRaw(route);
+            output.Say(" ");
+            output.SayRaw(isUtf8 || host is not null ? mailbox : EncodedWords.EncodeUtf8(mailbox));
+            output.Say(" ");
+            output.SayRaw(isUtf8 || host is null || !NeedsEncoding(host) ? host : WithALabels(host));
+            output.Say(")");
         }
+
+        output.Say(addresses.Count == 0 ? "" : ")");
     }
+
+    private static string WithALabels(string host) =>
+        DomainName.ToAscii(Encoding.UTF8.GetString(FieldText.Bytes(host))) is var ascii && Ascii.IsValid(ascii)
+            ? ascii : host;
 }

@@ -38,7 +38,7 @@ internal sealed class FetchItemWriter(ImapEffect.Fetch fetch)
     /// <summary>What only the text tells, as far as it was asked for.</summary>
     public void WriteTexts(ArrayBufferWriter<byte> output, MessageHead? head, MessageStructure? structure)
     {
-        Write(output, FetchItems.Envelope, "ENVELOPE "u8, head?.Envelope);
+        Write(output, FetchItems.Envelope, "ENVELOPE "u8, fetch.IsUtf8 ? head?.Utf8Envelope : head?.Envelope);
         Write(output, FetchItems.Body, "BODY "u8, structure?.Plain);
         Write(output, FetchItems.BodyStructure, "BODYSTRUCTURE "u8, structure?.Extended);
         if ((fetch.Plan.Items & FetchItems.Preview) != 0)

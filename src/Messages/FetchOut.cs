@@ -224,8 +224,8 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             }
         }
 
-        await cache.LookUpAsync(CachedText.Head, heads).ConfigureAwait(false);
-        await cache.LookUpAsync(CachedText.Structure, structures).ConfigureAwait(false);
+        await cache.LookUpAsync(CachedText.Envelope, heads).ConfigureAwait(false);
+        await cache.LookUpAsync(CachedText.BodyStructure, structures).ConfigureAwait(false);
     }
 
     /// <summary>What will be read of the messages from this one on.</summary>

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
+using MailCluster.Shared.Mime;
 
 namespace MailCluster.Frontend.Imap;
 
@@ -12,6 +13,7 @@ internal static class HeaderChoice
     {
         var output = new ArrayBufferWriter<byte>(256);
         var isChosen = false;
+        header = HeaderSection.WithoutByteOrderMark(header);
         while (!header.IsEmpty)
         {
             var end = header.IndexOf((byte)'\n');

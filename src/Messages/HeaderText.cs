@@ -1,7 +1,7 @@
 using System.Text;
 using MailCluster.Shared.Imap;
-using MimeKit;
-using MimeKit.Utils;
+using MailCluster.Shared.Mime;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Imap;
 
@@ -19,8 +19,30 @@ internal static class HeaderText
         header.Length <= OctetsMost ? header : header[..(header.Span[..OctetsMost].LastIndexOf((byte)'\n') + 1)];
 
     /// <summary>The decoded value of each field of that name.</summary>
-    public static IEnumerable<string> Values(ReadOnlyMemory<byte> header, string name) =>
-        RawValues(header, name).Select(static value => Decode(value.Span));
+    public static IEnumerable<string> Values(ReadOnlyMemory<byte> header, string name, Func<string?> findHint) =>
+        RawValues(header, name).Select(value => Decode(value.Span, findHint));
+
+    /// <summary>The unfolded value of each field of that name, as raw text (<see cref="FieldText"/>).</summary>
+    public static IEnumerable<string> RawTexts(ReadOnlyMemory<byte> header, string name) =>
+        RawValues(header, name).Select(static value => FieldText.Unfold(value.Span));
+
+    /// <summary>Returns the header of an attached message as it was written.</summary>
+    public static byte[] Of(MimeKit.MimeMessage? message) => message is null ? []
+        : [.. message.Headers.Concat(message.Body?.Headers ?? []).SelectMany(
+            static field => (byte[])[.. field.RawField, (byte)':', .. field.RawValue])];
+
+    /// <summary>
+    /// Returns a function that finds the likely charset of unlabelled 8-bit text: one that the header names elsewhere.
+    /// It looks only at fields of <see cref="MessageHead"/>, so that cached and whole headers are decoded alike.
+    /// </summary>
+    public static Func<string?> CharsetHint(ReadOnlyMemory<byte> header)
+    {
+        var hint = new Lazy<string?>(() => RawTexts(header, "Content-Type").Take(1)
+            .Select(static type => PartHeader.Find(ContentField.Parse(type).Parameters, "charset"))
+            .Concat(RawTexts(header, "Subject").Concat(RawTexts(header, "From")).SelectMany(EncodedWords.Charsets))
+            .FirstOrDefault(static label => MailText.IsEightBit(MailCharset.Find(label))));
+        return () => hint.Value;
+    }
 
     /// <summary>As they were written.</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> RawValues(ReadOnlyMemory<byte> header, string name)
@@ -35,24 +57,24 @@ internal static class HeaderText
     }
 
     /// <summary>All fields, a line each.</summary>
-    public static string All(ReadOnlyMemory<byte> header)
+    public static string All(ReadOnlyMemory<byte> header, Func<string?> findHint)
     {
         var text = new StringBuilder(header.Length);
         for (var rest = header; NextField(rest.Span) is > 0 and var length; rest = rest[length..])
         {
-            text.Append(Decode(rest.Span[..length])).Append('\n');
+            text.Append(Decode(rest.Span[..length], findHint)).Append('\n');
         }
 
         return text.ToString();
     }
 
     /// <summary>The decoded value of every field.</summary>
-    public static IEnumerable<string> AllValues(ReadOnlyMemory<byte> header)
+    public static IEnumerable<string> AllValues(ReadOnlyMemory<byte> header, Func<string?> findHint)
     {
         for (var rest = header; NextField(rest.Span) is > 0 and var length; rest = rest[length..])
         {
             var field = rest[..length];
-            yield return Decode(field.Span[(field.Span.IndexOf((byte)':') + 1)..]);
+            yield return Decode(field.Span[(field.Span.IndexOf((byte)':') + 1)..], findHint);
         }
     }
 
@@ -77,14 +99,15 @@ internal static class HeaderText
     private static bool TryFindValue(ReadOnlySpan<byte> field, string name, out int start)
     {
         start = field.IndexOf((byte)':') + 1;
-        return start > 0 && Ascii.EqualsIgnoreCase(field[..(start - 1)].TrimEnd(" \t"u8), name);
+        return start > 0
+            && Ascii.EqualsIgnoreCase(HeaderSection.WithoutByteOrderMark(field[..(start - 1)]).TrimEnd(" \t"u8), name);
     }
 
-    private static string Decode(ReadOnlySpan<byte> octets)
+    private static string Decode(ReadOnlySpan<byte> octets, Func<string?> findHint)
     {
         octets = octets.Trim(" \t\r\n"u8);
-        return Ascii.IsValid(octets) && octets.IndexOf("=?"u8) < 0 && !octets.Contains((byte)'\n')
+        return Ascii.IsValid(octets) && octets.IndexOf("=?"u8) < 0 && !octets.ContainsAny("\n\e"u8)
             ? Encoding.ASCII.GetString(octets)
-            : ComposedText.Of(Header.Unfold(Rfc2047.DecodeText(octets.ToArray())));
+            : ComposedText.Of(EncodedWords.Decode(FieldText.Unfold(octets), findHint));
     }
 }

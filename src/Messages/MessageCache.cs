@@ -49,11 +49,11 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
         foreach (var (body, _, octets) in await store.ReadAsync(kind, bodies, CancellationToken.None)
             .ConfigureAwait(false))
         {
-            if (kind == CachedText.Head && CachedForm.Head(octets) is { } head)
+            if (kind == CachedText.Envelope && CachedForm.Head(octets) is { } head)
             {
                 _heads.Set(body, head);
             }
-            else if (kind == CachedText.Structure && CachedForm.Structure(octets) is { } structure)
+            else if (kind == CachedText.BodyStructure && CachedForm.Structure(octets) is { } structure)
             {
                 _structures.Set(body, structure);
             }
@@ -78,7 +78,7 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
         if (head.Envelope.Length + head.Fields.Length <= OctetsMost)
         {
             _heads.Set(message.Body, head);
-            writer.Keep(new(message.Body, CachedText.Head, CachedForm.Of(head)));
+            writer.Keep(new(message.Body, CachedText.Envelope, CachedForm.Of(head)));
         }
 
         return head;
@@ -96,7 +96,7 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
         if (structure.Octets <= OctetsMost)
         {
             _structures.Set(message.Body, structure);
-            writer.Keep(new(message.Body, CachedText.Structure, CachedForm.Of(structure)));
+            writer.Keep(new(message.Body, CachedText.BodyStructure, CachedForm.Of(structure)));
         }
         else if (structure.Octets <= LongOctetsMost)
         {

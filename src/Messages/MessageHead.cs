@@ -21,6 +21,9 @@ internal sealed record MessageHead(byte[] Envelope, byte[] Fields)
     /// <summary>The fields as searches see them, shared by all that do.</summary>
     public SearchedMessage Searched => field ??= new(Fields);
 
+    /// <summary>ENVELOPE for a client that has enabled UTF-8.</summary>
+    public byte[] Utf8Envelope => System.Text.Ascii.IsValid(Fields) ? Envelope : EnvelopeText.Of(Fields, isUtf8: true);
+
     public static bool HasField(string name) => Known.Contains(name);
 
     public static MessageHead Of(ReadOnlyMemory<byte> header)

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
+using System.Text.RegularExpressions;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
-using MimeKit;
-using MimeKit.Utils;
+using MailCluster.Shared.Mime;
 
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>SORT, and what THREAD needs (RFC 5256), from the headers of the messages that were found.</summary>
-internal static class MessageOrder
+internal static partial class MessageOrder
 {
     /// <summary>A longer list is shortened to its first and last ones, as RFC 5537 §3.4.4 does it.</summary>
     private const int ReferencesMost = 20;
@@ -47,15 +47,15 @@ internal static class MessageOrder
     /// <param name="place">In the view.</param>
     public static ThreadedMessage Summary(FolderMessage message, int place, SearchedMessage text)
     {
-        ImmutableArray<string> references = [.. MessageIds(text.First("References"))];
+        ImmutableArray<string> references = [.. MessageIds(text.FirstRaw("References"))];
         return new(
             place, Key(message, text, SortField.Date).Number,
             SortText.Of(BaseSubject.Of(text.First("Subject") ?? "", out var isReply)), isReply,
-            MessageIds(text.First("Message-ID")).FirstOrDefault(),
+            MessageIds(text.FirstRaw("Message-ID")).FirstOrDefault(),
             references.Length switch
             {
                 // RFC 5256 §3: In-Reply-To counts where there are no References.
-                0 => [.. MessageIds(text.First("In-Reply-To")).Take(1)],
+                0 => [.. MessageIds(text.FirstRaw("In-Reply-To")).Take(1)],
                 > ReferencesMost => references.RemoveRange(1, references.Length - ReferencesMost),
                 _ => references,
             });
@@ -74,17 +74,21 @@ internal static class MessageOrder
             SortField.Date => (text!.SentAt?.ToUnixTimeMilliseconds() ?? message.InternalDate, ""),
             SortField.Size => (message.WireOctets, ""),
             SortField.Subject => (0, SortText.Of(BaseSubject.Of(text!.First("Subject") ?? ""))),
-            _ => (0, SortText.Of(FirstName(text!.FirstRaw(field.ToString())))),
+            _ => (0, SortText.Of(text!.FirstMailbox(field.ToString()))),
         };
 
-    /// <summary>The first addr-mailbox of the envelope: what stands before the @, or the name of a group.</summary>
-    private static string FirstName(ReadOnlyMemory<byte> addresses) =>
-        !InternetAddressList.TryParse(addresses.ToArray(), out var list) || list.Count == 0 ? ""
-            : list[0] is MailboxAddress mailbox ? MimeUtils.Unquote(mailbox.LocalPart) : list[0].Name ?? "";
+    /// <summary>
+    /// Returns what is between angle brackets, valid or not: a reply repeats it as it is. Quotes and folding make no
+    /// difference (RFC 5256 §3).
+    /// </summary>
+    private static IEnumerable<string> MessageIds(string raw) => CommentOrId().Matches(raw)
+        .Where(static match => match.Value[0] == '<')
+        .Select(static match => string.Concat(AddressToken.Split(match.Value[1..^1])
+            .Where(static token => token.Kind != AddressTokenKind.Comment).Select(static token => token.Text)))
+        .Where(static id => id.Length > 0);
 
-    /// <summary>Quotes make no difference (RFC 5256 §3).</summary>
-    private static IEnumerable<string> MessageIds(string? text) =>
-        MimeUtils.EnumerateReferences(text ?? "").Select(static id => MimeUtils.Unquote(id));
+    [GeneratedRegex(@"\([^()]*\)|<[^<>]*>")]
+    private static partial Regex CommentOrId();
 }
 
 /// <param name="Place">In the view.</param>

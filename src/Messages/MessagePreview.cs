@@ -16,7 +16,8 @@ internal static class MessagePreview
 
     public static async ValueTask<string> ReadAsync(MimeTree tree)
     {
-        if (tree.Message.BodyParts.OfType<TextPart>().FirstOrDefault(static part => !part.IsAttachment) is not { } part)
+        if (Leaves(tree.Message.Body).FirstOrDefault(each => tree.IsText(each) && !tree.HeaderOf(each).IsAttachment)
+            is not { } part)
         {
             return "";
         }
@@ -24,13 +25,16 @@ internal static class MessagePreview
         for (var octets = OctetsFirst; ; octets *= 4)
         {
             var text = await tree.ReadTextAsync(part, octets).ConfigureAwait(false);
-            var preview = Shorten(part.IsHtml ? HtmlText.Of(text, withLinks: false) : text);
+            var preview = Shorten(tree.HeaderOf(part).Is("text", "html") ? HtmlText.Of(text, withLinks: false) : text);
             if (preview.Length == LengthMost || octets >= Math.Min(tree.OctetsOf(part), OctetsMost))
             {
                 return preview;
             }
         }
     }
+
+    private static IEnumerable<MimeEntity> Leaves(MimeEntity? entity) =>
+        entity is Multipart { Count: > 0 } parts ? parts.SelectMany(Leaves) : entity is null ? [] : [entity];
 
     private static string Shorten(string text)
     {

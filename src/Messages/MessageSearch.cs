@@ -128,7 +128,7 @@ internal sealed class MessageSearch(
             {
                 isLookedUp = true;
                 await cache.LookUpAsync(
-                    CachedText.Head,
+                    CachedText.Envelope,
                     [.. places.Skip(i).Select(place => view[place].Body).Where(body => cache.FindHead(body) is null)])
                     .ConfigureAwait(false);
             }

@@ -30,7 +30,7 @@ internal sealed record MessageStructure(
             return new(
                 Write(output => new StructureWriter(output, tree, isExtended: true, isRevision2).Write(root)),
                 Write(output => new StructureWriter(output, tree, isExtended: false, isRevision2).Write(root)),
-                Place(root, tree, text.Length),
+                Place(root, tree, text.Length) with { Start = 0 },
                 await MessagePreview.ReadAsync(tree).ConfigureAwait(false));
         }
         catch (FormatException)
@@ -56,13 +56,9 @@ internal sealed record MessageStructure(
         return output.WrittenSpan.ToArray();
     }
 
-    private static ContentEncoding? EncodingOf(MimeEntity entity) =>
-        entity.Headers[HeaderId.ContentTransferEncoding]?.Trim() is not { Length: > 0 } name ? ContentEncoding.Default
-            : MimeKit.Utils.MimeUtils.TryParse(name, out ContentEncoding encoding) ? encoding : null;
-
     /// <summary>RFC 9051 §6.4.5.1: not so the headers in a bounce, which MimeKit reads as a message too.</summary>
-    private static bool HasPartsOfItsOwn(ContentType type) =>
-        type.IsMimeType("message", "rfc822") || type.IsMimeType("message", "global");
+    private static bool HasPartsOfItsOwn(PartHeader header) =>
+        header.Is("message", "rfc822") || header.Is("message", "global");
 
     private static MessagePart Place(MimeEntity entity, MimeTree tree, long length)
     {
@@ -80,8 +76,8 @@ internal sealed record MessageStructure(
         };
         return new(
             place.BeginOffset, place.HeadersEndOffset, place.EndOffset, parts,
-            entity is MimeKit.MessagePart { Message.Body: { } body } && HasPartsOfItsOwn(entity.ContentType)
+            entity is MimeKit.MessagePart { Message.Body: { } body } && HasPartsOfItsOwn(tree.HeaderOf(entity))
                 ? Place(body, tree, length) : null,
-            EncodingOf(entity));
+            tree.HeaderOf(entity).Encoding);
     }
 }

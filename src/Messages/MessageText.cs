@@ -20,9 +20,6 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
 
     private const int ReadOctets = 64 * 1024;
 
-    /// <summary>Octets of a field's name; nobody has a longer one.</summary>
-    private const int FieldNameMost = 100;
-
     private ReadOnlyMemory<byte> _beginning = beginning;
     private byte[]? _whole;
 
@@ -92,72 +89,31 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
         return isThere;
     }
 
-    /// <summary>Up to and with its empty line. Null: the message is gone.</summary>
+    /// <summary>Up to and with its empty line; empty if the message is only text. Null: the message is gone.</summary>
     /// <param name="octetsEnough">Reading stops anywhere behind so many octets.</param>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadHeaderAsync(int octetsEnough = int.MaxValue)
     {
-        if (IsStoredSo && PlainHeaderOctets(_beginning.Span) is > 0 and var plain)
+        if (IsStoredSo && HeaderSection.Length(_beginning.Span) is > 0 and var known)
         {
-            return _beginning[..plain];
+            return _beginning[..(HeaderSection.FirstField(_beginning.Span) < 0 ? 0 : known)];
         }
 
-        var scanner = new HeaderScanner([]);
-        if (IsStoredSo && !_beginning.IsEmpty)
+        var (octets, length) = (new ArrayBufferWriter<byte>(HeaderOctets), -1);
+        while (length < 0 && octets.WrittenCount < Length && octets.WrittenCount <= octetsEnough)
         {
-            scanner.Add(_beginning.Span);
-            if (scanner.IsComplete)
-            {
-                return _beginning[..(int)Math.Min(scanner.HeaderOctets, _beginning.Length)];
-            }
-
-            scanner = new HeaderScanner([]);
-        }
-
-        var octets = new ArrayBufferWriter<byte>(HeaderOctets);
-        while (!scanner.IsComplete && octets.WrittenCount < Length && octets.WrittenCount <= octetsEnough)
-        {
-            var room = octets.GetMemory(HeaderOctets);
-            var count = await ReadAsync(octets.WrittenCount, room).ConfigureAwait(false);
+            var count = await ReadAsync(octets.WrittenCount, octets.GetMemory(HeaderOctets)).ConfigureAwait(false);
             if (count <= 0)
             {
                 return null;
             }
 
-            scanner.Add(room.Span[..count]);
             octets.Advance(count);
+            length = HeaderSection.FirstField(octets.WrittenSpan) < 0 ? 0
+                : HeaderSection.Length(octets.WrittenSpan, searched: octets.WrittenCount - count);
         }
 
-        return octets.WrittenMemory[..(int)Math.Min(scanner.HeaderOctets, octets.WrittenCount)];
-    }
-
-    /// <summary>Octets of a header that is nothing but fields up to its empty line; 0: look at it closely.</summary>
-    private static int PlainHeaderOctets(ReadOnlySpan<byte> octets)
-    {
-        for (var at = 0; ;)
-        {
-            var line = octets[at..];
-            var end = line.IndexOf((byte)'\n');
-            if (end < 1 || line[end - 1] != '\r')
-            {
-                return 0;
-            }
-
-            if (end == 1)
-            {
-                return at == 0 ? 0 : at + 2;
-            }
-
-            var colon = line[..end].IndexOf((byte)':');
-            var isFold = at > 0 && line[0] is (byte)' ' or (byte)'\t';
-            if (!isFold && (colon is < 1 or > FieldNameMost
-                || line[..colon].ContainsAnyExceptInRange((byte)'!', (byte)'~')))
-            {
-                return 0;
-            }
-
-            at += end + 1;
-        }
+        return length < 0 ? octets.WrittenMemory : octets.WrittenMemory[..length];
     }
 
     private static int Copy(ReadOnlyMemory<byte> source, Memory<byte> destination)

@@ -1,3 +1,7 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using MailCluster.Shared.Mime;
+using MailCluster.Shared.Text;
 using MimeKit;
 
 namespace MailCluster.Frontend.Imap;
@@ -5,7 +9,7 @@ namespace MailCluster.Frontend.Imap;
 /// <summary>
 /// The parts of a message with their headers, and where their texts stand, which are read when asked for.
 /// </summary>
-internal sealed class MimeTree
+internal sealed partial class MimeTree
 {
     /// <summary>Deeper parts are shown as what they are, without what is in them.</summary>
     private const int DepthMost = 64;
@@ -19,7 +23,11 @@ internal sealed class MimeTree
     /// <summary>Octets of one header with its preamble: parsing time grows with the square of a field.</summary>
     private const int HeaderOctetsMost = HeaderText.OctetsMost + (64 * 1024);
 
+    /// <summary>An HTML text declares its charset within this many bytes, if it does.</summary>
+    private const int HtmlHeadOctets = 4 * 1024;
+
     private readonly MessageText _text;
+    private readonly Dictionary<MimeEntity, PartHeader> _headers = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<MimeEntity, MimeEntityEndEventArgs> _places = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<MimeEntity, int> _lines = new(ReferenceEqualityComparer.Instance);
     private long _textOctets;
@@ -28,21 +36,29 @@ internal sealed class MimeTree
     /// <summary>How far the parser had read when a part last began or ended.</summary>
     private long _lastBorder;
 
-    private MimeTree(MessageText text) => _text = text;
+    private MimeTree(MessageText text, Func<string?> findHint) => (_text, FindHint) = (text, findHint);
+
+    /// <summary>Returns the charset that the message's header suggests for unlabelled text.</summary>
+    public Func<string?> FindHint { get; }
 
     public MimeMessage Message { get; private set; } = new();
 
     /// <exception cref="FormatException">It is no message, or one beyond the limits.</exception>
     public static async ValueTask<MimeTree> ReadAsync(MessageText text)
     {
-        var tree = new MimeTree(text);
+        var header = await text.ReadHeaderAsync(HeaderText.OctetsMost).ConfigureAwait(false) ?? default;
+        var tree = new MimeTree(text, HeaderText.CharsetHint(HeaderText.Shorten(header)));
         var options = ParserOptions.Default.Clone();
         options.MaxMimeDepth = DepthMost;
         await using var stream = new MessageStream(text, tree.CheckLimits);
+
+        // MimeKit refuses a message that does not begin with a field.
+        stream.Position = Math.Max(HeaderSection.FirstField(header.Span), 0);
         var parser = new MimeParser(options, stream, MimeFormat.Entity, persistent: true);
         parser.MimeEntityBegin += (_, begin) =>
         {
             tree.CheckLimits(stream.Position);
+            tree.Begin(begin.Entity);
             (tree._isInText, tree._lastBorder) = (begin.Entity is MimePart, stream.Position);
         };
         parser.MimeEntityEnd += (_, end) =>
@@ -54,6 +70,12 @@ internal sealed class MimeTree
         tree.Message = await parser.ParseMessageAsync().ConfigureAwait(false);
         return tree;
     }
+
+    public PartHeader HeaderOf(MimeEntity entity) => _headers.GetValueOrDefault(entity) ?? new(entity);
+
+    /// <summary>A multipart in which no part was found is shown as one text.</summary>
+    public bool IsText(MimeEntity entity) =>
+        entity is TextPart or Multipart { Count: 0 } || (entity is MimePart && HeaderOf(entity).Is("text"));
 
     /// <summary>Null: it has none, as the body of a message without one.</summary>
     public MimeEntityEndEventArgs? PlaceOf(MimeEntity entity) => _places.GetValueOrDefault(entity);
@@ -72,7 +94,7 @@ internal sealed class MimeTree
         foreach (var (entity, place) in _places)
         {
             if (OctetsOf(entity) > 0 && (entity is Multipart { Count: 0 }
-                || entity.ContentType.IsMimeType("text", "*") || entity.ContentType.IsMimeType("message", "*")))
+                || HeaderOf(entity).Is("text") || HeaderOf(entity).Is("message")))
             {
                 _ = await _text.ReadAsync(place.EndOffset - 1, last).ConfigureAwait(false);
                 _lines[entity] = Math.Max(place.Lines - (last[0] == '\n' ? 0 : 1), 0);
@@ -82,17 +104,37 @@ internal sealed class MimeTree
 
     /// <summary>What people read, without transfer encoding and charset.</summary>
     /// <param name="octetsMost">So much of the stored text is read at most.</param>
-    public async ValueTask<string> ReadTextAsync(MimePart part, int octetsMost)
+    public async ValueTask<string> ReadTextAsync(MimeEntity part, int octetsMost)
     {
         var octets = new byte[Math.Min(OctetsOf(part), octetsMost)];
         var count = octets.Length == 0
             ? 0 : await _text.ReadAsync(PlaceOf(part)!.HeadersEndOffset, octets).ConfigureAwait(false);
-        var read = new TextPart(part.ContentType.MediaSubtype)
+        var header = HeaderOf(part);
+        var bytes = new TransferDecoder(header.Encoding ?? ContentEncoding.Default).Decode(
+            octets, Math.Max(count, 0), isLast: count == OctetsOf(part), out _);
+        return MailText.Decode(
+            bytes.Span, PartHeader.Find(header.Parameters, "charset"),
+            () => (header.Is("text", "html") ? CharsetOfHtml(bytes.Span) : null) ?? FindHint());
+    }
+
+    private static string? CharsetOfHtml(ReadOnlySpan<byte> html) =>
+        MetaCharset().Match(Encoding.Latin1.GetString(html[..Math.Min(html.Length, HtmlHeadOctets)])) is
+        { Success: true } meta ? meta.Groups[1].Value : null;
+
+    [GeneratedRegex(@"<meta\s[^<>]*?charset\s*=\s*[""']?([\w.:-]+)", RegexOptions.IgnoreCase)]
+    private static partial Regex MetaCharset();
+
+    private void Begin(MimeEntity entity)
+    {
+        var header = _headers[entity] = new(entity);
+
+        // MimeKit loses the boundary if another parameter is irregular, and it looks for the parts only after this.
+        if (entity is Multipart multipart
+            && PartHeader.Find(header.Parameters, "boundary")?.TrimEnd(' ', '\t') is { Length: > 0 } boundary
+            && Ascii.IsValid(boundary) && boundary != multipart.Boundary)
         {
-            Content = new MimeContent(new MemoryStream(octets, 0, Math.Max(count, 0)), part.ContentTransferEncoding),
-        };
-        read.ContentType.Charset = part.ContentType.Charset;
-        return read.Text;
+            multipart.Boundary = boundary;
+        }
     }
 
     private void CheckLimits(long position)

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
-using System.Text;
-using System.Text.Unicode;
 using MailCluster.Shared.Imap;
+using MailCluster.Shared.Mime;
+using MailCluster.Shared.Text;
 using MimeKit;
 
 namespace MailCluster.Frontend.Imap;
@@ -24,6 +24,8 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     /// <summary>Webmail sorts by it for each page. In a box, so that other threads see all of it or nothing.</summary>
     private StrongBox<DateTimeOffset?>? _sentAt;
 
+    private Func<string?> FindHint => field ??= HeaderText.CharsetHint(header);
+
     public string? Body { get; } = body;
 
     public DateOnly? Sent => SentAt is { } sent ? DateOnly.FromDateTime(sent.DateTime) : null;
@@ -32,7 +34,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     public DateTimeOffset? SentAt => (_sentAt ??= new(
         First("Date") is { } date && MimeKit.Utils.DateUtils.TryParse(date, out var sent) ? sent : null)).Value;
 
-    public string Header => field ??= HeaderText.All(header);
+    public string Header => field ??= HeaderText.All(header, FindHint);
 
     /// <summary>Null: the message is gone.</summary>
     public static async ValueTask<SearchedMessage?> ReadAsync(MessageText text, SearchDepth depth)
@@ -45,7 +47,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
         return new(
             HeaderText.Shorten(header).ToArray(),
             depth == SearchDepth.Header ? null
-                : ComposedText.Of(await ReadBodyAsync(text, header.Length).ConfigureAwait(false)));
+                : ComposedText.Of(await ReadBodyAsync(text, header).ConfigureAwait(false)));
     }
 
     public IEnumerable<string> Field(string name) =>
@@ -53,30 +55,32 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
 
     /// <summary>All that a search key may look at. A value alone need not be decoded as its whole field is.</summary>
     public IEnumerable<string> AllTexts() =>
-        [Header, Body ?? "", .. HeaderText.AllValues(header), .. AddressFields.SelectMany(Decode)];
+        [Header, Body ?? "", .. HeaderText.AllValues(header, FindHint), .. AddressFields.SelectMany(Decode)];
 
     /// <summary>An address with blanks or comments around its @ also comes as the envelope has it.</summary>
     private IEnumerable<string> Decode(string name)
     {
-        foreach (var value in HeaderText.Values(header, name))
-        {
-            yield return value;
-            if (AddressFields.Contains(name) && value.AsSpan().ContainsAny(LooseAt)
-                && InternetAddressList.TryParse(value, out var addresses))
-            {
-                yield return addresses.ToString();
-            }
-        }
+        var values = HeaderText.Values(header, name, FindHint);
+        return !AddressFields.Contains(name) ? values : values.Concat(
+            HeaderText.RawTexts(header, name).Where(static raw => raw.AsSpan().ContainsAny(LooseAt))
+                .SelectMany(AddressField.Parse).Where(static address => address.Host is not null)
+                .Select(address => Decoded($"{address.Name} <{address.Mailbox}@{address.Host}>")));
     }
 
     /// <summary>Null: there is no such field.</summary>
-    public string? First(string name) => HeaderText.Values(header, name).FirstOrDefault();
+    public string? First(string name) => HeaderText.Values(header, name, FindHint).FirstOrDefault();
 
-    /// <summary>As it was written; empty: there is no such field.</summary>
-    public ReadOnlyMemory<byte> FirstRaw(string name) => HeaderText.RawValues(header, name).FirstOrDefault();
+    /// <summary>The first field of that name as raw text (<see cref="FieldText"/>); empty if there is none.</summary>
+    public string FirstRaw(string name) => HeaderText.RawTexts(header, name).FirstOrDefault("");
+
+    /// <summary>The first addr-mailbox of ENVELOPE: a local part, or the name of a group.</summary>
+    public string FirstMailbox(string name) => Decoded(
+        HeaderText.RawTexts(header, name).SelectMany(AddressField.Parse).FirstOrDefault()?.Mailbox ?? "");
+
+    private string Decoded(string raw) => ComposedText.Of(EncodedWords.Decode(raw, FindHint));
 
     /// <summary>All texts in it, with the names of attached files and the headers of attached messages.</summary>
-    private static async ValueTask<string> ReadBodyAsync(MessageText text, int headerOctets)
+    private static async ValueTask<string> ReadBodyAsync(MessageText text, ReadOnlyMemory<byte> header)
     {
         try
         {
@@ -85,20 +89,18 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
             var parts = new MimeIterator(tree.Message);
             while (left > 0 && parts.MoveNext())
             {
-                if (parts.Current is MimePart { FileName: { } name })
-                {
-                    texts.Add(name);
-                }
-
-                if (parts.Current is MimePart part and (TextPart or MessageDeliveryStatus))
+                var (part, fields) = (parts.Current, tree.HeaderOf(parts.Current));
+                texts.AddRange(fields.FileNames.Select(name => EncodedWords.Decode(name, tree.FindHint)));
+                if (tree.IsText(part) || (part is MimePart && fields.Is("message")))
                 {
                     var words = await tree.ReadTextAsync(part, left).ConfigureAwait(false);
-                    texts.Add(part is TextPart { IsHtml: true } ? HtmlText.Of(words, withLinks: true) : words);
+                    texts.Add(fields.Is("text", "html") ? HtmlText.Of(words, withLinks: true) : words);
                     left -= (int)Math.Min(tree.OctetsOf(part), left);
                 }
-                else if (parts.Current is MimeKit.MessagePart { Message: { } message })
+                else if (part is MimeKit.MessagePart { Message: { } message })
                 {
-                    texts.AddRange(message.Headers.Select(static field => $"{field.Field}: {field.Value}"));
+                    var attached = HeaderText.Of(message);
+                    texts.Add(HeaderText.All(attached, HeaderText.CharsetHint(attached)));
                 }
             }
 
@@ -107,9 +109,9 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
         catch (FormatException)
         {
             // FETCH shows such a message as one text, too.
-            var octets = await text.ReadRangeAsync(headerOctets, Math.Min(text.Length, headerOctets + OctetsMost))
+            var octets = await text.ReadRangeAsync(header.Length, Math.Min(text.Length, header.Length + OctetsMost))
                 .ConfigureAwait(false);
-            return (Utf8.IsValid(octets) ? Encoding.UTF8 : Encoding.Latin1).GetString(octets);
+            return MailText.Decode(octets, null, HeaderText.CharsetHint(header));
         }
     }
 

@@ -1,10 +1,14 @@
 using System.Buffers;
 using MailCluster.Shared.Imap;
+using MailCluster.Shared.Mime;
 using MimeKit;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>BODYSTRUCTURE and BODY (RFC 9051 §7.5.2, body).</summary>
+/// <summary>
+/// Writes BODYSTRUCTURE and BODY (RFC 9051 §7.5.2) with the fields as the sender wrote them. Only descriptions and
+/// parameters in UTF-8 are changed: they become encoded words.
+/// </summary>
 internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree, bool isExtended, bool isRevision2)
 {
     /// <summary>The parameter of a text that names no charset (RFC 2046 §4.1.2).</summary>
@@ -39,40 +43,41 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
         }
 
         output.Say(" ");
-        output.SayString(multipart.ContentType.MediaSubtype);
+        var header = tree.HeaderOf(multipart);
+        output.SayRaw(header.Subtype);
         if (isExtended)
         {
             output.Say(" ");
-            Write(multipart.ContentType.Parameters);
-            WriteEnd(multipart);
+            Write(header.Parameters);
+            WriteEnd(header);
         }
     }
 
     private void WriteOne(MimeEntity entity)
     {
-        var type = entity.ContentType;
-        output.SayString(type.MediaType);
+        var header = tree.HeaderOf(entity);
+        output.SayRaw(header.Type);
         output.Say(" ");
-        output.SayString(type.MediaSubtype);
+        output.SayRaw(header.Subtype);
         output.Say(" ");
-        Write(type.Parameters, lacksCharset: type.IsMimeType("text", "*") && type.Charset is null);
+        var charset = PartHeader.Find(header.Parameters, "charset");
+        Write(header.Parameters, lacksCharset: header.Is("text") && charset is null);
         output.Say(" ");
-        output.SayNullable(entity.ContentId is { } id ? $"<{id}>" : null);
+        output.SayRaw(header[HeaderId.ContentId]);
         output.Say(" ");
-        output.SayNullable(EnvelopeText.Encode(entity.Headers[HeaderId.ContentDescription]));
+        output.SayRaw(EncodedWords.EncodeUtf8(header[HeaderId.ContentDescription]));
         output.Say(" ");
-        output.SayString(entity.Headers[HeaderId.ContentTransferEncoding]?.Trim().ToLowerInvariant() is
-            { Length: > 0 } encoding ? EnvelopeText.Encode(encoding)! : "7bit");
+        output.SayRaw(header.EncodingName);
         output.Say($" {tree.OctetsOf(entity)}");
         // RFC 9051 §9, media-message. Clients take an envelope in any other type for a broken response, and those of
         // IMAP4rev1 one in a message/global too.
-        var isMessage = type.IsMimeType("message", "rfc822") || (isRevision2 && type.IsMimeType("message", "global"));
+        var isMessage = header.Is("message", "rfc822") || (isRevision2 && header.Is("message", "global"));
         if (isMessage)
         {
             WriteMessage((entity as MimeKit.MessagePart)?.Message);
         }
 
-        if (isMessage || type.IsMimeType("text", "*"))
+        if (isMessage || header.Is("text"))
         {
             output.Say($" {tree.LinesOf(entity)}");
         }
@@ -80,8 +85,8 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
         if (isExtended)
         {
             output.Say(" ");
-            output.SayNullable(EnvelopeText.Encode(entity.Headers[HeaderId.ContentMd5]));
-            WriteEnd(entity);
+            output.SayRaw(header[HeaderId.ContentMd5]);
+            WriteEnd(header);
         }
     }
 
@@ -90,7 +95,7 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
     private void WriteMessage(MimeMessage? message)
     {
         output.Say(" ");
-        EnvelopeText.Write(output, message ?? new MimeMessage((IEnumerable<Header>)[]));
+        EnvelopeText.Write(output, HeaderText.Of(message));
         output.Say(" ");
         if (message?.Body is { } body)
         {
@@ -106,12 +111,12 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
         output.Say($"(\"text\" \"plain\" ({DefaultCharset}) NIL NIL \"7bit\" {octets} {lines})");
 
     /// <summary>Disposition, language and location.</summary>
-    private void WriteEnd(MimeEntity entity)
+    private void WriteEnd(PartHeader header)
     {
-        if (entity.ContentDisposition is { } disposition)
+        if (header.Disposition is { } disposition)
         {
             output.Say(" (");
-            output.SayString(EnvelopeText.Encode(disposition.Disposition)!);
+            output.SayRaw(disposition.Value);
             output.Say(" ");
             Write(disposition.Parameters);
             output.Say(")");
@@ -122,24 +127,24 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
         }
 
         output.Say(" ");
-        WriteLanguages(entity.Headers[HeaderId.ContentLanguage] ?? "");
+        WriteLanguages(header[HeaderId.ContentLanguage] ?? "");
         output.Say(" ");
-        output.SayNullable(EnvelopeText.Encode(entity.Headers[HeaderId.ContentLocation]));
+        output.SayRaw(header[HeaderId.ContentLocation]);
     }
 
     private void WriteLanguages(string field)
     {
-        var tags = field.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        var tags = FieldText.WithoutComments(field).Split([',', ' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
         for (var i = 0; i < tags.Length; i++)
         {
             output.Say(i == 0 ? "(" : " ");
-            output.SayString(EnvelopeText.Encode(tags[i])!);
+            output.SayRaw(tags[i]);
         }
 
         output.Say(tags.Length == 0 ? "NIL" : ")");
     }
 
-    private void Write(ParameterList parameters, bool lacksCharset = false)
+    private void Write(IReadOnlyList<(string Name, string Value)> parameters, bool lacksCharset = false)
     {
         if (parameters.Count == 0)
         {
@@ -151,9 +156,9 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
         foreach (var parameter in parameters)
         {
             output.Say(before);
-            output.SayString(EnvelopeText.Encode(parameter.Name)!);
+            output.SayRaw(parameter.Name);
             output.Say(" ");
-            output.SayString(EnvelopeText.Encode(parameter.Value) ?? "");
+            output.SayRaw(EncodedWords.EncodeUtf8(parameter.Value));
             before = " ";
         }
 

@@ -5,15 +5,23 @@ namespace MailCluster.Actors.Storage;
 
 /// <summary>
 /// What is kept of a message's text. The numbers are stored: what is worked out in another way gets a new one, which
-/// none had before (1 to 9 and 12 were), and a migration removes the old rows.
+/// none had before (1 to 12 were), and a migration removes the old rows.
 /// </summary>
 public enum CachedText
 {
-    /// <summary>What lists of messages show.</summary>
+    /// <summary>Written only by nodes that are not upgraded yet.</summary>
+    [Obsolete("Use Envelope.")]
     Head = 10,
 
-    /// <summary>MIME structure.</summary>
+    /// <summary>Written only by nodes that are not upgraded yet.</summary>
+    [Obsolete("Use BodyStructure.")]
     Structure = 11,
+
+    /// <summary>ENVELOPE and the header fields that message lists show.</summary>
+    Envelope = 13,
+
+    /// <summary>BODYSTRUCTURE, the offsets of the parts, and the preview.</summary>
+    BodyStructure = 14,
 }
 
 public readonly record struct CachedOctets(BodyId Body, CachedText Kind, byte[] Octets);

@@ -1,9 +1,11 @@
 using System.Buffers;
 using System.Collections.Frozen;
 using System.Text;
+using MailCluster.Frontend.Imap;
+using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 using MailCluster.Shared.Wire;
-using MimeKit;
+using MimeKit.Utils;
 
 namespace MailCluster.Frontend.Surrogates;
 
@@ -22,39 +24,50 @@ internal static class AsciiHeader
         "Resent-Reply-To", "Resent-To", "Resent-Cc", "Resent-Bcc", "Disposition-Notification-To");
 
     /// <summary>
-    /// For programs, and without a form in US-ASCII: left out (RFC 6858 §2.4), so that none is misled.
+    /// Fields for programs. Their comments are encoded. One with UTF-8 in its value proper has no form in US-ASCII and
+    /// is left out (RFC 6858 §2.4), so that no program is misled.
     /// </summary>
-    private static readonly FrozenSet<string> LeftOut = FrozenSet.Create(
+    private static readonly FrozenSet<string> Structured = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase,
         "Message-ID", "In-Reply-To", "References", "Resent-Message-ID", "Content-ID", "Content-Location", "Received",
-        "Date", "MIME-Version", "Content-Transfer-Encoding", "DKIM-Signature", "Authentication-Results",
+        "Date", "Resent-Date", "MIME-Version", "Content-Transfer-Encoding", "DKIM-Signature", "Authentication-Results",
         "Received-SPF", "ARC-Seal", "ARC-Message-Signature", "ARC-Authentication-Results", "Delivered-To",
         "List-Id", "List-Help", "List-Post", "List-Owner", "List-Archive", "List-Subscribe", "List-Unsubscribe");
+
+    /// <summary>Structured fields that are still understood with encoded words outside their comments.</summary>
+    private static readonly FrozenSet<string> WithPhrases = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase, "Date", "Resent-Date", "In-Reply-To", "References", "List-Id");
+
+    /// <summary>The original of these is kept in a "Downgraded-" field (RFC 6857 §3.2.3).</summary>
+    private static readonly FrozenSet<string> Identifiers = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase, "Message-ID", "Resent-Message-ID", "In-Reply-To", "References");
 
     /// <param name="header">Up to and with its empty line, if there is one.</param>
     /// <returns>Every line ended by CRLF.</returns>
     public static byte[] Of(ReadOnlySpan<byte> header)
     {
         var output = new ArrayBufferWriter<byte>(header.Length + 256);
+        var findHint = HeaderText.CharsetHint(header.ToArray());
+        header = HeaderSection.WithoutByteOrderMark(header);
         while (!header.IsEmpty)
         {
             var length = FieldLength(header);
             var field = header[..length];
             header = header[length..];
-            if (System.Text.Ascii.IsValid(field))
+            if (Ascii.IsValid(field))
             {
                 WriteLines(output, field);
             }
             else
             {
-                Write(output, field);
+                Write(output, field, findHint);
             }
         }
 
         return output.WrittenSpan.ToArray();
     }
 
-    /// <summary>With the lines that continue it; a line without a name is the rest of the one before.</summary>
+    /// <summary>Returns the length of the first field with its folded lines.</summary>
     private static int FieldLength(ReadOnlySpan<byte> header)
     {
         var length = 0;
@@ -63,15 +76,9 @@ internal static class AsciiHeader
             var lineFeed = header[length..].IndexOf((byte)'\n');
             length = lineFeed < 0 ? header.Length : length + lineFeed + 1;
         }
-        while (length < header.Length && !IsBegin(header[length..]));
+        while (length < header.Length && header[length] is (byte)' ' or (byte)'\t');
 
         return length;
-    }
-
-    private static bool IsBegin(ReadOnlySpan<byte> line)
-    {
-        var name = line.IndexOfAnyExcept(AsciiSets.FieldName);
-        return line[0] is (byte)'\r' or (byte)'\n' || (name > 0 && line[name..].TrimStart(" \t"u8).StartsWith(":"u8));
     }
 
     private static void WriteLines(ArrayBufferWriter<byte> output, ReadOnlySpan<byte> field)
@@ -85,77 +92,107 @@ internal static class AsciiHeader
         }
     }
 
-    private static void Write(ArrayBufferWriter<byte> output, ReadOnlySpan<byte> field)
+    private static void Write(ArrayBufferWriter<byte> output, ReadOnlySpan<byte> field, Func<string?> findHint)
     {
         var colon = field.IndexOf((byte)':');
-        if (colon <= 0 || !System.Text.Ascii.IsValid(field[..colon]))
+        var written = field[..Math.Max(colon, 0)].TrimEnd(" \t"u8);
+        if (written.IsEmpty || written.ContainsAnyExcept(AsciiSets.FieldName))
         {
+            // A stray line stays one.
+            WriteFolded(output, Text(FieldText.Unfold(field), findHint));
             return;
         }
 
-        var name = Encoding.ASCII.GetString(field[..colon]).TrimEnd();
-        if (LeftOut.Contains(name))
+        var (name, raw) = (Encoding.ASCII.GetString(written), FieldText.Unfold(field[(colon + 1)..]));
+        var value = name.ToUpperInvariant() switch
         {
-            return;
+            "RETURN-PATH" => $"<{AddressOf(AddressField.Parse(raw).FirstOrDefault()) ?? NoAddress}>",
+            "CONTENT-TYPE" or "CONTENT-DISPOSITION" => WithParameters(ContentField.Parse(raw), findHint),
+            _ when Addresses.Contains(name) => AddressList(raw, findHint),
+            _ when Structured.Contains(name) => StructuredField.EncodeProse(raw, WithPhrases.Contains(name), findHint),
+            _ => Text(raw, findHint),
+        };
+        if (!Ascii.IsValid(value) && Identifiers.Contains(name))
+        {
+            WriteFolded(output, $"Downgraded-{name}: {Text(raw, findHint)}");
+            value = StructuredField.WithoutEightBitIds(value);
         }
 
-        // PHP and the like write headers in the charset of their page.
-        var octets = field[(colon + 1)..];
-        var charset = System.Text.Unicode.Utf8.IsValid(octets) ? Encoding.UTF8 : Encoding.Latin1;
-        var value = Unfolded(charset.GetString(octets));
-        var written = new Header(
-            Encoding.UTF8, name,
-            name.Equals("Return-Path", StringComparison.OrdinalIgnoreCase) ? ReturnPath(value)
-                : Addresses.Contains(name) ? WithoutUnwritable(value) : value);
-        WriteLines(output, Encoding.ASCII.GetBytes($"{name}:{Encoding.ASCII.GetString(written.RawValue)}"));
+        if (value.Length > 0 && Ascii.IsValid(value))
+        {
+            WriteFolded(output, $"{name}: {value}");
+        }
     }
 
-    private static string Unfolded(string value) =>
-        value.Replace("\r", "", StringComparison.Ordinal).Replace("\n", "", StringComparison.Ordinal).Trim();
-
-    /// <summary>It has no name beside the address (RFC 5321 §4.4).</summary>
-    private static string ReturnPath(string value) =>
-        MailboxAddress.TryParse(Encoding.UTF8.GetBytes(value), out var address)
-            && Writable(address) is MailboxAddress { Address: var written } ? $"<{written}>" : $"<{NoAddress}>";
-
-    private static string WithoutUnwritable(string value)
+    /// <summary>Folds before a space where a line would grow beyond 78 characters (RFC 5322 §2.1.1).</summary>
+    private static void WriteFolded(ArrayBufferWriter<byte> output, string field)
     {
-        if (!InternetAddressList.TryParse(Encoding.UTF8.GetBytes(value), out var addresses))
+        var (column, count) = (0, 0);
+
+        // An encoded word may have contained a line end.
+        foreach (var word in field.Replace('\r', ' ').Replace('\n', ' ').Trim().Split(' '))
         {
-            return new MailboxAddress(value, NoAddress).ToString();
+            var isFolded = count > 1 && word.Length > 0 && column + 1 + word.Length > 78;
+            output.Write(isFolded ? "\r\n "u8 : count > 0 ? " "u8 : ""u8);
+            output.Write(Encoding.ASCII.GetBytes(word));
+            (column, count) = ((isFolded ? 0 : column) + 1 + word.Length, count + 1);
         }
 
-        var written = new InternetAddressList();
-        foreach (var address in addresses)
-        {
-            written.Add(Writable(address));
-        }
-
-        return written.ToString();
+        output.Write(column > 1 ? "\r\n"u8 : ""u8);
     }
 
-    /// <summary>
-    /// An address whose local part is in UTF-8 becomes part of the name that is shown (RFC 6858 §2.1).
-    /// </summary>
-    private static InternetAddress Writable(InternetAddress address)
-    {
-        switch (address)
-        {
-            case GroupAddress group:
-                var members = new GroupAddress(group.Name);
-                foreach (var member in group.Members)
-                {
-                    members.Members.Add(Writable(member));
-                }
+    private static string Text(string raw, Func<string?> findHint) =>
+        Ascii.IsValid(raw) ? raw : EncodedWords.Encode(EncodedWords.Decode(raw, findHint));
 
-                return members;
-            case MailboxAddress mailbox when !System.Text.Ascii.IsValid(mailbox.LocalPart):
-                var shown = $"{mailbox.Name} <{mailbox.Address}>";
-                return new MailboxAddress(string.IsNullOrEmpty(mailbox.Name) ? mailbox.Address : shown, NoAddress);
-            case MailboxAddress mailbox:
-                return new MailboxAddress(mailbox.Name, $"{mailbox.LocalPart}@{DomainName.ToAscii(mailbox.Domain)}");
-            default:
-                return address;
+    private static string WithParameters(ContentField field, Func<string?> findHint) => string.Join(
+        "; ",
+        FieldParameters.Resolve(field.Parameters).Select(parameter => Ascii.IsValid(parameter.Value)
+            ? $"{Text(parameter.Name, findHint)}="
+                + (parameter.Name.EndsWith('*') ? parameter.Value : MimeUtils.Quote(parameter.Value))
+            : $"{Text(parameter.Name, findHint)}*=utf-8''"
+                + FieldParameters.Escape(Encoding.UTF8.GetBytes(EncodedWords.Decode(parameter.Value, findHint))))
+            .Prepend(Text(field.Value, findHint)));
+
+    /// <summary>An address that has no form in US-ASCII becomes part of the display name (RFC 6858 §2.1).</summary>
+    private static string AddressList(string raw, Func<string?> findHint)
+    {
+        var (list, separator) = (new StringBuilder(), "");
+        foreach (var address in AddressField.Parse(raw))
+        {
+            var (name, _, mailbox, host) = address;
+            if (host is null)
+            {
+                list.Append(mailbox is null ? ";" : $"{separator}{Phrase(mailbox, findHint)}:");
+                separator = mailbox is null ? ", " : " ";
+                continue;
+            }
+
+            var writable = AddressOf(address);
+            var whole = host.Length == 0 ? mailbox : $"{mailbox}@{host}";
+            name = writable is not null ? name : name is null ? whole : $"{name} <{whole}>";
+            list.Append(separator).Append(name is null ? "" : Phrase(name, findHint) + " ")
+                .Append('<').Append(writable ?? NoAddress).Append('>');
+            separator = ", ";
         }
+
+        return list.ToString();
+    }
+
+    private static string Phrase(string raw, Func<string?> findHint) =>
+        Ascii.IsValid(raw) && raw.StartsWith("=?", StringComparison.Ordinal) && !raw.AsSpan().ContainsAny("<>,;:\"()")
+            ? raw
+            : Encoding.ASCII.GetString(Rfc2047.EncodePhrase(Encoding.UTF8, EncodedWords.Decode(raw, findHint)));
+
+    /// <summary>Returns null if the address has no form in US-ASCII.</summary>
+    private static string? AddressOf(WrittenAddress? address)
+    {
+        if (address is not { Mailbox: { } mailbox, Host: { } host })
+        {
+            return null;
+        }
+
+        var domain = Ascii.IsValid(host) ? host : DomainName.ToAscii(MailText.Decode(FieldText.Bytes(host), null));
+        var local = mailbox.AsSpan().ContainsAny(" \t\"\\<>(),;:@[]") ? MimeUtils.Quote(mailbox) : mailbox;
+        return !Ascii.IsValid(local + domain) ? null : domain.Length == 0 ? local : $"{local}@{domain}";
     }
 }

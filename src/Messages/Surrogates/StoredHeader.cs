@@ -19,13 +19,13 @@ internal static class StoredHeader
         IBodyStore bodies, BodyId body, CancellationToken cancellationToken)
     {
         var octets = new ArrayBufferWriter<byte>(FirstOctets);
-        var scanner = new HeaderScanner([]);
-        while (!scanner.IsComplete)
+        var length = -1;
+        while (length < 0)
         {
             var room = octets.GetMemory(Math.Max(FirstOctets, octets.WrittenCount));
             var count = await bodies.ReadAsync(body, octets.WrittenCount, room, cancellationToken);
-            scanner.Add(room.Span[..count]);
             octets.Advance(count);
+            length = HeaderSection.Length(octets.WrittenSpan, searched: octets.WrittenCount - count);
             if (count < room.Length)
             {
                 break;
@@ -37,6 +37,6 @@ internal static class StoredHeader
             }
         }
 
-        return octets.WrittenSpan[..(int)scanner.HeaderOctets].ToArray();
+        return octets.WrittenSpan[..(length < 0 ? octets.WrittenCount : length)].ToArray();
     }
 }

@@ -23,8 +23,8 @@ internal sealed class PostgresTextIndex(ISqlEngine engine) : ITextIndex
 
     // In one order: nodes that write the same ones wait for each other, and never in a circle.
     private const string Add =
-        "INSERT INTO indexed_text (mailbox, body, terms) "
-        + "SELECT $1, n.body, n.terms FROM unnest($2::bigint[], $3::bytea[]) AS n (body, terms) "
+        "INSERT INTO indexed_text (mailbox, body, terms, version) "
+        + "SELECT $1, n.body, n.terms, 1 FROM unnest($2::bigint[], $3::bytea[]) AS n (body, terms) "
         + "WHERE $1 IN (SELECT mailbox FROM message m WHERE m.body = n.body OFFSET 0) "
         + "ORDER BY n.body ON CONFLICT DO NOTHING";
 

@@ -18,7 +18,7 @@ public sealed class FrozenEnumTests
     [InlineData(typeof(NodeState), "Joining=0 Up=1 Draining=2 Down=3")]
     [InlineData(typeof(DmarcAction), "None=0 Junk=1 Refuse=2")]
     [InlineData(typeof(SpoolMarks), "None=0 DelayTold=1 RequiresTls=2 HeldByLimit=4 HeldByOperator=8 Failed=16")]
-    [InlineData(typeof(CachedText), "Head=10 Structure=11")]
+    [InlineData(typeof(CachedText), "Head=10 Structure=11 Envelope=13 BodyStructure=14")]
     [InlineData(
         typeof(TraceKind),
         "Delivered=1 Waiting=2 Refused=3 Fetched=4 Removed=5 LoginFailed=6 Erased=7 Sent=8 Returned=9")]

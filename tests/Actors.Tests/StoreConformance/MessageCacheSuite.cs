@@ -20,18 +20,18 @@ public abstract class MessageCacheSuite(IStoreEngine engine) : StoreSuite(engine
         }
 
         await Store.MessageCache.WriteAsync(
-            [.. bodies.Select((body, i) => new CachedOctets(body, CachedText.Head, [(byte)i, 0, 255]))], Token);
+            [.. bodies.Select((body, i) => new CachedOctets(body, CachedText.Envelope, [(byte)i, 0, 255]))], Token);
         await Store.MessageCache.WriteAsync(
-            [new(bodies[3], CachedText.Head, [9]), new(bodies[3], CachedText.Structure, [])], Token);
+            [new(bodies[3], CachedText.Envelope, [9]), new(bodies[3], CachedText.BodyStructure, [])], Token);
         await CrashAsync();
 
-        var heads = await Store.MessageCache.ReadAsync(CachedText.Head, [.. bodies[2..], new(999_999)], Token);
+        var heads = await Store.MessageCache.ReadAsync(CachedText.Envelope, [.. bodies[2..], new(999_999)], Token);
         Assert.Equal(bodies[2..], heads.Select(head => head.Body).Order(Comparer<BodyId>.Create(
             (left, right) => left.Value.CompareTo(right.Value))));
         Assert.All(heads, head => Assert.Equal([(byte)Array.IndexOf(bodies, head.Body), 0, 255], head.Octets));
-        var structures = await Store.MessageCache.ReadAsync(CachedText.Structure, bodies, Token);
+        var structures = await Store.MessageCache.ReadAsync(CachedText.BodyStructure, bodies, Token);
         Assert.Empty(Assert.Single(structures).Octets);
-        Assert.Empty(await Store.MessageCache.ReadAsync(CachedText.Head, [], Token));
+        Assert.Empty(await Store.MessageCache.ReadAsync(CachedText.Envelope, [], Token));
     }
 
     [Fact]
@@ -39,16 +39,16 @@ public abstract class MessageCacheSuite(IStoreEngine engine) : StoreSuite(engine
     {
         var mailbox = await Store.AddUserAsync();
         var body = (await Store.DeliverAsync(mailbox, 1)).Body;
-        await Store.MessageCache.WriteAsync([new(body, CachedText.Head, [1])], Token);
+        await Store.MessageCache.WriteAsync([new(body, CachedText.Envelope, [1])], Token);
         Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(StoreSteps.Removal(mailbox, 3, 1)));
         Time.Move(UnreferencedFor + TimeSpan.FromDays(1));
         await Engine.SweepAsync(Store);
         Time.Move(UnreferencedFor + TimeSpan.FromDays(1));
         await Engine.SweepAsync(Store);
         Assert.False(await Store.Bodies.ExistsAsync(body, Token));
-        Assert.Empty(await Store.MessageCache.ReadAsync(CachedText.Head, [body], Token));
+        Assert.Empty(await Store.MessageCache.ReadAsync(CachedText.Envelope, [body], Token));
 
-        await Store.MessageCache.WriteAsync([new(body, CachedText.Head, [1])], Token);
-        Assert.Empty(await Store.MessageCache.ReadAsync(CachedText.Head, [body], Token));
+        await Store.MessageCache.WriteAsync([new(body, CachedText.Envelope, [1])], Token);
+        Assert.Empty(await Store.MessageCache.ReadAsync(CachedText.Envelope, [body], Token));
     }
 }

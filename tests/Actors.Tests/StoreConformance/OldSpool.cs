@@ -31,7 +31,7 @@ internal static class OldSpool
     public const string UndoPostgresIndex = UndoPostgresRestoreAndUsage +
         """
         DROP TABLE indexed_text; DROP FUNCTION text_tokens, text_candidates;
-        DROP FUNCTION count_messages, count_recent_messages CASCADE;
+        DROP FUNCTION discard_row, count_messages, count_recent_messages CASCADE;
         """ + UndoFolderCounts;
 
     private const string UndoSqliteRestoreAndUsage =

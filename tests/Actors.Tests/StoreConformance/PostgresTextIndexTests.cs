@@ -58,7 +58,7 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
 
         // Both are stopped at a row in the middle, where each would hold rows that the other needs next.
         await using var holder = await BeginAsync(
-            $"INSERT INTO indexed_text VALUES ({alice.Value}, {bodies[32].Value}, '')");
+            $"INSERT INTO indexed_text VALUES ({alice.Value}, {bodies[32].Value}, '', 1)");
         var forwards = Store.TextIndex.AddAsync(alice, [.. bodies.Select(Hello)], Token);
         var backwards = other.TextIndex.AddAsync(alice, [.. bodies.Select(Hello).Reverse()], Token);
         await UntilWaitingAsync(forwards, backwards);
@@ -70,8 +70,23 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
         Assert.Equal([IndexVerdict.RuledOut], (await FindAsync(alice, "world", bodies)).Distinct());
     }
 
-    protected override Task UndoIndexAsync(string statement) =>
-        ((PostgresEngine)Engine).ExecuteAsync(OldSpool.UndoPostgresIndex + statement);
+    [Fact]
+    public async Task Terms_from_a_node_that_is_not_upgraded_are_discarded()
+    {
+        var alice = await Store.AddUserAsync();
+        var bodies = await DeliverAsync(1, alice);
+
+        await RunSqlAsync(FormattableString.Invariant(
+            $"INSERT INTO indexed_text (mailbox, body, terms) VALUES ({alice.Value}, {bodies[0].Value}, 'abc')"));
+
+        Assert.Equal([IndexVerdict.NotIndexed], await FindAsync(alice, "hello", bodies));
+        await AddAsync(alice, (bodies[0], "hello"));
+        Assert.Equal([IndexVerdict.Candidate], await FindAsync(alice, "hello", bodies));
+    }
+
+    protected override Task UndoIndexAsync(string statement) => RunSqlAsync(OldSpool.UndoPostgresIndex + statement);
+
+    protected override Task RunSqlAsync(string statements) => ((PostgresEngine)Engine).ExecuteAsync(statements);
 
     private static IndexedText Hello(BodyId body) => new(body, TextTerms.Of(["hello"]));
 

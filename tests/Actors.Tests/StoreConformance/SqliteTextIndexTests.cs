@@ -58,10 +58,12 @@ public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
         Assert.Equal(1, engine.Reads);
     }
 
-    protected override Task UndoIndexAsync(string statement)
+    protected override Task UndoIndexAsync(string statement) => RunSqlAsync(OldSpool.UndoSqliteIndex + statement);
+
+    protected override Task RunSqlAsync(string statements)
     {
         using var database = Open();
-        database.Execute(OldSpool.UndoSqliteIndex + statement);
+        database.Execute(statements);
         return Task.CompletedTask;
     }
 

@@ -165,7 +165,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
         var bodies = await DeliverAsync(600, alice);
         Assert.True(await Store.Tenants.HasSearchIndexAsync(alice, Token));
         await AddAsync(alice, [.. bodies.Select(body => (body, "hello"))]);
-        await Store.MessageCache.WriteAsync([new(bodies[0], CachedText.Head, [2])], Token);
+        await Store.MessageCache.WriteAsync([new(bodies[0], CachedText.Envelope, [2])], Token);
         await Store.Tenants.AddAsync("another", new(HasSearchIndex: false), Token);
         await Store.Tenants.ForgetWordsAsync((await Store.Tenants.FindAsync("another", Token))!.Id, Token);
         Assert.Equal([Candidate], (await FindAsync(alice, "hello", bodies)).Distinct());
@@ -177,7 +177,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.False(await Store.Tenants.HasSearchIndexAsync(alice, Token));
         Assert.False((await Store.Tenants.FindAsync("demo", Token))!.Terms.HasSearchIndex);
         Assert.Equal([NotIndexed], (await FindAsync(alice, "hello", bodies)).Distinct());
-        Assert.Single(await Store.MessageCache.ReadAsync(CachedText.Head, [bodies[0]], Token));
+        Assert.Single(await Store.MessageCache.ReadAsync(CachedText.Envelope, [bodies[0]], Token));
     }
 
     [Fact]
@@ -210,20 +210,18 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_store_from_before_the_index_loses_its_signatures_and_nothing_else()
+    public async Task A_store_from_before_the_index_loses_its_signatures_and_no_mail()
     {
         const CachedText signature = (CachedText)12;
         var alice = await Store.AddUserAsync();
         var bodies = await DeliverAsync(1, alice);
-        await Store.MessageCache.WriteAsync(
-            [new(bodies[0], signature, [1]), new(bodies[0], CachedText.Head, [2])], Token);
+        await Store.MessageCache.WriteAsync([new(bodies[0], signature, [1])], Token);
         await UndoIndexAsync(
             "DELETE FROM schema_version "
             + "WHERE version >= (SELECT version FROM schema_version WHERE name LIKE '%text_index%')");
         await CrashAsync();
 
         Assert.Empty(await Store.MessageCache.ReadAsync(signature, bodies, Token));
-        Assert.Single(await Store.MessageCache.ReadAsync(CachedText.Head, bodies, Token));
         Assert.Equal("text", await Store.TextAsync(bodies[0]));
         await AddAsync(alice, (bodies[0], "text"));
         Assert.Equal([Candidate], await FindAsync(alice, "text", bodies));
@@ -246,6 +244,31 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
 
         Assert.Equal(new(5, 3, 2, 1, 25), await Store.Folders.CountAsync(alice, FolderId.Inbox, Token));
     }
+
+    [Fact]
+    public async Task The_upgrade_discards_the_terms_and_structures_of_the_old_decoder()
+    {
+        const CachedText oldStructure = (CachedText)11;
+        var alice = await Store.AddUserAsync();
+        var bodies = await DeliverAsync(1, alice);
+        await AddAsync(alice, (bodies[0], "garbage"));
+        await Store.MessageCache.WriteAsync([new(bodies[0], oldStructure, [1])], Token);
+        var storage = typeof(TextIndexReader).Assembly;
+        using var migration = new StreamReader(storage.GetManifestResourceStream(
+            storage.GetManifestResourceNames().Single(name =>
+                name.StartsWith(Engine is PostgresEngine ? "Postgres" : "Sqlite", StringComparison.Ordinal)
+                && name.EndsWith("messages_decoded_anew.sql", StringComparison.Ordinal)))!);
+
+        await RunSqlAsync(await migration.ReadToEndAsync(Token));
+
+        Assert.Empty(await Store.MessageCache.ReadAsync(oldStructure, bodies, Token));
+        Assert.Equal([NotIndexed], await FindAsync(alice, "text", bodies));
+        await AddAsync(alice, (bodies[0], "text"));
+        Assert.Equal([Candidate], await FindAsync(alice, "text", bodies));
+        Assert.Equal([RuledOut], await FindAsync(alice, "garbage", bodies));
+    }
+
+    protected abstract Task RunSqlAsync(string statements);
 
     /// <summary>Drops what its migration has made, and runs the statement.</summary>
     protected abstract Task UndoIndexAsync(string statement);

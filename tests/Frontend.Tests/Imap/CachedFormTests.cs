@@ -26,7 +26,7 @@ public sealed class CachedFormTests
 
     [Fact]
     public void What_lists_show() => Assert.Equal(
-        "F11F0DFB590D2CCA", HashOf(CachedForm.Of(MessageHead.Of(Encoding.ASCII.GetBytes(Header)))));
+        "B2FFD87C427CE115", HashOf(CachedForm.Of(MessageHead.Of(Encoding.ASCII.GetBytes(Header)))));
 
     [Fact]
     public async Task Structures()
@@ -45,7 +45,7 @@ public sealed class CachedFormTests
         var view = StoredMessages.View(bodies.Add(Header + Body));
         var text = await SearchedMessage.ReadAsync(new MessageText(bodies, view[0]), Shared.Imap.SearchDepth.Body);
         var terms = string.Join(' ', TextTerms.Of(text!.AllTexts()).Order());
-        Assert.Equal("F8C0517D425B4E1C", HashOf(Encoding.ASCII.GetBytes(terms)));
+        Assert.Equal("B407170D7D933F39", HashOf(Encoding.ASCII.GetBytes(terms)));
     }
 
     private static string HashOf(byte[] octets) => Convert.ToHexString(SHA256.HashData(octets))[..16];

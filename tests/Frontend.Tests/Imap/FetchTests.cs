@@ -39,9 +39,9 @@ public sealed class FetchTests : IAsyncDisposable
     [Trait("Requirement", "EX07-RFC-2047")]
     public async Task An_envelope_has_the_fields_as_they_were_written() => Assert.Equal(
         "* 1 FETCH (ENVELOPE (\"Mon, 7 Feb 1994 21:52:25 -0800\" \"=?utf-8?q?h=C3=A4?=\" "
-        + "((\"=?utf-8?b?SsO8cmdlbg==?=\" NIL \"j\" \"example.test\")) "
-        + "((\"=?utf-8?b?SsO8cmdlbg==?=\" NIL \"j\" \"example.test\")) "
-        + "((\"=?utf-8?b?SsO8cmdlbg==?=\" NIL \"j\" \"example.test\")) "
+        + "((\"=?utf-8?q?J=C3=BCrgen?=\" NIL \"j\" \"example.test\")) "
+        + "((\"=?utf-8?q?J=C3=BCrgen?=\" NIL \"j\" \"example.test\")) "
+        + "((\"=?utf-8?q?J=C3=BCrgen?=\" NIL \"j\" \"example.test\")) "
         + "((NIL NIL \"a\" \"x.test\")(NIL NIL \"Friends\" NIL)(NIL NIL \"b\" \"x.test\")(NIL NIL NIL NIL)) "
         + "NIL NIL NIL \"<1@x.test>\"))\r\n",
         await FetchAsync(Mixed, FetchItems.Envelope));
@@ -53,7 +53,7 @@ public sealed class FetchTests : IAsyncDisposable
     {
         var response = await FetchAsync(Mixed, FetchItems.BodyStructure);
         Assert.StartsWith(
-            "* 1 FETCH (BODYSTRUCTURE ((\"text\" \"plain\" (\"charset\" \"utf-8\") NIL \"=?utf-8?b?bsO2dGU=?=\" \"base64\" 16 0 "
+            "* 1 FETCH (BODYSTRUCTURE ((\"text\" \"plain\" (\"charset\" \"utf-8\") NIL \"=?utf-8?q?n=C3=B6te?=\" \"base64\" 16 0 "
             + "NIL NIL NIL NIL)(\"message\" \"rfc822\" NIL NIL NIL \"7bit\" ",
             response, StringComparison.Ordinal);
         Assert.Contains("(NIL \"inner\" NIL NIL NIL NIL NIL NIL NIL NIL) (\"text\" \"html\"", response,
@@ -338,7 +338,8 @@ public sealed class FetchTests : IAsyncDisposable
 
     [Theory]
     [InlineData("Subject: a\r\n b:c\r\nTo: x@y.test\r\n\r\nSubject: no\r\n\r\n", "Subject: a\r\n b:c\r\n")]
-    [InlineData("To: x@y.test\r\nhello there\r\nSubject: of the text\r\nof a script\r\n\r\n", "")]
+    [InlineData("To: x@y.test\r\nstray\r\nSubject: a\r\nstray\r\n\r\nSubject: no\r\n", "Subject: a\r\n")]
+    [InlineData("hello there\r\n\r\nSubject: of the text\r\n", "")]
     [InlineData("Subject: without a text\r\n", "Subject: without a text\r\n")]
     public async Task Fields_are_taken_from_the_header_alone(string message, string fields) => Assert.Equal(
         $"* 1 FETCH (BODY[HEADER.FIELDS (SUBJECT)] {{{fields.Length + 2}}}\r\n{fields}\r\n)\r\n",
@@ -404,6 +405,18 @@ public sealed class FetchTests : IAsyncDisposable
         using var message = await MimeKit.MimeMessage.LoadAsync(octets, TestContext.Current.CancellationToken);
         Assert.Equal(("Grüße", "jörg@example.test"), (message.Subject, message.From[0].Name));
         Assert.Equal(original, (await FetchAsync(view, plan, isUtf8: true)).Text);
+    }
+
+    [Fact]
+    public async Task An_envelope_has_UTF8_as_written_for_a_client_that_accepts_it()
+    {
+        var view = StoredMessages.View(_bodies.Add([.. "Subject: Grüße\r\nTo: a@bücher.example\r\n\r\nx\r\n"u8]));
+        var plan = new FetchPlan(FetchItems.Envelope, [], false);
+
+        Assert.Contains("\"a\" \"xn--bcher-kva.example\"", (await FetchAsync(view, plan)).Text, StringComparison.Ordinal);
+        Assert.Equal(
+            "* 1 FETCH (ENVELOPE (NIL {7}\r\nGrüße NIL NIL NIL ((NIL NIL \"a\" {15}\r\nbücher.example)) NIL NIL NIL NIL))\r\n",
+            Encoding.UTF8.GetString(Encoding.Latin1.GetBytes((await FetchAsync(view, plan, isUtf8: true)).Text)));
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Xunit;
 
@@ -19,6 +20,10 @@ public static class OldCharsets
         { "windows-1255", "+ezl7Q==", "שלום" },
         { "windows-1256", "49HNyMc=", "مرحبا" },
     };
+
+    /// <summary>The tests decode responses with MimeKit, perhaps before the program's own initializer has run.</summary>
+    [ModuleInitializer]
+    internal static void Register() => Charsets.Register();
 
     /// <summary>With these octets as the writer's name, as subject and as text; a character is an octet.</summary>
     public static string Message(string charset, string octets) =>

@@ -1,0 +1,90 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using System.Text.Unicode;
+using System.Web;
+using MailCluster.Shared.Mime;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Frontend.Imap;
+
+/// <summary>Resolves the continuations and charsets of parameters (RFC 2231 §3, §4).</summary>
+internal static partial class FieldParameters
+{
+    /// <summary>
+    /// Returns names and values as raw text (<see cref="FieldText"/>). An extended value is converted to UTF-8 and
+    /// replaces a plain one of the same name. If its charset is unknown, it stays percent-encoded under "name*".
+    /// </summary>
+    public static List<(string Name, string Value)> Resolve(IReadOnlyList<(string Name, string Value)> parameters)
+    {
+        if (!parameters.Any(static parameter => parameter.Name.Contains('*')))
+        {
+            return [.. parameters];
+        }
+
+        var resolved = new List<(string Name, string Value)>();
+        foreach (var group in parameters.Select(Piece.Of).GroupBy(
+            static piece => piece.Name, StringComparer.OrdinalIgnoreCase))
+        {
+            Piece[] pieces =
+            [
+                .. group.Where(static piece => piece.Number >= 0).DistinctBy(static piece => piece.Number)
+                    .OrderBy(static piece => piece.Number),
+            ];
+            var joined = pieces.Length == 0 ? default : Join(group.Key, pieces);
+            if (joined.Name != group.Key)
+            {
+                resolved.AddRange(group.Where(static piece => piece.Number < 0).Select(
+                    static piece => (piece.Name, piece.Value)));
+            }
+
+            if (pieces.Length > 0)
+            {
+                resolved.Add(joined);
+            }
+        }
+
+        return resolved;
+    }
+
+    private static (string Name, string Value) Join(string name, Piece[] pieces)
+    {
+        if (!Array.Exists(pieces, static piece => piece.IsExtended))
+        {
+            return (name, string.Concat(pieces.Select(static piece => piece.Value)));
+        }
+
+        var (charset, language) = ("", "");
+        if (pieces[0].IsExtended && pieces[0].Value.Split('\'', 3) is [var first, var second, var value])
+        {
+            (charset, language, pieces[0]) = (first, second, pieces[0] with { Value = value });
+        }
+
+        // The decoder is made for forms, where a plus sign stands for a space.
+        byte[] bytes = [.. pieces.SelectMany(static piece => piece.IsExtended
+            ? HttpUtility.UrlDecodeToBytes(FieldText.Bytes(piece.Value.Replace("+", "%2B", StringComparison.Ordinal)))
+            : FieldText.Bytes(piece.Value))];
+        return Utf8.IsValid(bytes) || (MailCharset.Find(charset) is { } known && known is not UTF8Encoding)
+            ? (name, Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(MailText.Decode(bytes, charset))))
+            : (name + "*", $"{charset}'{language}'{Escape(bytes)}");
+    }
+
+    /// <summary>Percent-encodes an extended value (RFC 2231 §7, attribute-char).</summary>
+    public static string Escape(byte[] bytes) => string.Concat(bytes.Select(static each =>
+        char.IsAsciiLetterOrDigit((char)each) || each is (byte)'.' or (byte)'-' or (byte)'_'
+            ? ((char)each).ToString() : "%" + each.ToString("X2", CultureInfo.InvariantCulture)));
+
+    [GeneratedRegex(@"^([^*]+)\*(?:([0-9]{1,4})(\*?))?$")]
+    private static partial Regex StarredName();
+
+    /// <param name="Number">Its position in the value; -1 for a plain parameter.</param>
+    private readonly record struct Piece(string Name, int Number, bool IsExtended, string Value)
+    {
+        public static Piece Of((string Name, string Value) parameter) =>
+            StarredName().Match(parameter.Name) is { Success: true, Groups: var groups }
+                ? new(
+                    groups[1].Value, groups[2].Success ? int.Parse(groups[2].Value, CultureInfo.InvariantCulture) : 0,
+                    parameter.Name.EndsWith('*'), parameter.Value)
+                : new(parameter.Name, -1, false, parameter.Value);
+    }
+}

@@ -1,0 +1,85 @@
+using MailCluster.Shared.Mime;
+using MimeKit;
+using MimeKit.Utils;
+
+namespace MailCluster.Frontend.Imap;
+
+/// <summary>The MIME fields of a part as the sender wrote them, in raw text (<see cref="FieldText"/>).</summary>
+internal sealed class PartHeader
+{
+    private readonly HeaderList _fields;
+
+    public PartHeader(MimeEntity entity)
+    {
+        _fields = entity.Headers;
+        var type = this[HeaderId.ContentType] is { } written ? ContentField.Parse(written) : null;
+        Parameters = FieldParameters.Resolve(type?.Parameters ?? []);
+
+        // Without the field, the default depends on the enclosing part (RFC 2046 §5.1.5).
+        (Type, Subtype) = SplitType(type?.Value ?? entity.ContentType.MimeType);
+        if (entity is Multipart != Is("multipart"))
+        {
+            // The grammar of BODYSTRUCTURE needs the type that the part was parsed as.
+            (Type, Subtype) = entity is Multipart ? ("multipart", entity.ContentType.MediaSubtype) : ("text", "plain");
+        }
+
+        if (this[HeaderId.ContentDisposition] is { } field && ContentField.Parse(field) is var disposition
+            && (disposition.Value.Length > 0 || disposition.Parameters.Count > 0))
+        {
+            // RFC 2183 §2.8 treats a type that is not recognized as "attachment".
+            Disposition = new(
+                disposition.Value.Length > 0 ? disposition.Value : "attachment",
+                FieldParameters.Resolve(disposition.Parameters));
+        }
+
+        var label = ContentField.Parse(this[HeaderId.ContentTransferEncoding] ?? "").Value;
+        EncodingName = label.Length == 0 ? "7bit"
+            : System.Text.Ascii.IsValid(label) ? label.ToLowerInvariant() : label;
+        Encoding = label.Length == 0 ? ContentEncoding.Default
+            : EncodingName is "7 bit" or "8 bit" or "7bits" or "8bits" ? ContentEncoding.EightBit
+            : MimeUtils.TryParse(label, out ContentEncoding known) ? known : null;
+    }
+
+    public string Type { get; }
+
+    public string Subtype { get; }
+
+    public IReadOnlyList<(string Name, string Value)> Parameters { get; }
+
+    public ContentField? Disposition { get; }
+
+    public string EncodingName { get; }
+
+    /// <summary>Null if the transfer encoding is unknown.</summary>
+    public ContentEncoding? Encoding { get; }
+
+    public bool IsAttachment => "attachment".Equals(Disposition?.Value, StringComparison.OrdinalIgnoreCase);
+
+    public IEnumerable<string> FileNames =>
+        ((string?[])[Find(Disposition?.Parameters ?? [], "filename"), Find(Parameters, "name")])
+            .OfType<string>().Distinct();
+
+    /// <summary>The first field of that name, unfolded; null if there is none.</summary>
+    public string? this[HeaderId id] =>
+        _fields.IndexOf(id) is >= 0 and var at ? FieldText.Unfold(_fields[at].RawValue) : null;
+
+    public static string? Find(IEnumerable<(string Name, string Value)> parameters, string name) =>
+        parameters.FirstOrDefault(each => each.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
+
+    public bool Is(string type, string? subtype = null) => Type.Equals(type, StringComparison.OrdinalIgnoreCase)
+        && (subtype is null || Subtype.Equals(subtype, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>An invalid type is text/plain (RFC 2045 §5.2), unless it says that the part is not text.</summary>
+    private static (string Type, string Subtype) SplitType(string value)
+    {
+        var halves = value.Split('/', 2);
+        var (type, subtype) = (FieldText.Trim(halves[0]), halves.Length > 1 ? FieldText.Trim(halves[1]) : "");
+        return type.ToUpperInvariant() switch
+        {
+            not "" when subtype.Length > 0 => (type, subtype.Split(' ', '\t', ',')[0]),
+            "APPLICATION" => (type, "octet-stream"),
+            "IMAGE" or "AUDIO" or "VIDEO" => (type, "unknown"),
+            _ => ("text", "plain"),
+        };
+    }
+}

@@ -1,0 +1,91 @@
+using System.Text.RegularExpressions;
+
+namespace MailCluster.Shared.Mime;
+
+internal enum AddressTokenKind
+{
+    Word,
+    Quoted,
+    Comment,
+
+    /// <summary>One of &lt; &gt; , ; and the colon.</summary>
+    Mark,
+}
+
+/// <summary>A token of an address field. A word is any run of other characters, including @ and dots.</summary>
+/// <param name="Text">Without the quotes or parentheses around it.</param>
+internal readonly partial record struct AddressToken(AddressTokenKind Kind, string Text, bool FollowsSpace)
+{
+    /// <summary>An @ inside an encoded word is text (RFC 2047 §5).</summary>
+    public bool HasAt =>
+        Kind == AddressTokenKind.Word && Text.Contains('@') && Text is not ['=', '?', .., '?', '='];
+
+    public bool Is(char mark) => Kind == AddressTokenKind.Mark && Text[0] == mark;
+
+    /// <summary>Never fails: an unclosed quote is skipped, and an unclosed parenthesis is part of a word.</summary>
+    public static List<AddressToken> Split(string field)
+    {
+        var tokens = new List<AddressToken>();
+
+        // After an unclosed opener the later ones are not searched to the end again, which keeps the time linear.
+        var (hasQuotes, hasComments, followsSpace) = (true, true, false);
+        for (var rest = field.AsSpan(); !rest.IsEmpty;)
+        {
+            var (first, length) = (rest[0], 1);
+            if (first is ' ' or '\t')
+            {
+                followsSpace = true;
+            }
+            else if (first == '"' || (first == '(' && hasComments))
+            {
+                length = first == '(' || hasQuotes ? FieldText.EnclosedLength(rest) : 0;
+                if (length > 0)
+                {
+                    var kind = first == '"' ? AddressTokenKind.Quoted : AddressTokenKind.Comment;
+                    tokens.Add(new(kind, FieldText.Unescape(rest[1..(length - 1)]), followsSpace));
+                    followsSpace = first == '(';
+                }
+                else
+                {
+                    (hasQuotes, hasComments, length) = first == '"' ? (false, hasComments, 1) : (hasQuotes, false, 0);
+                }
+            }
+            else
+            {
+                var isMark = IsMark(first);
+                length = isMark ? 1 : WordLength(rest, hasComments);
+                var kind = isMark ? AddressTokenKind.Mark : AddressTokenKind.Word;
+                tokens.Add(new(kind, rest[..length].ToString(), followsSpace));
+                followsSpace = false;
+            }
+
+            rest = rest[length..];
+        }
+
+        return tokens;
+    }
+
+    private static bool IsMark(char character) => character is '<' or '>' or ',' or ';' or ':';
+
+    private static int WordLength(ReadOnlySpan<char> text, bool hasComments)
+    {
+        var at = 0;
+        while (at < text.Length && !IsMark(text[at]) && text[at] is not (' ' or '\t' or '"')
+            && !(hasComments && text[at] == '('))
+        {
+            at += Math.Max(1, text[at] is '=' or '[' ? UnitLength(text[at..]) : FieldText.ShiftedLength(text[at..]));
+        }
+
+        return at;
+    }
+
+    private static int UnitLength(ReadOnlySpan<char> text)
+    {
+        var matches = Unit().EnumerateMatches(text);
+        return matches.MoveNext() ? matches.Current.Length : 0;
+    }
+
+    /// <summary>An encoded word or a domain literal: commas and colons inside it separate nothing.</summary>
+    [GeneratedRegex(@"^(?:=\?[^? \t]{1,40}\?[bBqQ]\?[^? \t]*\?=|\[[0-9A-Za-z:.]{1,60}\])")]
+    private static partial Regex Unit();
+}

@@ -1,0 +1,93 @@
+using System.Text.RegularExpressions;
+
+namespace MailCluster.Shared.Mime;
+
+/// <summary>
+/// A field with parameters, such as Content-Type (RFC 2045 §5.1) or Content-Disposition (RFC 2183 §2), split without
+/// validation. An irregular parameter neither gets lost nor takes the others with it.
+/// </summary>
+/// <param name="Value">The text before the parameters, without quotes and comments.</param>
+/// <param name="Parameters">In the order written and without quotes. The forms of RFC 2231 are not resolved.</param>
+internal sealed partial record ContentField(string Value, IReadOnlyList<(string Name, string Value)> Parameters)
+{
+    /// <param name="field">The unfolded value.</param>
+    public static ContentField Parse(string field)
+    {
+        var parameters = new List<(string, string)>();
+        var rest = field.AsSpan();
+        var value = FieldText.WithoutComments(rest[..LengthBeforeParameter(rest)]);
+        rest = rest[LengthBeforeParameter(rest)..];
+        while (!(rest = rest.TrimStart(" \t;,")).IsEmpty)
+        {
+            var start = Start().EnumerateMatches(rest);
+            if (!start.MoveNext())
+            {
+                var comment = rest[0] == '(' && Comment().EnumerateMatches(rest) is var found && found.MoveNext()
+                    ? found.Current.Length : 0;
+                rest = rest[Math.Max(comment > 0 ? comment : LengthBeforeParameter(rest), 1)..];
+                continue;
+            }
+
+            var name = FieldText.Trim(rest[..(start.Current.Length - 1)]);
+            rest = rest[start.Current.Length..].TrimStart(" \t");
+            parameters.Add((name, rest is ['"', ..] ? TakeQuoted(ref rest) : TakeBare(ref rest, name)));
+        }
+
+        return new(FieldText.Trim(value.Replace("\"", "", StringComparison.Ordinal).TrimEnd(',')), parameters);
+    }
+
+    /// <summary>Returns the length up to the next semicolon, or up to a parameter that lacks one.</summary>
+    private static int LengthBeforeParameter(ReadOnlySpan<char> text)
+    {
+        if (Start().IsMatch(text))
+        {
+            return 0;
+        }
+
+        foreach (var match in CommentOrSeparator().EnumerateMatches(text))
+        {
+            if (text[match.Index] != '(')
+            {
+                return match.Index;
+            }
+        }
+
+        return text.Length;
+    }
+
+    private static string TakeQuoted(ref ReadOnlySpan<char> rest)
+    {
+        var length = FieldText.EnclosedLength(rest);
+        var end = length == 0
+            ? rest.IndexOf(';') is >= 0 and var semicolon ? semicolon : rest.Length
+            : length + LengthBeforeParameter(rest[length..]);
+
+        // Text after the closing quote belongs to the value: the sender did not escape the quotes in it.
+        var isRegular = length > 0 && FieldText.WithoutComments(rest[length..end]) is "" or ",";
+        var value = isRegular ? rest[1..(length - 1)] : rest[1..end].TrimEnd(" \t");
+        rest = rest[end..];
+        return FieldText.Unescape(!isRegular && value is [.., '"'] ? value[..^1] : value);
+    }
+
+    private static string TakeBare(ref ReadOnlySpan<char> rest, string name)
+    {
+        // File names are often written with spaces, parentheses and equals signs but without quotes.
+        var isFileName = name.Contains("name", StringComparison.OrdinalIgnoreCase);
+        var end = isFileName || Start().IsMatch(rest)
+            ? rest.IndexOf(';') is >= 0 and var semicolon ? semicolon : rest.Length
+            : LengthBeforeParameter(rest);
+        var value = rest[..end].TrimEnd(" \t");
+        rest = rest[end..];
+        var open = value is [.., ')'] ? isFileName ? value.LastIndexOf(" (") : value.IndexOf('(') : -1;
+        return FieldText.Trim(open > 0 ? value[..open] : value);
+    }
+
+    [GeneratedRegex(@"^[^ \t;,=""()/]{1,200}[ \t]{0,20}=")]
+    private static partial Regex Start();
+
+    [GeneratedRegex(@"^\([^()]*\)")]
+    private static partial Regex Comment();
+
+    [GeneratedRegex(@"\([^()]*\)|;|[ \t,][A-Za-z][A-Za-z0-9*_-]{0,40}=")]
+    private static partial Regex CommentOrSeparator();
+}

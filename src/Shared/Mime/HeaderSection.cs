@@ -1,0 +1,66 @@
+namespace MailCluster.Shared.Mime;
+
+/// <summary>
+/// Finds the header of a stored message. It ends at the first empty line (RFC 5322 §2.1), even if some of its lines are
+/// not fields. <see cref="HeaderScanner"/> is stricter, because it decides where to repair a message in transit.
+/// </summary>
+internal static class HeaderSection
+{
+    /// <summary>The first field of a header begins within this many bytes.</summary>
+    public const int LeadMax = 8 * 1024;
+
+    public static ReadOnlySpan<byte> WithoutByteOrderMark(ReadOnlySpan<byte> text) =>
+        text is [0xEF, 0xBB, 0xBF, ..] ? text[3..] : text;
+
+    /// <summary>
+    /// Returns the offset of the first field, after a byte order mark or stray lines. Returns -1 if the message is only
+    /// text: it neither begins with a field nor has one of the usual fields before its first empty line.
+    /// </summary>
+    public static int FirstField(ReadOnlySpan<byte> message)
+    {
+        message = message[..Math.Min(message.Length, LeadMax)];
+        var start = message.Length - WithoutByteOrderMark(message).Length;
+        if (IsEmptyLine(message[start..]) || !NameOf(message[start..]).IsEmpty)
+        {
+            return start;
+        }
+
+        for (int at = start, first = -1; at < message.Length && !IsEmptyLine(message[at..]);)
+        {
+            var name = NameOf(message[at..]);
+            first = first < 0 && !name.IsEmpty ? at : first;
+            if (HeaderFindings.Which(name) != KnownFields.None)
+            {
+                return first;
+            }
+
+            at = message[at..].IndexOf((byte)'\n') is >= 0 and var end ? at + end + 1 : message.Length;
+        }
+
+        return -1;
+    }
+
+    /// <summary>Returns the length of the header with its empty line, or -1 if that line has not come yet.</summary>
+    /// <param name="searched">The length of the text at the previous call, which is not searched again.</param>
+    public static int Length(ReadOnlySpan<byte> message, int searched = 0)
+    {
+        for (var at = Math.Max(searched - 2, 0); at < message.Length;)
+        {
+            if ((at == 0 || message[at - 1] == '\n') && IsEmptyLine(message[at..]))
+            {
+                return at + (message[at] == '\r' ? 2 : 1);
+            }
+
+            at = message[at..].IndexOf((byte)'\n') is >= 0 and var end ? at + end + 1 : message.Length;
+        }
+
+        return -1;
+    }
+
+    private static bool IsEmptyLine(ReadOnlySpan<byte> text) => text.StartsWith("\r\n"u8) || text.StartsWith("\n"u8);
+
+    /// <summary>Returns the name of the field that begins here; empty if the line is not a field.</summary>
+    private static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> line) =>
+        line.IndexOfAnyExcept(Wire.AsciiSets.FieldName) is > 0 and var length
+            && line[length..].TrimStart(" \t"u8).StartsWith(":"u8) ? line[..length] : [];
+}
