@@ -30,10 +30,16 @@ internal sealed class ImportUsersCommand
 
     private readonly Option<string?> _aliases = new("--aliases")
     {
-        Description = "A file of aliases as well, in the form of Postfix's virtual(5)",
+        Description = "A file of aliases as well, in the form of virtual(5) or aliases(5), or as CSV",
     };
 
     private readonly Option<string?> _domain = new("--domain") { Description = "Of names in the files without one" };
+
+    private readonly Option<string?> _scheme = new("--password-scheme")
+    {
+        Description = "The scheme of passwords that name none, such as PLAIN or PLAIN-MD5. "
+            + "Default: PLAIN in CSV unless the value looks like a hash",
+    };
 
     private readonly Option<string?> _tenant = new("--tenant")
     {
@@ -58,7 +64,8 @@ internal sealed class ImportUsersCommand
         var command = new Command(
             "users", "Adds users with their old passwords, and aliases: all of a file or, when a line is wrong, none")
         {
-            made._path, made._format, made._aliases, made._domain, made._tenant, made._skip, made._dryRun, made._json,
+            made._path, made._format, made._aliases, made._domain, made._scheme, made._tenant, made._skip,
+            made._dryRun, made._json,
         };
         made._target.AddTo(command);
         command.SetExamples(
@@ -70,19 +77,17 @@ internal sealed class ImportUsersCommand
 
     private async Task RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        var path = arguments.GetRequiredValue(_path);
-        var list = new UserList(arguments.GetValue(_domain));
-        ReadInto(list, path, arguments.GetValue(_format));
-        Refuse(path, list.Faults);
-        if (arguments.GetValue(_aliases) is { } aliases)
+        var files = new SourceFiles(arguments.GetRequiredValue(_path), arguments.GetValue(_aliases));
+        var list = new UserList(arguments.GetValue(_domain)?.TrimStart('@'))
         {
-            Read(aliases, text => VirtualAliases.Read(text, list));
-            Refuse(aliases, list.Faults);
-        }
+            PasswordScheme = arguments.GetValue(_scheme)?.Trim('{', '}').ToUpperInvariant(),
+        };
+        ReadInto(list, files, arguments.GetValue(_format));
+        var clear = ClearPasswords(list);
+        Refuse(files, list.Faults);
 
         using var client = _target.Connect(arguments);
-        var users = WithKeys(list.Users, _target.ScramIterations(arguments), cancellationToken, out var faults);
-        Refuse(path, faults);
+        var users = WithKeys(list.Users, clear, _target.ScramIterations(arguments), cancellationToken);
         var isDryRun = arguments.GetValue(_dryRun);
         var import = new NewImport(
             users, list.Aliases, arguments.GetValue(_tenant), arguments.GetValue(_skip), isDryRun);
@@ -93,69 +98,67 @@ internal sealed class ImportUsersCommand
             await NewTenantWarning.WriteAsync(_terminal, client, created, isDryRun, cancellationToken);
         }
 
+        ImportNote[] warnings = [.. list.Warnings.Concat(result.Warnings).OrderBy(warning => warning.Line)];
         if (arguments.GetValue(_json))
         {
-            _terminal.Json(result, UserImportJson.Default.ImportView);
+            var shown = result with
+            {
+                Faults = [.. result.Faults.Select(files.WithoutOffset)],
+                Warnings = [.. warnings.Select(files.WithoutOffset)],
+            };
+            _terminal.Json(shown, UserImportJson.Default.ImportView);
         }
         else
         {
+            Array.ForEach(warnings, warning => _terminal.Error.WriteLine($"Warning: {files.Describe(warning)}"));
             Show(result, list, isDryRun);
         }
 
-        Refuse(path, result.Faults);
+        Refuse(files, result.Faults);
     }
 
-    private static void ReadInto(UserList list, string path, string? format) => Read(path, text =>
+    private static void ReadInto(UserList list, SourceFiles files, string? format)
     {
-        if ((format ?? Guess(text)) == Passwd)
+        var text = Read(files.Users);
+        if (format == Passwd || (format is null && PasswdFile.IsOne(text)))
         {
-            PasswdFile.Read(text, list);
+            PasswdFile.Read(text, list, TimeProvider.System.GetUtcNow());
         }
         else
         {
             CsvUsers.Read(text, list);
         }
-    });
 
-    private static void Read(string path, Action<string> read)
+        if (files.Aliases is not null)
+        {
+            list.LineOffset = SourceFiles.AliasOffset;
+            text = Read(files.Aliases);
+            (CsvUsers.HasTargets(text) ? (Action<string, UserList>)CsvUsers.Read : VirtualAliases.Read)(text, list);
+        }
+    }
+
+    private static string Read(string path)
     {
         try
         {
-            read(TextFile.Read(path));
+            return TextFile.Read(path);
         }
         catch (SourceFault fault)
         {
-            throw new CommandException(ExitCode.NoInput, $"{path}: {fault.Message}");
+            throw new CommandException(ExitCode.NoInput, SourceFiles.Visible($"{path}: {fault.Message}"));
         }
     }
 
-    /// <summary>In a passwd-file a colon comes before anything that could part columns.</summary>
-    private static string Guess(string text)
-    {
-        var first = text.Split('\n').Select(line => line.Trim())
-            .FirstOrDefault(line => line.Length > 0 && !line.StartsWith('#')) ?? "";
-        var mark = first.AsSpan().IndexOfAny(":,;\t");
-        return mark >= 0 && first[mark] == ':' ? Passwd : Csv;
-    }
-
-    /// <summary>Passwords in clear text become keys here: none crosses the network.</summary>
-    private static List<ImportedUserRow> WithKeys(
-        List<ImportedUserRow> users, int iterations, CancellationToken cancellationToken, out List<ImportNote> faults)
+    /// <summary>Checks all passwords, and returns those in clear text with the index of their user.</summary>
+    private static List<(int Index, string Password)> ClearPasswords(UserList list)
     {
         var clear = new List<(int Index, string Password)>();
-        faults = [];
-        for (var index = 0; index < users.Count; index++)
+        foreach (var (index, row) in list.Users.Index().Where(user => user.Item.Password is not null))
         {
-            var row = users[index];
-            if (row.Password is null)
-            {
-                continue;
-            }
-
-            var read = ForeignPassword.Parse(row.Password, out var fault);
+            var read = ForeignPassword.Parse(row.Password!, out var fault);
             if (read is null)
             {
-                faults.Add(new ImportNote(row.Line, $"the password of {row.Address}: {fault}"));
+                list.Faults.Add(new ImportNote(row.Line, $"the password of {row.Address}: {fault}"));
             }
             else if (read is ForeignPassword.Clear given)
             {
@@ -163,6 +166,14 @@ internal sealed class ImportUsersCommand
             }
         }
 
+        return clear;
+    }
+
+    /// <summary>Passwords in clear text become keys here: none crosses the network.</summary>
+    private static List<ImportedUserRow> WithKeys(
+        List<ImportedUserRow> users, List<(int Index, string Password)> clear, int iterations,
+        CancellationToken cancellationToken)
+    {
         var keys = PasswordHasher.HashAll(
             [.. clear.Select(one => ("", one.Password))], iterations, null, cancellationToken);
         var made = new List<ImportedUserRow>(users);
@@ -174,15 +185,15 @@ internal sealed class ImportUsersCommand
         return made;
     }
 
-    /// <exception cref="CommandException">There is a fault: they are named by line.</exception>
-    private static void Refuse(string path, IReadOnlyCollection<ImportNote> faults)
+    /// <exception cref="CommandException">There is a fault: they are named by file and line.</exception>
+    private static void Refuse(SourceFiles files, IReadOnlyCollection<ImportNote> faults)
     {
         if (faults.Count == 0)
         {
             return;
         }
 
-        var lines = faults.Take(ShownMax).Select(fault => $"{path}, line {fault.Line}: {fault.Reason}");
+        var lines = faults.OrderBy(fault => fault.Line).Take(ShownMax).Select(files.Describe);
         var rest = faults.Count > ShownMax ? $"{Environment.NewLine}and {Number(faults.Count - ShownMax)} more" : "";
         throw new CommandException(
             ExitCode.NoInput,
@@ -191,14 +202,10 @@ internal sealed class ImportUsersCommand
 
     private void Show(ImportView result, UserList list, bool isDryRun)
     {
-        foreach (var warning in result.Warnings.Take(ShownMax))
-        {
-            _terminal.Error.WriteLine($"Warning, line {warning.Line}: {warning.Reason}");
-        }
-
         if (list.Unused.Count > 0)
         {
-            _terminal.Line($"Columns that nothing was taken from: {string.Join(", ", list.Unused)}");
+            var unused = string.Join(", ", list.Unused.Select(SourceFiles.Visible));
+            _terminal.Line($"Columns that nothing was taken from: {unused}");
         }
 
         if (result.Faults.Count > 0)
@@ -210,6 +217,13 @@ internal sealed class ImportUsersCommand
         if (without > 0)
         {
             _terminal.Line($"{Number(without)} users have no password in the file: set one with \"user passwd\".");
+        }
+
+        if (list.Users.Count(user => user.Suspended) is > 0 and var suspended)
+        {
+            _terminal.Line(
+                $"{Number(suspended)} users are disabled in the file and get suspended: "
+                + "they cannot log in, and mail for them is refused.");
         }
 
         _terminal.Line(

@@ -1,37 +1,70 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
 namespace MailCluster.Frontend.Import.Users;
 
 /// <summary>
-/// Dovecot's passwd-file: user:password:uid:gid:gecos:home:shell:extra fields. Without a {SCHEME} a password is
-/// crypt(3)'s, as there.
+/// Reads Dovecot's passwd-file, user:password:uid:gid:gecos:home:shell:extra fields, and shadow(5). As in Dovecot, a
+/// password without a {SCHEME} is a crypt(3) hash.
 /// </summary>
-internal static class PasswdFile
+internal static partial class PasswdFile
 {
-    public static void Read(string text, UserList list)
+    /// <summary>True if the first entry has a colon after its name and no line names columns.</summary>
+    public static bool IsOne(string text)
     {
-        var number = 0;
-        foreach (var whole in text.Split('\n'))
+        var lines = TextFile.Lines(text);
+        var first = Array.FindIndex(lines, static line => !IsSkipped(line.Trim()));
+        return first >= 0 && Entry().IsMatch(lines[first].Trim())
+            && !lines[first].StartsWith("dn: ", StringComparison.Ordinal)
+            && !(Table.Find(lines)?.HeaderLine > first);
+    }
+
+    /// <param name="now">Accounts of a shadow file that expired before this time are suspended.</param>
+    public static void Read(string text, UserList list, DateTimeOffset now)
+    {
+        foreach (var (index, line) in TextFile.Lines(text).Index())
         {
-            number++;
-            var line = whole.TrimEnd('\r');
-            if (line.AsSpan().Trim().IsEmpty || line.StartsWith('#'))
+            var fields = line.Split(':');
+            if (IsSkipped(line.Trim()))
             {
                 continue;
             }
 
-            var fields = line.Split(':');
-            if (fields.Length < 2 || fields[0].Trim().Length == 0)
+            var (number, name) = (index + 1, fields[0].Trim());
+            if (fields.Length < 2 || name.Length == 0)
             {
                 list.Fault(number, "it is not user:password:…");
                 continue;
             }
 
-            // "!" and "*" stand for an account that is locked, as in /etc/shadow.
-            var password = fields[1] is "" or "!" or "!!" or "*" or "x" ? null : fields[1];
-            list.AddUser(
-                number, fields[0].Trim(), password,
-                fields.Length > 7 && string.Join(':', fields[7..]).Split(' ').Any(IsNoLogin));
+            var password = ExportedPassword.Read(fields[1], null, number, name, list);
+            if (ExportedPassword.IsClear(password) && (fields[1] != fields[1].Trim()
+                || (fields.Length == 3 && !fields[2].Trim().All(char.IsAsciiDigit))))
+            {
+                list.Fault(number, $"the password of {name} has a colon in it or a space at its start or end; "
+                    + "correct it, or write it in base64 after {PLAIN.B64}");
+                continue;
+            }
+
+            // An extra field is also recognized if colons are missing before it.
+            var extras = string.Join(' ', fields[2..]).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)
+                .Select(static extra => extra.Split('=')[0].ToUpperInvariant()).ToHashSet();
+            if (extras.Contains("ALLOW_NETS"))
+            {
+                list.Warn(number, $"allow_nets of {name} is not imported: the user may log in from any address");
+            }
+
+            list.AddUser(number, name, password, extras.Overlaps(["NOLOGIN", "FAIL"]) || HasExpired(fields, now));
         }
     }
 
-    private static bool IsNoLogin(string field) => field is "nologin" or "nologin=y" or "nologin=yes";
+    /// <summary>The eighth of shadow's nine fields is the day of expiry, counted from 1970.</summary>
+    private static bool HasExpired(string[] fields, DateTimeOffset now) =>
+        fields.Length == 9 && int.TryParse(fields[7], NumberStyles.None, CultureInfo.InvariantCulture, out var day)
+        && day <= (now - DateTimeOffset.UnixEpoch).TotalDays;
+
+    private static bool IsSkipped(string line) => line is "" or ['#', ..] or ['`', '`', '`', ..];
+
+    [GeneratedRegex(@"^[^,;\t|:""{\[<]+:")]
+    private static partial Regex Entry();
 }

@@ -1,12 +1,18 @@
+using System.Globalization;
 using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Import.Users;
 
-/// <summary>What a file of another server says of users and aliases, with all that is wrong in it.</summary>
-/// <param name="defaultDomain">Of names without one; null: they are a fault.</param>
+/// <summary>The users and aliases that were read from another server's files, with the faults and warnings.</summary>
+/// <param name="defaultDomain">Completes names without a domain; null: such a name is a fault.</param>
 internal sealed class UserList(string? defaultDomain)
 {
-    private static readonly char[] Separators = [' ', '\t', ',', ';', '|', '\r', '\n'];
+    /// <summary>The index in <see cref="Aliases"/> of each alias, by its folded address.</summary>
+    private readonly Dictionary<string, int> _aliases = [];
+    private readonly Dictionary<string, int> _userLines = [];
+    private readonly HashSet<string> _domains = new(StringComparer.OrdinalIgnoreCase);
+    private readonly List<(int Line, string Address, string User)> _furtherAddresses = [];
 
     public List<ImportedUserRow> Users { get; } = [];
 
@@ -14,64 +20,119 @@ internal sealed class UserList(string? defaultDomain)
 
     public List<ImportNote> Faults { get; } = [];
 
+    /// <summary>What was left out or changed, without stopping the import.</summary>
+    public List<ImportNote> Warnings { get; } = [];
+
     /// <summary>Columns of the file that nothing is taken from.</summary>
     public List<string> Unused { get; } = [];
+
+    /// <summary>The scheme of passwords that name none; null: the format of the file decides.</summary>
+    public string? PasswordScheme { get; init; }
+
+    /// <summary>Is added to the line numbers of the file being read (<see cref="SourceFiles"/>).</summary>
+    public int LineOffset { get; set; }
 
     /// <param name="password">As <see cref="ImportedUserRow.Password"/>; null: none.</param>
     public void AddUser(int line, string name, string? password, bool suspended = false)
     {
         if (Complete(line, name) is { } address)
         {
-            Users.Add(new ImportedUserRow(address, password, suspended, line));
+            Users.Add(new ImportedUserRow(address, password, suspended, LineOffset + line));
+            _userLines.TryAdd(DomainName.FoldAddress(address), line);
         }
     }
 
-    public void AddAlias(int line, string name, IEnumerable<string> targets)
+    /// <param name="merges">A further row for the same alias adds targets, as in tables with one target a row.</param>
+    public void AddAlias(int line, string name, IEnumerable<string> targets, bool merges = false)
     {
-        var complete = targets.Select(target => Complete(line, target)).ToList();
-        if (Complete(line, name) is { } address && complete.TrueForAll(target => target is not null))
+        var complete = targets.Select(target => Complete(line, target, isOwn: false)).ToList();
+        if (Complete(line, name) is not { } address || complete.Contains(null))
         {
-            Aliases.Add(new ImportedAliasRow(Spell(address), [.. complete.Select(target => Spell(target!))], line));
+            return;
+        }
+
+        List<string> spelled = [.. complete.Select(static target => Spell(target!))];
+        var key = DomainName.FoldAddress(Spell(address));
+        if (_aliases.TryAdd(key, Aliases.Count))
+        {
+            Aliases.Add(new ImportedAliasRow(Spell(address), spelled, LineOffset + line));
+            return;
+        }
+
+        // Some servers have an alias from each user to itself, which says nothing.
+        var known = Aliases[_aliases[key]];
+        if (merges && known.Line > LineOffset)
+        {
+            ((List<string>)known.Targets).AddRange(spelled);
+        }
+        else if (known.Targets.All(target => DomainName.FoldAddress(target) == key))
+        {
+            Aliases[_aliases[key]] = new ImportedAliasRow(Spell(address), spelled, LineOffset + line);
+        }
+        else if (!spelled.TrueForAll(target => DomainName.FoldAddress(target) == key)
+            && !spelled.SequenceEqual(known.Targets, StringComparer.OrdinalIgnoreCase))
+        {
+            var place = known.Line > LineOffset ? $"line {known.Line - LineOffset}"
+                : $"line {known.Line} of the file of users";
+            Fault(line, $"the alias {address} already has other targets in {place}");
         }
     }
 
-    public void Fault(int line, string reason) => Faults.Add(new ImportNote(line, reason));
-
-    /// <summary>
-    /// Addresses of one field. Exchange puts "SMTP:" and "smtp:" before them and lists names of other systems too.
-    /// </summary>
-    public static IEnumerable<string> Split(string field)
+    /// <summary>Adds another address of a user.</summary>
+    public void AddFurtherAddress(int line, string address, string user)
     {
-        foreach (var word in field.Split(Separators, StringSplitOptions.RemoveEmptyEntries))
+        _furtherAddresses.Add((line, address, user));
+        AddAlias(line, address, [user]);
+    }
+
+    /// <summary>An alias takes precedence over a user of its name, so it would take that user's mail away.</summary>
+    public void CheckFurtherAddresses()
+    {
+        foreach (var (line, address, user) in _furtherAddresses)
         {
-            var colon = word.IndexOf(':', StringComparison.Ordinal);
-            if (colon < 0)
+            if (_userLines.TryGetValue(DomainName.FoldAddress(address), out var other))
             {
-                yield return word;
-            }
-            else if (word.AsSpan(0, colon).Equals("smtp", StringComparison.OrdinalIgnoreCase))
-            {
-                yield return word[(colon + 1)..];
+                Fault(line, $"{address} is listed as an address of {user}, but it is the user in line {other}");
             }
         }
+
+        _furtherAddresses.Clear();
     }
 
-    /// <summary>"@domain" is how other servers write the catch-all.</summary>
-    private static string Spell(string address) => address.StartsWith('@') ? "*" + address : address;
+    /// <summary>True for --domain and for the domains of the users and aliases that were read so far.</summary>
+    public bool HasDomain(string name) =>
+        _domains.Contains(name) || name.Equals(defaultDomain, StringComparison.OrdinalIgnoreCase);
 
-    private string? Complete(int line, string name)
+    public void Fault(int line, string reason) => Faults.Add(new ImportNote(LineOffset + line, reason));
+
+    public void Warn(int line, string reason) => Warnings.Add(new ImportNote(LineOffset + line, reason));
+
+    /// <summary>Returns the name with its domain, or null after adding a fault.</summary>
+    public string? Complete(int line, string name, bool isOwn = true)
     {
-        if (name.Contains('@'))
+        // Some scripts need the joiners. Other invisible characters come from copying, and nobody could type them.
+        if (name.FirstOrDefault(static each => each is not ('\u200C' or '\u200D')
+            && char.GetUnicodeCategory(each) == UnicodeCategory.Format) is not '\0' and var invisible)
         {
-            return name;
+            Fault(line, $"{name} contains the invisible character U+{(int)invisible:X4}");
+            return null;
         }
 
-        if (defaultDomain is null)
+        if (!name.Contains('@') && defaultDomain is null)
         {
             Fault(line, $"{name} has no domain; --domain says which it is");
             return null;
         }
 
-        return $"{name}@{defaultDomain}";
+        var address = name.Contains('@') ? name : $"{name}@{defaultDomain}";
+        if (isOwn)
+        {
+            _domains.Add(address[(address.LastIndexOf('@') + 1)..]);
+        }
+
+        return address;
     }
+
+    /// <summary>"@domain" is how other servers write the catch-all.</summary>
+    private static string Spell(string address) => address.StartsWith('@') ? "*" + address : address;
 }

@@ -1,58 +1,90 @@
+using System.Text;
+using System.Text.RegularExpressions;
+
 namespace MailCluster.Frontend.Import.Users;
 
 /// <summary>
-/// Postfix's virtual(5): "address target, target"; a line that begins with white space continues the one before.
-/// aliases(5), "name: target", is read as well.
+/// Reads Postfix's virtual(5), "address target, target", and aliases(5), "name: target", which cPanel uses too. A line
+/// that begins with white space continues the one before.
 /// </summary>
-internal static class VirtualAliases
+internal static partial class VirtualAliases
 {
     public static void Read(string text, UserList list)
     {
-        var number = 0;
-        var (begun, at) = ("", 0);
-        foreach (var whole in text.Split('\n'))
+        var entries = new List<(int Line, StringBuilder Text)>();
+        var margin = int.MaxValue;
+        foreach (var (index, whole) in TextFile.Lines(text).Index())
         {
-            number++;
-            var line = whole.TrimEnd('\r', ' ', '\t');
-            if (line.Length == 0 || line.TrimStart().StartsWith('#'))
+            var line = Comment().Replace(whole, "").Trim();
+            if (line is "" or ['`', '`', '`', ..])
             {
                 continue;
             }
 
-            if (char.IsWhiteSpace(line[0]))
+            // The whole file may be indented.
+            var indent = whole.Length - whole.AsSpan().TrimStart().Length;
+            if (indent <= margin)
             {
-                begun += line;
+                margin = indent;
+                entries.Add((index + 1, new(line)));
                 continue;
             }
 
-            Take(begun, at, list);
-            (begun, at) = (line, number);
+            if (entries[^1].Text[^1] is not (',' or ':') && LikeEntry().IsMatch(line))
+            {
+                list.Warn(index + 1, $"the line is indented, so it adds targets to line {entries[^1].Line}");
+            }
+
+            entries[^1].Text.Append(' ').Append(line);
         }
 
-        Take(begun, at, list);
+        foreach (var (line, entry) in entries)
+        {
+            Take(entry.ToString(), line, list);
+        }
     }
 
-    private static void Take(string line, int number, UserList list)
+    private static void Take(string entry, int line, UserList list)
     {
-        if (line.Length == 0)
+        var key = Key().Match(entry);
+        var (name, value, hasColon) = (key.Groups[1].Value, entry[key.Length..], key.Groups[2].Success);
+        if (name is "" or ['/' or '!' or '^' or '"', ..] || (name is "if" or "endif" && !hasColon))
         {
-            return;
+            list.Fault(line, "the line does not begin with an address; regular expressions are not supported");
         }
-
-        var end = line.AsSpan().IndexOfAny(" \t");
-        var name = (end < 0 ? line : line[..end]).TrimEnd(':');
-        var targets = end < 0 ? [] : UserList.Split(line[end..]).ToList();
-        if (targets.Count == 0)
+        else if (!hasColon && !name.Contains('@') && name.Contains('.') && !value.Contains('@')
+            && (list.HasDomain(name) || DomainMark().IsMatch(value)))
         {
-            list.Fault(number, $"{name} has no target");
+            list.Warn(line, $"skipped, because it only declares the domain {name}");
         }
-        else if (targets.Find(target => target[0] is '|' or '/' or '"') is { } other)
+        else if (name is "*" or ['*', '@', ..] or ['@', ..] && value.StartsWith(":fail:", StringComparison.Ordinal))
         {
-            list.Fault(number, $"{other} is no address; programs and files as targets are not taken");
+            list.Warn(line, "skipped, because mail for unknown addresses is refused by default");
         }
-        else
+        else if (AddressList.Read(value, line, list) is { } targets)
         {
-            list.AddAlias(number, name, targets);
+            if (targets.Count == 0)
+            {
+                list.Fault(line, $"{name} has no target");
+            }
+            else
+            {
+                list.AddAlias(line, name, targets);
+            }
         }
     }
+
+    /// <summary>The colon of a directive such as ":include:" is not the one after the name.</summary>
+    [GeneratedRegex(@"^([^\s:]*)(?:(:|\s+:(?![a-z]+:))\s*|\s*)")]
+    private static partial Regex Key();
+
+    [GeneratedRegex(@"(?:^|\s)#.*")]
+    private static partial Regex Comment();
+
+    [GeneratedRegex(@"^[^\s,]+\s+[^\s,]")]
+    private static partial Regex LikeEntry();
+
+    /// <summary>virtual(5) ignores the value of a domain's entry; these are the usual ones.</summary>
+    [GeneratedRegex("^(?:anything|whatever|domain|virtual|ok|x)$", RegexOptions.IgnoreCase)]
+    private static partial Regex DomainMark();
 }

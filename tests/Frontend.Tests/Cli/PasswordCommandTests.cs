@@ -95,7 +95,7 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
 
     [Theory]
     [InlineData("address,password\nann@f.test,a\nANN@f.test,b\n", "line 3: the user ANN@f.test stands in line 2 already")]
-    [InlineData("address,password\nann@f.test,a\nbob@f.te", "line 3: it has 1 columns, the first line has 2")]
+    [InlineData("address,password\nann@f.test,a\nbob@f.te", "line 3: it has 1 columns, the row of column names has 2")]
     [InlineData("address,password\nann@f.test,a\nx@taken.test,b\n", "line 3: the domain taken.test belongs to another tenant, Theirs")]
     [InlineData("address,password\nann@f.test,{SHA257}a\n", "line 2: the password of ann@f.test: {SHA257} is not taken")]
     [InlineData("address,password\na b@f.test,x\n", "line 2: the address a b@f.test")]
@@ -111,6 +111,37 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
         Assert.Contains(reason, result.Error, StringComparison.Ordinal);
         Assert.EndsWith("Nothing was imported.\n", result.Error, StringComparison.Ordinal);
         Assert.Null(await node.Node.Store.Directory.FindDomainAsync("f.test", Cancelled));
+    }
+
+    [Fact]
+    public async Task A_fault_names_its_own_file_and_cannot_act_on_the_terminal()
+    {
+        using var users = new UserFile("address,note\e[2J\nann@two.test,x\n");
+        using var aliases = new UserFile("# shop\ninfo@two.test ann@two.test\nb\e[31m@two.test ann@two.test\n");
+
+        var text = await Run("import", "users", users.Path, "--aliases", aliases.Path);
+        var json = await Run("import", "users", users.Path, "--aliases", aliases.Path, "--json");
+
+        Assert.StartsWith($"{aliases.Path}, line 3: the alias b<U+001B>[31m@", text.Error, StringComparison.Ordinal);
+        Assert.Equal("Columns that nothing was taken from: note<U+001B>[2J\n", text.Output);
+        Assert.Contains($"\"line\":3,\"reason\":\"{aliases.Path}: ", json.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task What_an_import_leaves_out_is_reported_with_its_line()
+    {
+        using var users = new UserFile(
+            "username,password,active\nann@left.test,NULL,t\nbob@left.test,5ebe2294ecd0e0f08eab7690d2a6ee69,f\n");
+        using var aliases = new UserFile("address,goto,active\na@left.test,ann@left.test,t\nb@left.test,a@left.test,f\n");
+
+        var done = await Run("import", "users", users.Path, "--aliases", aliases.Path, "--password-scheme", "plain-md5");
+
+        Assert.Equal(
+            $"Warning: {users.Path}, line 2: the password of ann@left.test is a placeholder, so the user gets no password\n"
+            + $"Warning: {aliases.Path}, line 3: the alias b@left.test is disabled, so it is left out\n", done.Error);
+        Assert.Contains("2 users, 1 aliases", done.Output, StringComparison.Ordinal);
+        Assert.Contains("ann@left.test\tno password\nbob@left.test\tsuspended", (await Run("user", "list", "left.test")).Output,
+            StringComparison.Ordinal);
     }
 
     [Fact]

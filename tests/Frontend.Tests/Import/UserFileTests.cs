@@ -53,13 +53,13 @@ public sealed class UserFileTests
     }
 
     [Theory]
-    [InlineData("address,password,aliases\nann@x.test,a,\nbob@x.te", 3, "it has 1 columns, the first line has 3")]
+    [InlineData("address,password,aliases\nann@x.test,a,\nbob@x.te", 3, "it has 1 columns, the row of column names has 3")]
     [InlineData("address,password\nann@x.test,\"a\nbob@x.test,b\n", 2, "a quotation mark is not closed")]
     [InlineData("address,password\nann@x.test,a,b\n", 2, "it has 3 columns")]
     [InlineData("ann@x.test,secret\n", 1, "the first line has to name the columns")]
     [InlineData("name,colour\nann,red\n", 1, "no column is called address")]
     [InlineData("address,password\n,secret\n", 2, "it has no address")]
-    [InlineData("address,password\n\"a\n\",x\nann,secret\n", 2, "has no domain")]
+    [InlineData("address,password\n\"a@x.test\n\",b\nann,secret\n", 4, "has no domain")]
     [InlineData("", 1, "the file is empty")]
     public void A_fault_names_its_line(string text, int line, string reason)
     {
@@ -94,7 +94,7 @@ public sealed class UserFileTests
         PasswdFile.Read(
             "# users\r\n\r\nann:{SSHA256}abc=:1000:1000::/var/ann::userdb_quota_rule=*:storage=1G\r\n"
             + "bob@y.test:$6$a$b:::::: nologin\ncarol:!:\ndave\n",
-            list);
+            list, DateTimeOffset.UnixEpoch);
 
         Assert.Equal(
             [("ann@x.test", "{SSHA256}abc=", false, 3), ("bob@y.test", "$6$a$b", true, 4), ("carol@x.test", null, false, 5)],

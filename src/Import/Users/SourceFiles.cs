@@ -1,0 +1,29 @@
+using System.Globalization;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Frontend.Import.Users;
+
+/// <summary>
+/// The files of one import. The API has only a line number for each row, so the lines of the alias file are sent with
+/// an offset, which tells the files apart in the answer.
+/// </summary>
+internal sealed record SourceFiles(string Users, string? Aliases)
+{
+    /// <summary>More than the lines of the largest file that is read.</summary>
+    public const int AliasOffset = 100_000_000;
+
+    private const int ShownLengthMax = 600;
+
+    /// <summary>Makes text from a file safe for a terminal: control characters are shown as their code.</summary>
+    public static string Visible(string text) => string.Concat(text.Take(ShownLengthMax).Select(static each =>
+        char.GetUnicodeCategory(each) is UnicodeCategory.Control or UnicodeCategory.Format
+            or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator
+            ? $"<U+{(int)each:X4}>" : each.ToString())) + (text.Length > ShownLengthMax ? "…" : "");
+
+    public string Describe(ImportNote note) =>
+        $"{Visible(note.Line > AliasOffset ? Aliases! : Users)}, line {note.Line % AliasOffset}: {Visible(note.Reason)}";
+
+    /// <summary>Returns the note with its real line number. A note about the alias file names that file.</summary>
+    public ImportNote WithoutOffset(ImportNote note) =>
+        note.Line > AliasOffset ? new(note.Line - AliasOffset, $"{Aliases}: {note.Reason}") : note;
+}
