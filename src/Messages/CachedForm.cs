@@ -11,6 +11,7 @@ internal static class CachedForm
     {
         Envelope = UnsafeByteOperations.UnsafeWrap(head.Envelope),
         Fields = UnsafeByteOperations.UnsafeWrap(head.Fields),
+        Charset = head.Charset ?? "",
     }.ToByteArray();
 
     public static byte[] Of(MessageStructure structure) => new CachedStructure
@@ -24,7 +25,7 @@ internal static class CachedForm
     public static MessageHead? Head(byte[] octets) => Read(octets, static octets =>
     {
         var head = CachedHead.Parser.ParseFrom(octets);
-        return new MessageHead(head.Envelope.ToByteArray(), head.Fields.ToByteArray());
+        return new MessageHead(head.Envelope.ToByteArray(), head.Fields.ToByteArray()) { Charset = head.Charset };
     });
 
     public static MessageStructure? Structure(byte[] octets) => Read(octets, static octets =>

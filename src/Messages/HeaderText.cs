@@ -1,7 +1,6 @@
 using System.Text;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mime;
-using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Imap;
 
@@ -30,19 +29,6 @@ internal static class HeaderText
     public static byte[] Of(MimeKit.MimeMessage? message) => message is null ? []
         : [.. message.Headers.Concat(message.Body?.Headers ?? []).SelectMany(
             static field => (byte[])[.. field.RawField, (byte)':', .. field.RawValue])];
-
-    /// <summary>
-    /// Returns a function that finds the likely charset of unlabelled 8-bit text: one that the header names elsewhere.
-    /// It looks only at fields of <see cref="MessageHead"/>, so that cached and whole headers are decoded alike.
-    /// </summary>
-    public static Func<string?> CharsetHint(ReadOnlyMemory<byte> header)
-    {
-        var hint = new Lazy<string?>(() => RawTexts(header, "Content-Type").Take(1)
-            .Select(static type => PartHeader.Find(ContentField.Parse(type).Parameters, "charset"))
-            .Concat(RawTexts(header, "Subject").Concat(RawTexts(header, "From")).SelectMany(EncodedWords.Charsets))
-            .FirstOrDefault(static label => MailText.IsEightBit(MailCharset.Find(label))));
-        return () => hint.Value;
-    }
 
     /// <summary>As they were written.</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> RawValues(ReadOnlyMemory<byte> header, string name)

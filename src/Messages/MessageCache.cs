@@ -74,7 +74,7 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
             return null;
         }
 
-        var head = MessageHead.Of(header);
+        var head = MessageHead.Of(header, await CharsetHints.ReadForHeaderAsync(text, header).ConfigureAwait(false));
         if (head.Envelope.Length + head.Fields.Length <= OctetsMost)
         {
             _heads.Set(message.Body, head);

@@ -18,17 +18,20 @@ internal sealed record MessageHead(byte[] Envelope, byte[] Fields)
 
     private static readonly FrozenSet<string> Known = Names.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>A hint for fields that are not UTF-8 (<see cref="CharsetHints.ReadForHeaderAsync"/>).</summary>
+    public string? Charset { get; init; }
+
     /// <summary>The fields as searches see them, shared by all that do.</summary>
-    public SearchedMessage Searched => field ??= new(Fields);
+    public SearchedMessage Searched => field ??= new(Fields, charset: Charset);
 
     /// <summary>ENVELOPE for a client that has enabled UTF-8.</summary>
     public byte[] Utf8Envelope => System.Text.Ascii.IsValid(Fields) ? Envelope : EnvelopeText.Of(Fields, isUtf8: true);
 
     public static bool HasField(string name) => Known.Contains(name);
 
-    public static MessageHead Of(ReadOnlyMemory<byte> header)
+    public static MessageHead Of(ReadOnlyMemory<byte> header, string? charset = null)
     {
         var fields = HeaderChoice.Of(HeaderText.Shorten(header).Span, Names, isWanted: true);
-        return new(EnvelopeText.Of(fields), fields);
+        return new(EnvelopeText.Of(fields), fields) { Charset = charset };
     }
 }

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.RegularExpressions;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 using MimeKit;
@@ -9,7 +8,7 @@ namespace MailCluster.Frontend.Imap;
 /// <summary>
 /// The parts of a message with their headers, and where their texts stand, which are read when asked for.
 /// </summary>
-internal sealed partial class MimeTree
+internal sealed class MimeTree
 {
     /// <summary>Deeper parts are shown as what they are, without what is in them.</summary>
     private const int DepthMost = 64;
@@ -23,9 +22,6 @@ internal sealed partial class MimeTree
     /// <summary>Octets of one header with its preamble: parsing time grows with the square of a field.</summary>
     private const int HeaderOctetsMost = HeaderText.OctetsMost + (64 * 1024);
 
-    /// <summary>An HTML text declares its charset within this many bytes, if it does.</summary>
-    private const int HtmlHeadOctets = 4 * 1024;
-
     private readonly MessageText _text;
     private readonly Dictionary<MimeEntity, PartHeader> _headers = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<MimeEntity, MimeEntityEndEventArgs> _places = new(ReferenceEqualityComparer.Instance);
@@ -36,9 +32,14 @@ internal sealed partial class MimeTree
     /// <summary>How far the parser had read when a part last began or ended.</summary>
     private long _lastBorder;
 
-    private MimeTree(MessageText text, Func<string?> findHint) => (_text, FindHint) = (text, findHint);
+    private MimeTree(MessageText text, ReadOnlyMemory<byte> header)
+    {
+        var hint = new Lazy<string?>(() => CharsetHints.OfHeader(header)() ?? CharsetHints.First(
+            _headers.Values.Select(static part => PartHeader.Find(part.Parameters, "charset"))));
+        (_text, FindHint) = (text, () => hint.Value);
+    }
 
-    /// <summary>Returns the charset that the message's header suggests for unlabelled text.</summary>
+    /// <summary>Returns the charset that the message's header or its parts suggest for unlabelled text.</summary>
     public Func<string?> FindHint { get; }
 
     public MimeMessage Message { get; private set; } = new();
@@ -47,7 +48,7 @@ internal sealed partial class MimeTree
     public static async ValueTask<MimeTree> ReadAsync(MessageText text)
     {
         var header = await text.ReadHeaderAsync(HeaderText.OctetsMost).ConfigureAwait(false) ?? default;
-        var tree = new MimeTree(text, HeaderText.CharsetHint(HeaderText.Shorten(header)));
+        var tree = new MimeTree(text, HeaderText.Shorten(header));
         var options = ParserOptions.Default.Clone();
         options.MaxMimeDepth = DepthMost;
         await using var stream = new MessageStream(text, tree.CheckLimits);
@@ -114,15 +115,8 @@ internal sealed partial class MimeTree
             octets, Math.Max(count, 0), isLast: count == OctetsOf(part), out _);
         return MailText.Decode(
             bytes.Span, PartHeader.Find(header.Parameters, "charset"),
-            () => (header.Is("text", "html") ? CharsetOfHtml(bytes.Span) : null) ?? FindHint());
+            () => (header.Is("text", "html") ? CharsetHints.OfBeginning(bytes.Span) : null) ?? FindHint());
     }
-
-    private static string? CharsetOfHtml(ReadOnlySpan<byte> html) =>
-        MetaCharset().Match(Encoding.Latin1.GetString(html[..Math.Min(html.Length, HtmlHeadOctets)])) is
-        { Success: true } meta ? meta.Groups[1].Value : null;
-
-    [GeneratedRegex(@"<meta\s[^<>]*?charset\s*=\s*[""']?([\w.:-]+)", RegexOptions.IgnoreCase)]
-    private static partial Regex MetaCharset();
 
     private void Begin(MimeEntity entity)
     {

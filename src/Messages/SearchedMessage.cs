@@ -8,7 +8,9 @@ using MimeKit;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>What SEARCH looks at in the text of a message: words as people read them, whatever encoded them.</summary>
-internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body = null) : ISearchedText
+/// <param name="charset">A hint from <see cref="CharsetHints.ReadForHeaderAsync"/>.</param>
+internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body = null, string? charset = null)
+    : ISearchedText
 {
     /// <summary>Octets of the texts of one message, as they are stored; what is beyond is not looked at.</summary>
     private const int OctetsMost = 4 * 1024 * 1024;
@@ -24,7 +26,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     /// <summary>Webmail sorts by it for each page. In a box, so that other threads see all of it or nothing.</summary>
     private StrongBox<DateTimeOffset?>? _sentAt;
 
-    private Func<string?> FindHint => field ??= HeaderText.CharsetHint(header);
+    private Func<string?> FindHint => field ??= CharsetHints.OfHeader(header, charset);
 
     public string? Body { get; } = body;
 
@@ -47,7 +49,8 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
         return new(
             HeaderText.Shorten(header).ToArray(),
             depth == SearchDepth.Header ? null
-                : ComposedText.Of(await ReadBodyAsync(text, header).ConfigureAwait(false)));
+                : ComposedText.Of(await ReadBodyAsync(text, header).ConfigureAwait(false)),
+            await CharsetHints.ReadForHeaderAsync(text, header).ConfigureAwait(false));
     }
 
     public IEnumerable<string> Field(string name) =>
@@ -100,7 +103,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
                 else if (part is MimeKit.MessagePart { Message: { } message })
                 {
                     var attached = HeaderText.Of(message);
-                    texts.Add(HeaderText.All(attached, HeaderText.CharsetHint(attached)));
+                    texts.Add(HeaderText.All(attached, CharsetHints.OfHeader(attached)));
                 }
             }
 
@@ -111,7 +114,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
             // FETCH shows such a message as one text, too.
             var octets = await text.ReadRangeAsync(header.Length, Math.Min(text.Length, header.Length + OctetsMost))
                 .ConfigureAwait(false);
-            return MailText.Decode(octets, null, HeaderText.CharsetHint(header));
+            return MailText.Decode(octets, null, CharsetHints.OfHeader(header));
         }
     }
 

@@ -12,7 +12,7 @@ internal static partial class ExportedPassword
     public const string Plain = "PLAIN";
 
     /// <summary>Returns the value as "{SCHEME}…" or "$…", or null after adding a warning or a fault.</summary>
-    /// <param name="scheme">The scheme that the format implies for a value without one; null: it must be a hash.</param>
+    /// <param name="scheme">What the format implies for a value without a scheme; null: it must name one.</param>
     public static string? Read(string value, string? scheme, int line, string user, UserList list)
     {
         var trimmed = value.Trim();
@@ -54,7 +54,7 @@ internal static partial class ExportedPassword
     /// <summary>True if the value begins with a scheme for clear text.</summary>
     public static bool IsClear(string? password) => password is not null && ClearScheme().IsMatch(password);
 
-    /// <summary>The last of its 13 characters holds only four bits. Typed passwords rarely have three capitals.</summary>
+    /// <summary>The last of 13 characters has only four bits. Typed passwords rarely have three capitals.</summary>
     private static bool IsDesCrypt(string value) =>
         DesCrypt().IsMatch(value) && value.Count(char.IsAsciiLetterUpper) > 2 && value.Any(char.IsAsciiLetterLower);
 

@@ -74,7 +74,8 @@ internal sealed partial class UserColumns(string[] headings)
     private static string NameOf(string heading)
     {
         var name = string.Concat(Remark().Replace(heading, "").Where(char.IsLetterOrDigit)).ToLowerInvariant();
-        return name.TrimEnd("0123456789".ToCharArray()) is ("alias" or "target" or "forward") and var stem ? stem : name;
+        var stem = name.TrimEnd("0123456789".ToCharArray());
+        return stem is "alias" or "target" or "forward" ? stem : name;
     }
 
     [GeneratedRegex(@"(?<=\w\s?)(?:\[[^\[\]]*\]|\((?i:required|optional|s|es)\))")]

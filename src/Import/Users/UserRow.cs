@@ -135,7 +135,7 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
         return disabled.Count > 0 || PleskFlags().AsSpan().ContainsAny('A', 'D');
     }
 
-    /// <summary>Plesk's mail_auth_view: A and D for a disabled account or domain, E for an encrypted password.</summary>
+    /// <summary>In Plesk's mail_auth_view, A and D mean a disabled account or domain, and E a hash.</summary>
     private string PleskFlags() =>
         table.Separator == '|' ? string.Concat(columns.Use(Flags).Select(Value)) : "";
 

@@ -47,7 +47,7 @@ internal static class AsciiHeader
     public static byte[] Of(ReadOnlySpan<byte> header)
     {
         var output = new ArrayBufferWriter<byte>(header.Length + 256);
-        var findHint = HeaderText.CharsetHint(header.ToArray());
+        var findHint = CharsetHints.OfHeader(header.ToArray());
         header = HeaderSection.WithoutByteOrderMark(header);
         while (!header.IsEmpty)
         {

@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace MailCluster.Shared.Mime;
 
 internal enum AddressTokenKind
@@ -14,7 +12,7 @@ internal enum AddressTokenKind
 
 /// <summary>A token of an address field. A word is any run of other characters, including @ and dots.</summary>
 /// <param name="Text">Without the quotes or parentheses around it.</param>
-internal readonly partial record struct AddressToken(AddressTokenKind Kind, string Text, bool FollowsSpace)
+internal readonly record struct AddressToken(AddressTokenKind Kind, string Text, bool FollowsSpace)
 {
     /// <summary>An @ inside an encoded word is text (RFC 2047 §5).</summary>
     public bool HasAt =>
@@ -73,19 +71,24 @@ internal readonly partial record struct AddressToken(AddressTokenKind Kind, stri
         while (at < text.Length && !IsMark(text[at]) && text[at] is not (' ' or '\t' or '"')
             && !(hasComments && text[at] == '('))
         {
-            at += Math.Max(1, text[at] is '=' or '[' ? UnitLength(text[at..]) : FieldText.ShiftedLength(text[at..]));
+            at += Math.Max(1, UnitLength(text[at..]));
         }
 
         return at;
     }
 
-    private static int UnitLength(ReadOnlySpan<char> text)
+    /// <summary>Returns the length of a unit in which commas and colons separate nothing, or 0.</summary>
+    private static int UnitLength(ReadOnlySpan<char> text) => text switch
     {
-        var matches = Unit().EnumerateMatches(text);
-        return matches.MoveNext() ? matches.Current.Length : 0;
-    }
+        ['=', '?', ..] => EncodedWordLength(text),
+        ['[', .. var rest] => rest.IndexOfAny("[] <>,") is > 0 and var end && rest[end] == ']' ? end + 2 : 0,
+        _ => FieldText.ShiftedLength(text),
+    };
 
-    /// <summary>An encoded word or a domain literal: commas and colons inside it separate nothing.</summary>
-    [GeneratedRegex(@"^(?:=\?[^? \t]{1,40}\?[bBqQ]\?[^? \t]*\?=|\[[0-9A-Za-z:.]{1,60}\])")]
-    private static partial Regex Unit();
+    /// <summary>RFC 2047 §2: "=?" charset "?" encoding "?" encoded-text "?=".</summary>
+    private static int EncodedWordLength(ReadOnlySpan<char> text) =>
+        text[2..].IndexOfAny("? \t") is > 0 and var charset
+        && text[(2 + charset)..] is ['?', 'b' or 'B' or 'q' or 'Q', '?', .. var rest]
+        && rest.IndexOfAny("? \t") is >= 0 and var encoded && rest[encoded..].StartsWith("?=")
+            ? charset + encoded + 7 : 0;
 }

@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace MailCluster.Shared.Mime;
 
 /// <summary>
@@ -8,7 +6,7 @@ namespace MailCluster.Shared.Mime;
 /// </summary>
 /// <param name="Value">The text before the parameters, without quotes and comments.</param>
 /// <param name="Parameters">In the order written and without quotes. The forms of RFC 2231 are not resolved.</param>
-internal sealed partial record ContentField(string Value, IReadOnlyList<(string Name, string Value)> Parameters)
+internal sealed record ContentField(string Value, IReadOnlyList<(string Name, string Value)> Parameters)
 {
     /// <param name="field">The unfolded value.</param>
     public static ContentField Parse(string field)
@@ -19,17 +17,16 @@ internal sealed partial record ContentField(string Value, IReadOnlyList<(string 
         rest = rest[LengthBeforeParameter(rest)..];
         while (!(rest = rest.TrimStart(" \t;,")).IsEmpty)
         {
-            var start = Start().EnumerateMatches(rest);
-            if (!start.MoveNext())
+            var start = StartLength(rest);
+            if (start == 0)
             {
-                var comment = rest[0] == '(' && Comment().EnumerateMatches(rest) is var found && found.MoveNext()
-                    ? found.Current.Length : 0;
+                var comment = CommentLength(rest);
                 rest = rest[Math.Max(comment > 0 ? comment : LengthBeforeParameter(rest), 1)..];
                 continue;
             }
 
-            var name = FieldText.Trim(rest[..(start.Current.Length - 1)]);
-            rest = rest[start.Current.Length..].TrimStart(" \t");
+            var name = FieldText.Trim(rest[..(start - 1)]);
+            rest = rest[start..].TrimStart(" \t");
             parameters.Add((name, rest is ['"', ..] ? TakeQuoted(ref rest) : TakeBare(ref rest, name)));
         }
 
@@ -39,20 +36,14 @@ internal sealed partial record ContentField(string Value, IReadOnlyList<(string 
     /// <summary>Returns the length up to the next semicolon, or up to a parameter that lacks one.</summary>
     private static int LengthBeforeParameter(ReadOnlySpan<char> text)
     {
-        if (Start().IsMatch(text))
+        var at = 0;
+        while (at < text.Length && text[at] != ';'
+            && !((at == 0 || text[at - 1] is ' ' or '\t' or ',') && StartLength(text[at..]) > 0))
         {
-            return 0;
+            at += Math.Max(CommentLength(text[at..]), 1);
         }
 
-        foreach (var match in CommentOrSeparator().EnumerateMatches(text))
-        {
-            if (text[match.Index] != '(')
-            {
-                return match.Index;
-            }
-        }
-
-        return text.Length;
+        return at;
     }
 
     private static string TakeQuoted(ref ReadOnlySpan<char> rest)
@@ -73,21 +64,21 @@ internal sealed partial record ContentField(string Value, IReadOnlyList<(string 
     {
         // File names are often written with spaces, parentheses and equals signs but without quotes.
         var isFileName = name.Contains("name", StringComparison.OrdinalIgnoreCase);
-        var end = isFileName || Start().IsMatch(rest)
+        var end = isFileName || StartLength(rest) > 0
             ? rest.IndexOf(';') is >= 0 and var semicolon ? semicolon : rest.Length
             : LengthBeforeParameter(rest);
-        var value = rest[..end].TrimEnd(" \t");
+        var value = rest[..end].TrimEnd(end < rest.Length && rest[end] != ';' ? " \t," : " \t");
         rest = rest[end..];
         var open = value is [.., ')'] ? isFileName ? value.LastIndexOf(" (") : value.IndexOf('(') : -1;
         return FieldText.Trim(open > 0 ? value[..open] : value);
     }
 
-    [GeneratedRegex(@"^[^ \t;,=""()/]{1,200}[ \t]{0,20}=")]
-    private static partial Regex Start();
+    /// <summary>Returns the length of "name=" at the start, or 0.</summary>
+    private static int StartLength(ReadOnlySpan<char> text) =>
+        text.IndexOfAny(" \t;,=\"()/") is > 0 and var name && text[name..].TrimStart(" \t") is ['=', .. var rest]
+            ? text.Length - rest.Length : 0;
 
-    [GeneratedRegex(@"^\([^()]*\)")]
-    private static partial Regex Comment();
-
-    [GeneratedRegex(@"\([^()]*\)|;|[ \t,][A-Za-z][A-Za-z0-9*_-]{0,40}=")]
-    private static partial Regex CommentOrSeparator();
+    /// <summary>Returns the length of a comment without nested ones at the start, or 0.</summary>
+    private static int CommentLength(ReadOnlySpan<char> text) =>
+        text is ['(', .. var rest] && rest.IndexOfAny('(', ')') is >= 0 and var end && rest[end] == ')' ? end + 2 : 0;
 }

@@ -134,7 +134,8 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
             "username,password,active\nann@left.test,NULL,t\nbob@left.test,5ebe2294ecd0e0f08eab7690d2a6ee69,f\n");
         using var aliases = new UserFile("address,goto,active\na@left.test,ann@left.test,t\nb@left.test,a@left.test,f\n");
 
-        var done = await Run("import", "users", users.Path, "--aliases", aliases.Path, "--password-scheme", "plain-md5");
+        var done = await Run(
+            "import", "users", users.Path, "--aliases", aliases.Path, "--password-scheme", "plain-md5");
 
         Assert.Equal(
             $"Warning: {users.Path}, line 2: the password of ann@left.test is a placeholder, so the user gets no password\n"

@@ -413,7 +413,8 @@ public sealed class FetchTests : IAsyncDisposable
         var view = StoredMessages.View(_bodies.Add([.. "Subject: Grüße\r\nTo: a@bücher.example\r\n\r\nx\r\n"u8]));
         var plan = new FetchPlan(FetchItems.Envelope, [], false);
 
-        Assert.Contains("\"a\" \"xn--bcher-kva.example\"", (await FetchAsync(view, plan)).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"a\" \"xn--bcher-kva.example\"", (await FetchAsync(view, plan)).Text, StringComparison.Ordinal);
         Assert.Equal(
             "* 1 FETCH (ENVELOPE (NIL {7}\r\nGrüße NIL NIL NIL ((NIL NIL \"a\" {15}\r\nbücher.example)) NIL NIL NIL NIL))\r\n",
             Encoding.UTF8.GetString(Encoding.Latin1.GetBytes((await FetchAsync(view, plan, isUtf8: true)).Text)));

@@ -21,7 +21,7 @@ public static class OldCharsets
         { "windows-1256", "49HNyMc=", "مرحبا" },
     };
 
-    /// <summary>The tests decode responses with MimeKit, perhaps before the program's own initializer has run.</summary>
+    /// <summary>The tests decode responses with MimeKit, perhaps before the program's initializer runs.</summary>
     [ModuleInitializer]
     internal static void Register() => Charsets.Register();
 

@@ -105,6 +105,19 @@ public sealed class SearchTests
     }
 
     [Fact]
+    public async Task Unlabelled_text_is_read_in_the_charset_of_the_first_part_also_by_cache_and_index()
+    {
+        var view = StoredMessages.View(_bodies.Add(
+            "Subject: \u00D1\u00F7\u00B8\u00F2\r\nContent-Type: multipart/mixed; boundary=q\r\n\r\n--q\r\n"
+            + "Content-Type: text/plain; charset=windows-1251\r\n\r\nx\r\n--q\r\n\r\n\u00EC\u00E0\u00E9\r\n--q--\r\n"));
+        for (var time = 0; time < 2; time++)
+        {
+            Assert.Single(await FindAsync(new([new SearchKey.Contains("май", WithHeader: false)]), view));
+            Assert.Single(await FindAsync(new([new SearchKey.Field("SUBJECT", "счёт")]), view));
+        }
+    }
+
+    [Fact]
     public async Task What_is_no_MIME_is_searched_as_one_text() =>
         await AssertBodyAsync("\u0001 no header\r\nbut a harpsichord\r\n", "harpsichord", isFound: true);
 

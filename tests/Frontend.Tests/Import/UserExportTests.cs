@@ -185,9 +185,10 @@ public sealed class UserExportTests
     [InlineData("\0\0\0\0\0\0\0\0\0\0\0\0a\u0015\u0006", "not a text file")]
     [InlineData("a\rb\r\u00FC", "line 3 is not UTF-8")]
     [InlineData("\u00FF\u00FEa\0\n\0b", "is not UTF-16")]
-    public void A_file_that_is_not_Unicode_text_is_refused_with_the_cause(string bytes, string cause) => Assert.Contains(
-        cause, Assert.Throws<SourceFault>(() => TextFile.Decode(Encoding.Latin1.GetBytes(bytes))).Message,
-        StringComparison.Ordinal);
+    public void A_file_that_is_not_Unicode_text_is_refused_with_the_cause(string bytes, string cause) =>
+        Assert.Contains(
+            cause, Assert.Throws<SourceFault>(() => TextFile.Decode(Encoding.Latin1.GetBytes(bytes))).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public void Any_text_gives_rows_or_faults()
@@ -198,7 +199,8 @@ public sealed class UserExportTests
         {
             var text = string.Concat(random.GetItems(pieces, random.Next(12)));
 
-            Assert.StartsWith("f@x=", Csv("address,password,aliases,targets\nf@x,,,\n" + text), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "f@x=", Csv("address,password,aliases,targets\nf@x,,,\n" + text), StringComparison.Ordinal);
             Assert.StartsWith("f@x=", Passwd("f@x:\n" + text), StringComparison.Ordinal);
             Assert.Contains("f@x>g@x", Read(list => VirtualAliases.Read("f@x g@x\nh" + text, list), "d"),
                 StringComparison.Ordinal);
