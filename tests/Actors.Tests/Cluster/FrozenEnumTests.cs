@@ -21,7 +21,7 @@ public sealed class FrozenEnumTests
     [InlineData(typeof(CachedText), "Head=10 Structure=11 Envelope=13 BodyStructure=14")]
     [InlineData(
         typeof(TraceKind),
-        "Delivered=1 Waiting=2 Refused=3 Fetched=4 Removed=5 LoginFailed=6 Erased=7 Sent=8 Returned=9")]
+        "Delivered=1 Waiting=2 Refused=3 Fetched=4 Removed=5 LoginFailed=6 Erased=7 Sent=8 Returned=9 MessageId=32")]
     public void An_enum_that_is_sent_or_stored_keeps_its_numbers(Type type, string members) =>
         Assert.Equal(members, string.Join(' ', Enum.GetValues(type).Cast<Enum>().Select(one => $"{one}={one:D}")));
 }
