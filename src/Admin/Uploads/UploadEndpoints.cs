@@ -46,7 +46,9 @@ internal static class UploadEndpoints
                 (string address, WantedFolders wanted, Caller caller, FolderOperations folders,
                     CancellationToken cancel) => folders.PrepareAsync(caller, address, wanted, cancel).OkAsync())
             .Describe("prepareFolders", "Creates the folders that are missing", 404)
-            .WithDescription("Parent folders are created too. The response lists all folders of the mailbox.");
+            .WithDescription(
+                "Parent folders and a folder for each special use are created too. An unused special folder takes the "
+                + "requested name. The response lists all folders of the mailbox.");
         api.MapPost("/mailboxes/{address}/folders/ended",
                 (string address, EndedFolders ended, Caller caller, FolderOperations folders,
                     CancellationToken cancel) => folders.EndAsync(caller, address, ended, cancel).NoContentAsync())
