@@ -275,7 +275,7 @@ internal static class Composition
             options.Tls.ExpiryWarning, provider.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<CertificateWatch>>()));
         services.AddSingleton<SaslOffer>().AddSingleton<SecurityContexts>();
-        services.AddSingleton<Logins>().AddMessages();
+        services.AddSingleton<Logins>().AddSingleton<LoginWatch>().AddMessages();
         services.AddSingleton(provider => new OpenFolders(
             provider.GetRequiredService<IMailStore>().Folders, provider.GetRequiredService<MailboxRegion>(),
             provider.GetService<ShardAsks>()));

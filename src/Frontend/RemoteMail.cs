@@ -47,7 +47,7 @@ internal static class RemoteMail
         ImmutableArray<string> ownNames =
             [hostName, DomainName.ToAscii(options.Node.Name), .. mail.Exchangers.Select(DomainName.ToAscii)];
         var authorities = Authorities(mail.AuthorityFile);
-        services.AddSingleton(mail.Queue).AddSingleton<OutboundMetrics>();
+        services.AddSingleton(mail.Queue).AddSingleton<OutboundMetrics>().AddSingleton<SenderStandings>();
         services.AddSingleton(provider => new OutboundTells(provider.GetService<ShardAsks>()));
         services.AddSingleton(new SenderRewriting([ForwardingSecret(options, cluster)]))
             .AddSingleton<ForwardedSenders>().AddSingleton<RecipientRoutes>().AddSingleton<ElsewhereRows>();
@@ -98,7 +98,8 @@ internal static class RemoteMail
             provider.GetService<IShardHomes>() ?? LoneHomes.Instance, provider.GetRequiredService<OutboundTells>(),
             mail.Queue with { FirstLookDelay = FirstLookDelay },
             provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
-            provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<SourceLimits>()));
+            provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<SourceLimits>(),
+            provider.GetRequiredService<SenderStandings>()));
         services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
         services.AddSingleton(RecordsOf);
         services.AddSingleton(new MailHosts(

@@ -41,4 +41,7 @@ public enum ConnectionEndReason
 
     /// <summary>A fault of ours; the log has it.</summary>
     ServerFault,
+
+    /// <summary>The logged-in user, or the user's domain or tenant, was suspended or removed.</summary>
+    AccountDisabled,
 }

@@ -39,26 +39,7 @@ public sealed class FilterServerTests : IDisposable
     [Fact]
     public void Clamav_and_rspamd_refuse_what_they_are_for_and_let_the_rest_pass()
     {
-        Tool.RequireRoot();
-        Tool.Require("clamd", "clamav-milter", "rspamd");
-        _network = new NodeNetwork(1);
-        string address = _network.AddressOf(1);
-        StartClamav(address);
-        StartRspamd(address);
-        NodeSettings settings = new(_workplace) { Wrapper = _network.WrapperOf(1) };
-        settings.Root["Http"]!["Endpoint"] = $"{address}:0";
-        foreach (string section in (string[])["Smtp", "Pop3"])
-        {
-            foreach (JsonNode? binding in settings.Root[section]!["Bindings"]!.AsArray())
-            {
-                binding!["Endpoint"] = $"{address}:0";
-            }
-        }
-
-        settings.Gateway["Milters"] = new JsonArray(
-            new JsonObject { ["Address"] = $"inet:{ClamPort}@{address}" },
-            new JsonObject { ["Address"] = $"inet:{RspamdPort}@{address}" });
-        using Node node = Node.Start(settings);
+        using Node node = StartNode("OnInfected Reject\nRejectMsg Infected with %v\nAddHeader Add");
         using Dialogue dialogue = Dialogue.Smtp(node.Smtp);
 
         Give(dialogue, "hello", "250");
@@ -70,6 +51,52 @@ public sealed class FilterServerTests : IDisposable
         Assert.EndsWith("\r\n\r\nhello\r\n", message, StringComparison.Ordinal);
     }
 
+    /// <summary>By default clamav-milter quarantines a virus, and rspamd marks spam in the header.</summary>
+    [Fact]
+    public void With_default_actions_spam_and_viruses_are_neither_in_the_inbox_nor_forwarded()
+    {
+        // Lets a test pattern reach the score for "add header", and changes no action.
+        Directory.CreateDirectory(_workplace.File("local.d"));
+        _workplace.Write("local.d/options.inc", "gtube_patterns = \"all\";\nenable_test_patterns = true;\n");
+        using Node node = StartNode("");
+        node.Admin("user", "forward", Node.User(1), "friend@far.test", "--keep");
+        using Dialogue dialogue = Dialogue.Smtp(node.Smtp);
+
+        Give(dialogue, $"some {Virus} here", "250");
+        Give(dialogue, "Y" + Spam[1..], "250");
+
+        Assert.Empty(node.Mailbox(1));
+        Assert.DoesNotContain("friend@far.test", node.Admin("queue", "list"), StringComparison.Ordinal);
+        Assert.Matches(@"""messages"":\s*2\b", node.Admin("mailbox", "show", Node.User(1), "--json"));
+    }
+
+    /// <param name="clamavSettings">Lines for clamav-milter.conf.</param>
+    private Node StartNode(string clamavSettings)
+    {
+        Tool.RequireRoot();
+        Tool.Require("clamd", "clamav-milter", "rspamd");
+        _network = new NodeNetwork(1);
+        string address = _network.AddressOf(1);
+        StartClamav(address, clamavSettings);
+        StartRspamd(address);
+        NodeSettings settings = new(_workplace) { Wrapper = _network.WrapperOf(1) };
+        settings.Root["Http"]!["Endpoint"] = $"{address}:0";
+        foreach (string section in (string[])["Smtp", "Pop3"])
+        {
+            foreach (JsonNode? binding in settings.Root[section]!["Bindings"]!.AsArray())
+            {
+                binding!["Endpoint"] = $"{address}:0";
+            }
+        }
+
+        // Forwarding is on, and the only resolver is a closed port inside the namespace.
+        settings.Root["Outbound"] = new JsonObject { ["Enabled"] = true, ["Resolvers"] = new JsonArray("127.0.0.1:9") };
+        settings.Gateway["Milters"] = new JsonArray(
+            new JsonObject { ["Address"] = $"inet:{ClamPort}@{address}" },
+            new JsonObject { ["Address"] = $"inet:{RspamdPort}@{address}" });
+        return Node.Start(settings);
+    }
+
     private static void Give(Dialogue dialogue, string body, string reply)
     {
         Sending.Envelope(dialogue, "a@elsewhere.test", "", Node.User(1));
@@ -78,7 +105,7 @@ public sealed class FilterServerTests : IDisposable
         dialogue.Ask(".", reply);
     }
 
-    private void StartClamav(string address)
+    private void StartClamav(string address, string settings)
     {
         string folder = Directory.CreateDirectory(_workplace.File("signatures")).FullName;
         string signature = Convert.ToHexStringLower(System.Text.Encoding.ASCII.GetBytes(Virus));
@@ -95,9 +122,7 @@ public sealed class FilterServerTests : IDisposable
         Start("clamav-milter", "-c", _workplace.Write("milter.conf", $"""
             MilterSocket inet:{ClamPort}@{address}
             ClamdSocket unix:{socket}
-            OnInfected Reject
-            RejectMsg Infected with %v
-            AddHeader Add
+            {settings}
             Foreground yes
             User root
 

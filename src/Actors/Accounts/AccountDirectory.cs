@@ -40,8 +40,9 @@ public sealed class AccountDirectory : IDisposable
 
     /// <summary>
     /// An alias goes before a user of the same name, and an alias that names itself means that user. user+tag is user
-    /// when nothing is called user+tag. What is neither goes to the catch-all of its domain. A suspended user is
-    /// refused (550 5.2.1), the postmaster never (RFC 5321 §4.5.1).
+    /// when nothing is called user+tag. What is neither goes to the catch-all of its domain. A suspended user and
+    /// every address of a suspended tenant are refused (550 5.2.1) and forward nothing. The postmaster is never refused
+    /// (RFC 5321 §4.5.1).
     /// </summary>
     /// <param name="domain">Null in "RCPT TO:&lt;postmaster&gt;": the postmaster of the first domain in name
     /// order.</param>
@@ -127,13 +128,49 @@ public sealed class AccountDirectory : IDisposable
         }
     }
 
+    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    internal async ValueTask<bool> IsTenantSuspendedAsync(string domain, CancellationToken cancellationToken) =>
+        await FindDomainAsync(DomainName.Fold(domain), cancellationToken) is { IsTenantSuspended: true };
+
+    /// <summary>Whether the address belongs to a suspended user or tenant. Unlike RCPT, the postmaster counts.</summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    internal async ValueTask<bool> IsSuspendedAsync(SmtpPath address, CancellationToken cancellationToken) =>
+        AddressName.TryFold(address.LocalPart, address.Domain ?? "", out var name)
+        && await IsSuspendedAsync(name, await FindRecipientAsync(name, cancellationToken), cancellationToken);
+
+    /// <summary>Looks for a suspended or absent address among those that an address leads through.</summary>
+    /// <returns>Disabled, Unknown, or null if there is none.</returns>
+    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    internal async ValueTask<RecipientVerdict?> FindBrokenLinkAsync(
+        SmtpPath address, CancellationToken cancellationToken)
+    {
+        if (!AddressName.TryFold(address.LocalPart, address.Domain ?? "", out var name))
+        {
+            return Unknown;
+        }
+
+        var entry = await FindRecipientAsync(name, cancellationToken);
+        return entry switch
+        {
+            _ when await IsSuspendedAsync(name, entry, cancellationToken) => Disabled,
+            { Alias: null } => null,
+            { Alias.LocalPart: AliasRecord.CatchAll } => Unknown,
+            _ => await FollowAsync(name, entry, cancellationToken) switch
+            {
+                { MetSuspended: true } => Disabled,
+                { MetAbsent: true } => Unknown,
+                _ => null,
+            },
+        };
+    }
+
     public void Dispose() => _store.Changed -= Drop;
 
     private async ValueTask<RecipientVerdict> ResolveAsync(AddressName name, CancellationToken cancellationToken)
     {
         var entry = await FindRecipientAsync(name, cancellationToken);
-        var verdict = entry.Alias is null
-            ? entry.Verdict
+        var verdict = await IsSuspendedAsync(name, entry, cancellationToken) ? Disabled
+            : entry.Alias is null ? entry.Mailbox ?? Unknown
             : await ExpandAsync(name, entry, cancellationToken);
         if (!name.IsPostmaster || verdict is RecipientVerdict.Local or RecipientVerdict.Unavailable)
         {
@@ -143,8 +180,12 @@ public sealed class AccountDirectory : IDisposable
         return entry.Mailbox ?? await FirstPostmasterAsync(cancellationToken);
     }
 
+    private async ValueTask<bool> IsSuspendedAsync(
+        AddressName name, NameEntry entry, CancellationToken cancellationToken) => entry.Account?.Suspended
+        ?? await FindDomainAsync(name.Domain, cancellationToken) is { IsTenantSuspended: true };
+
     /// <summary>Breadth first; every name once, so a loop ends by itself.</summary>
-    private async ValueTask<RecipientVerdict> ExpandAsync(
+    private async ValueTask<AliasExpansion> FollowAsync(
         AddressName origin, NameEntry first, CancellationToken cancellationToken)
     {
         var expansion = new AliasExpansion(_options.AliasDepthMax, _options.AliasTargetsMax);
@@ -166,7 +207,12 @@ public sealed class AccountDirectory : IDisposable
             }
 
             var entry = await FindRecipientAsync(target.Name, cancellationToken);
-            if (entry.Alias is not null && !target.IsItself)
+            if (await IsSuspendedAsync(target.Name, entry, cancellationToken))
+            {
+                expansion.MetSuspended = true;
+                _metrics.AliasTargetUnresolved();
+            }
+            else if (entry.Alias is not null && !target.IsItself)
             {
                 expansion.Follow(target.Name, entry.Alias, target.Depth, entry.ActiveMailbox ?? target.Owner);
             }
@@ -176,6 +222,13 @@ public sealed class AccountDirectory : IDisposable
             }
         }
 
+        return expansion;
+    }
+
+    private async ValueTask<RecipientVerdict> ExpandAsync(
+        AddressName origin, NameEntry first, CancellationToken cancellationToken)
+    {
+        var expansion = await FollowAsync(origin, first, cancellationToken);
         if (expansion.LimitExceeded)
         {
             _metrics.AliasLimitExceeded();
@@ -220,7 +273,8 @@ public sealed class AccountDirectory : IDisposable
         }
 
         var entry = await FindNameAsync(name, cancellationToken);
-        var verdict = entry.Alias is null ? Unknown : await ExpandAsync(name, entry, cancellationToken);
+        var verdict = entry.Alias is null || await IsSuspendedAsync(name, entry, cancellationToken)
+            ? Unknown : await ExpandAsync(name, entry, cancellationToken);
         return verdict is RecipientVerdict.Local ? verdict : entry.Mailbox ?? Unknown;
     }
 
@@ -323,12 +377,5 @@ public sealed class AccountDirectory : IDisposable
         /// </summary>
         public RecipientVerdict? Mailbox { get; } =
             Account is null ? null : new RecipientVerdict.Local([Account.Id.Mailbox]);
-
-        public RecipientVerdict Verdict => Account switch
-        {
-            null => Unknown,
-            { Suspended: true } => Disabled,
-            _ => Mailbox!,
-        };
     }
 }

@@ -20,7 +20,10 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
     /// <summary>Addresses at other hosts, in the order in which they were found, each once.</summary>
     public IReadOnlyList<Target> Elsewhere => _elsewhere;
 
-    public bool MetSuspended { get; private set; }
+    public bool MetSuspended { get; set; }
+
+    /// <summary>A target in one of our domains does not exist.</summary>
+    public bool MetAbsent { get; private set; }
 
     /// <summary>Too deep or too many: what was found is not all, so it must not be used.</summary>
     public bool LimitExceeded { get; private set; }
@@ -71,6 +74,7 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
         if (account is null || account.Suspended)
         {
             MetSuspended |= account is not null;
+            MetAbsent |= account is null;
             return false;
         }
 

@@ -22,6 +22,7 @@ internal sealed class OutboundCourier(
     SenderReports reports,
     FailureReports failures,
     ForwardedSenders senders,
+    SenderStandings? standings,
     Action<ImmutableArray<SpoolRow>> committed,
     IShardHomes homes,
     OutboundOptions options,
@@ -61,7 +62,8 @@ internal sealed class OutboundCourier(
         Note(rows, isUnderWay: true);
         try
         {
-            return await SendNotedAsync(queue, rows, leaving);
+            var (allowed, end) = standings is null ? (rows, null) : await standings.DeferBlockedAsync(rows, this);
+            return end ?? await SendNotedAsync(queue, allowed, leaving);
         }
         finally
         {

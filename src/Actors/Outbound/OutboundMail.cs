@@ -40,6 +40,18 @@ public sealed class OutboundMail
         ILoggerFactory log,
         MailTrace? trace = null,
         SourceLimits? limits = null)
+        : this(
+            system, transport, store, committer, reports, senders, spool, homes, tells, options, metrics, log, trace,
+            limits, standings: null)
+    {
+    }
+
+    /// <summary>With <paramref name="standings"/>, mail of suspended and removed senders stays in the queue.</summary>
+    internal OutboundMail(
+        ActorSystem system, Func<IRemoteTransport> transport, IOutboundStore store, ICommitter committer,
+        SenderReports reports, ForwardedSenders senders, Spool spool, IShardHomes homes, OutboundTells tells,
+        OutboundOptions options, OutboundMetrics metrics, ILoggerFactory log, MailTrace? trace, SourceLimits? limits,
+        SenderStandings? standings)
     {
         _tells = tells;
         var budget = new TransferBudget(options.TransfersMax, options.TransfersPerTenant);
@@ -53,8 +65,8 @@ public sealed class OutboundMail
         var logger = log.CreateLogger("MailCluster.Outbound");
         var failures = new FailureReports(store, committer, reports, spool.Committed, options, time, logger);
         _courier = new OutboundCourier(
-            transport(), store, committer, reports, failures, senders, spool.Committed, homes, options, time, metrics,
-            trace, logger);
+            transport(), store, committer, reports, failures, senders, standings, spool.Committed, homes, options, time,
+            metrics, trace, logger);
         var parts = new DomainParts(
             _courier, store, options, budget, new TenantRate(limits, options.MessagesPerTenantAndMinute), time,
             shard => homes.Find(shard).Kind == HomeKind.Here);

@@ -46,13 +46,11 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     public async ValueTask<RecipientVerdict> AnywhereAsync(
         string address, TenantId tenant, CancellationToken cancellationToken)
     {
-        var at = address.LastIndexOf('@');
-        if (at <= 0)
+        if (PathOf(address) is not { } path)
         {
             return Unknown;
         }
 
-        var path = new SmtpPath(Unquoted(address[..at]), address[(at + 1)..]);
         return await directory.ResolveAsync(path.LocalPart, path.Domain, cancellationToken) switch
         {
             RecipientVerdict.NotLocal => Elsewhere(address, path.Domain!, tenant),
@@ -69,9 +67,20 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
 
     /// <summary>Whether the user may name this address in From:, by the rule for the envelope sender.</summary>
     public async ValueTask<bool> IsOwnAsync(string address, SaslIdentity user, CancellationToken cancellationToken) =>
-        address.LastIndexOf('@') is > 0 and var at
-        && new SmtpPath(Unquoted(address[..at]), address[(at + 1)..]) is { IsNull: false } path
-        && await IsOwnAsync(path, user, cancellationToken);
+        PathOf(address) is { IsNull: false } path && await IsOwnAsync(path, user, cancellationToken);
+
+    /// <summary>Parses an address as it is written in SMTP; null if it lacks a local part or a domain.</summary>
+    internal static SmtpPath? PathOf(string address) => address.LastIndexOf('@') is > 0 and var at
+        ? new SmtpPath(Unquoted(address[..at]), address[(at + 1)..]) : null;
+
+    /// <inheritdoc cref="AccountDirectory.IsSuspendedAsync(SmtpPath, CancellationToken)"/>
+    internal async ValueTask<bool> IsSuspendedAsync(string address, CancellationToken cancellationToken) =>
+        PathOf(address) is { } path && await directory.IsSuspendedAsync(path, cancellationToken);
+
+    /// <summary>A user's own mailbox, suspended or not, without forwarding.</summary>
+    internal async ValueTask<RecipientVerdict> MailboxOfAsync(string user, CancellationToken cancellationToken) =>
+        await directory.FindLoginAsync(user, cancellationToken) is { } account
+            ? new RecipientVerdict.Local([account.Id.Mailbox]) : Unknown;
 
     /// <summary>
     /// What comes back of mail that we have forwarded goes on to who sent it. Each step takes one host off the address,

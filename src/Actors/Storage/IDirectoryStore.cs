@@ -6,7 +6,10 @@ namespace MailCluster.Actors.Storage;
 
 public sealed record TenantRecord(TenantId Id, string Name);
 
-public sealed record DomainRecord(DomainId Id, TenantId Tenant, string Name);
+public sealed record DomainRecord(DomainId Id, TenantId Tenant, string Name)
+{
+    internal bool IsTenantSuspended { get; init; }
+}
 
 /// <param name="Keys">
 /// Null: there is no password (the postmaster mailbox of a new domain), or only a <see cref="ForeignHash"/>.

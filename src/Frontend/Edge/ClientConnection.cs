@@ -147,6 +147,9 @@ internal sealed class ClientConnection : ITimed
     /// <summary>From now on its clocks and a drain speak to the session.</summary>
     public void BelongTo(IActorRef session) => Volatile.Write(ref _session, session);
 
+    /// <summary>Null until a user has logged in. Read on any thread.</summary>
+    public ConnectionLogin? Login { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>
     /// Counts octets that arrived, and with them starts the inactivity clock anew (OXSMTP-EV-04, TMR-02).
     /// </summary>
@@ -293,7 +296,7 @@ internal sealed class ClientConnection : ITimed
     public void Abort() =>
         _transport.Abort(new ConnectionAbortedException("The client did not take the last line in time."));
 
-    /// <summary>The drain's time is over.</summary>
+    /// <summary>Ends the session from any thread: the drain's time is over, or its user is disabled.</summary>
     public void TellToEnd(ConnectionEndReason why)
     {
         if (Volatile.Read(ref _session) is { } session)

@@ -15,6 +15,9 @@ internal static partial class EdgeLog
         1001, LogLevel.Error, "A connection on {Binding} met a fault of ours; the client got a temporary failure")]
     public static partial void ConnectionFault(ILogger log, string binding, Exception fault);
 
+    [LoggerMessage(1023, LogLevel.Error, "Could not check open sessions for suspended or removed users. Retrying.")]
+    public static partial void LoginCheckFailed(ILogger log, Exception fault);
+
     [LoggerMessage(1002, LogLevel.Information, "Certificate {File} was read anew")]
     public static partial void CertificateReloaded(ILogger log, string file);
 

@@ -198,6 +198,7 @@ internal sealed class EdgeMetrics
         ConnectionEndReason.LimitExceeded => "limit_exceeded",
         ConnectionEndReason.NotAllowed => "not_allowed",
         ConnectionEndReason.Draining => "draining",
+        ConnectionEndReason.AccountDisabled => "account_disabled",
         _ => "server_fault",
     };
 }

@@ -26,6 +26,7 @@ internal sealed class EdgeServices(
     RecipientRoutes recipients,
     MailboxQuotas quotas,
     Logins logins,
+    LoginWatch loginWatch,
     UsersWithoutKeys withoutKeys,
     SourceLimits limits,
     ResourceWatch resources,
@@ -58,6 +59,8 @@ internal sealed class EdgeServices(
     public MailboxQuotas Quotas => quotas;
 
     public Logins Logins => logins;
+
+    public LoginWatch LoginWatch => loginWatch;
 
     /// <summary>While there are any, SCRAM is not offered to them.</summary>
     public UsersWithoutKeys WithoutKeys => withoutKeys;

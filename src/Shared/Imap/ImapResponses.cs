@@ -26,6 +26,7 @@ internal static class ImapResponses
         ConnectionEndReason.Draining => "[UNAVAILABLE] The server is going down; try again in a moment",
         ConnectionEndReason.LimitExceeded => "[LIMIT] Too many connections",
         ConnectionEndReason.ServerFault => "[SERVERBUG] Internal error; try again later",
+        ConnectionEndReason.AccountDisabled => "The account is suspended or has been removed",
         _ => "Closing",
     };
 

@@ -70,6 +70,7 @@ public static class Pop3Replies
         ConnectionEndReason.Inactivity or ConnectionEndReason.ConnectionTimeout => InactivityClosing,
         ConnectionEndReason.Draining => DrainingClosing,
         ConnectionEndReason.ServerFault => FaultClosing,
+        ConnectionEndReason.AccountDisabled => Bad("The account is suspended or has been removed"),
         ConnectionEndReason.LimitExceeded or ConnectionEndReason.NotAllowed => LimitClosing,
         ConnectionEndReason.ProtocolErrors or ConnectionEndReason.LogonFailures => TooManyErrors,
         _ => null,

@@ -129,6 +129,7 @@ internal static class SmtpReplies
         ConnectionEndReason.ServerFault => ServerFault,
         ConnectionEndReason.LimitExceeded => GreetingNotAvailable,
         ConnectionEndReason.NotAllowed => UserNotAllowed,
+        ConnectionEndReason.AccountDisabled => Of(421, "4.7.0", "The account is suspended or has been removed"),
         _ => null,
     };
 

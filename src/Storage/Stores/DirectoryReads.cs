@@ -9,7 +9,8 @@ namespace MailCluster.Storage.Stores;
 /// <summary>Queries of tenants, domains, accounts and aliases. Names may be given in any case.</summary>
 internal static class DirectoryReads
 {
-    private const string Domains = "SELECT id, tenant, name FROM domain ";
+    private const string Domains =
+        "SELECT id, tenant, name, (SELECT CAST(t.is_suspended AS bigint) FROM tenant t WHERE t.id = domain.tenant) FROM domain ";
 
     // An account counts as suspended while its tenant is.
     private const string Accounts =
@@ -76,7 +77,10 @@ internal static class DirectoryReads
         await session.NumberAsync(TenantSql.UsersLeft, tenant.Value).ConfigureAwait(false) ?? long.MaxValue;
 
     private static DomainRecord Domain(ISqlRow row) =>
-        new(new DomainId(row.Number(0)), new TenantId(row.Number(1)), row.Text(2));
+        new(new DomainId(row.Number(0)), new TenantId(row.Number(1)), row.Text(2))
+        {
+            IsTenantSuspended = !row.IsNull(3) && row.Number(3) != 0,
+        };
 
     private static AccountRecord Account(ISqlRow row)
     {

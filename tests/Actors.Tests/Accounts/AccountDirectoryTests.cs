@@ -62,6 +62,21 @@ public sealed class AccountDirectoryTests : IDisposable
         Assert.IsType(verdict, await ResolveAsync(localPart, domain));
 
     [Fact]
+    public async Task A_suspended_user_forwards_nothing()
+    {
+        _store.Put("bob", Domain, suspended: true);
+        _store.Put("postmaster", Domain, suspended: true);
+        _store.Alias("bob", Domain, "alice@example.test");
+        _store.Alias("postmaster", Domain, "alice@example.test");
+        _store.Alias("team", Domain, "bob@example.test");
+
+        Assert.IsType<RecipientVerdict.Disabled>(await ResolveAsync("bob+tag"));
+        Assert.IsType<RecipientVerdict.Disabled>(await ResolveAsync("team"));
+        await LeadsToAsync("postmaster", Domain, _postmaster);
+        await LeadsToAsync("postmaster", null, _postmaster);
+    }
+
+    [Fact]
     public async Task A_suspended_user_is_disabled_alone_and_left_out_of_an_alias()
     {
         _store.Put("bob", Domain, suspended: true);

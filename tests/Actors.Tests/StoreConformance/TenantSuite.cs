@@ -74,6 +74,8 @@ public abstract class TenantSuite(IStoreEngine engine) : StoreSuite(engine)
         await SuspendAsync(true);
         Assert.Equal([""], told);
         Assert.Equal((true, false), (await IsSuspendedAsync("example.test"), await IsSuspendedAsync("other.test")));
+        Assert.True((await Store.Directory.FindDomainAsync("example.test", Token))!.IsTenantSuspended);
+        Assert.False((await Store.Directory.FindDomainAsync("other.test", Token))!.IsTenantSuspended);
 
         await Store.Directory.SetSuspendedAsync("alice", "example.test", true, Token);
         await SuspendAsync(false);

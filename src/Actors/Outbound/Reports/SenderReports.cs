@@ -53,6 +53,13 @@ public sealed class SenderReports(
         }
 
         var first = copies[0].Row;
+        if (first.Traits.HasFlag(MessageTraits.Junk)
+            && action is (ReportedAction.Delivered or ReportedAction.Expanded))
+        {
+            // The sender of junk is usually forged, and a spammer must not learn that the address is live.
+            return ReportMail.None;
+        }
+
         var now = time.GetUtcNow();
         var due = ReportPolicy.Due(first.Envelope.Sender, copies.Select(copy => Recipient(copy, action, now)));
         if (due.IsEmpty)
@@ -63,6 +70,13 @@ public sealed class SenderReports(
         var tenant = first.Remote?.Queue.Tenant
             ?? await routes.TenantOfAsync(first.Envelope.Recipient, CancellationToken.None);
         var verdict = await routes.AnywhereAsync(first.Envelope.Sender, tenant, CancellationToken.None);
+        if (verdict is RecipientVerdict.Disabled && action == ReportedAction.Failed
+            && first.Envelope.AuthenticatedUser is { } user)
+        {
+            // Mail that expires during a suspension must not vanish without a bounce.
+            verdict = await routes.MailboxOfAsync(user, CancellationToken.None);
+        }
+
         if (verdict is not RecipientVerdict.Local to)
         {
             // Who cannot be told of a failure is told of nothing (RFC 5321 §6.1).
@@ -88,14 +102,19 @@ public sealed class SenderReports(
         AutoReply reply, ReadOnlyMemory<byte> header, string sender, string address, DateTimeOffset now)
     {
         var tenant = await routes.TenantOfAsync(address, CancellationToken.None);
-        if (await routes.AnywhereAsync(sender, tenant, CancellationToken.None) is not RecipientVerdict.Local to)
+        if (await routes.IsSuspendedAsync(address, CancellationToken.None)
+            || await routes.AnywhereAsync(sender, tenant, CancellationToken.None) is not RecipientVerdict.Local to)
         {
             return ReportMail.None;
         }
 
         var body = bodies.NextId();
         var mail = AutomaticReply.Write(reply, header.Span, sender, address, body, now);
-        return mail.Octets.Length > BodyLayout.HeadOctetsMax ? ReportMail.None : MailOf(mail, body, to, now);
+
+        // A copy that another tenant forwards is signed as this server's mail, which it would not be with a user.
+        var user = to.Elsewhere.All(target => target.Queue.Tenant == tenant) ? address : null;
+        return mail.Octets.Length > BodyLayout.HeadOctetsMax
+            ? ReportMail.None : MailOf(mail, body, to, now, user: user);
     }
 
     private ReportedRecipient Recipient(ReportedCopy copy, ReportedAction action, DateTimeOffset now)
@@ -150,9 +169,10 @@ public sealed class SenderReports(
     }
 
     /// <summary>Makes the rows of mail from the null sender, so that nobody answers it.</summary>
+    /// <param name="user">The address for which an automatic reply is sent; its suspension stops the reply.</param>
     private ReportMail MailOf(
         WrittenMessage mail, BodyId body, RecipientVerdict.Local to, DateTimeOffset now,
-        SpoolMarks marks = SpoolMarks.None)
+        SpoolMarks marks = SpoolMarks.None, string? user = null)
     {
         var wire = default(WireOctetCounter);
         wire.Add(mail.Octets);
@@ -170,7 +190,7 @@ public sealed class SenderReports(
 
         SpoolRow Row(MailboxId mailbox, string recipient, RemoteCopy? remote) => new(
             spool.NextId(), mailbox, body, (uint)mail.Octets.Length, (uint)wire.Total(finish: true),
-            new SpoolEnvelope("", recipient, mail.Body, mail.IsSmtpUtf8, null), now, 0, DateTimeOffset.UnixEpoch, null,
+            new SpoolEnvelope("", recipient, mail.Body, mail.IsSmtpUtf8, user), now, 0, DateTimeOffset.UnixEpoch, null,
             mail.IsSmtpUtf8 ? MessageTraits.Utf8Header : MessageTraits.None)
         {
             Remote = remote,

@@ -56,10 +56,13 @@ internal sealed class IdleClock : IDisposable
         return _wheel.Add(owner, due);
     }
 
+    /// <summary>A snapshot of the open connections.</summary>
+    public IEnumerable<ClientConnection> Connections() => _wheel.Owners().OfType<ClientConnection>();
+
     /// <summary>Tells every connection that the node drains.</summary>
     public void RequestDrain()
     {
-        foreach (var connection in _wheel.Owners().OfType<ClientConnection>())
+        foreach (var connection in Connections())
         {
             connection.TellOfDrain();
         }
@@ -68,7 +71,7 @@ internal sealed class IdleClock : IDisposable
     /// <summary>Ends what is left when the drain's time is over.</summary>
     public void ExpireAll(ConnectionEndReason why)
     {
-        foreach (var connection in _wheel.Owners().OfType<ClientConnection>())
+        foreach (var connection in Connections())
         {
             connection.TellToEnd(why);
         }

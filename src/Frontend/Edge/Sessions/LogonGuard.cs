@@ -18,6 +18,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private LogonName? _name;
     private string _user = "";
     private string? _why;
+    private SaslIdentity? _identity;
     private bool _isKnown;
     private bool _isTrying;
     private int _failures;
@@ -78,6 +79,11 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
             _limits.Succeeded(name, session.Connection.Source);
         }
 
+        if (_identity is { } user)
+        {
+            session.Connection.Login = new(user);
+        }
+
         Forget();
     }
 
@@ -111,10 +117,18 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
             _why = await services.Logins.ExplainAsync(name).ConfigureAwait(false);
         }
 
+        _identity = answer switch
+        {
+            SaslAnswer.PasswordAccepted accepted => accepted.Identity,
+            SaslAnswer.Keys keys => keys.Identity,
+            SaslAnswer.Account account => account.Identity,
+            _ => _identity,
+        };
         return answer;
     }
 
-    private void Forget() => (_name, _user, _why, _isKnown, _isTrying) = (null, "", null, false, false);
+    private void Forget() =>
+        (_name, _user, _why, _identity, _isKnown, _isTrying) = (null, "", null, null, false, false);
 
     private void Trace(string reason) => services.Trace.Add(new TraceEvent(
         default, TraceKind.LoginFailed, Source: EdgeText.Of(session.Connection.Remote.Address), User: _user,
