@@ -26,7 +26,8 @@ internal static class FieldSyntax
         var month = NumberOf(text.Letters(), Months);
         var year = text.Number(2, 4);
         year += year switch { < 0 or >= 1000 => 0, < 50 => 2000, _ => 1900 };
-        if (month == 0 || year < 1900 || day < 1 || day > DateTime.DaysInMonth(year, month))
+        if (month == 0 || year is < 1900 or > 9998
+            || day < 1 || day > new DateOnly(year, month, 1).AddMonths(1).AddDays(-1).Day)
         {
             return false;
         }
