@@ -6,8 +6,8 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>
-/// Decides before each attempt whether a queued message may leave. Mail of a suspended or removed user, domain or tenant
-/// is deferred, not dropped: it leaves if the suspension or removal is undone before the message expires.
+/// Decides before each attempt whether a queued message may leave. Mail of a suspended or removed user, domain or
+/// tenant is deferred, not dropped: it leaves if the change is undone before the message expires.
 /// </summary>
 internal sealed class SenderStandings(AccountDirectory directory)
 {

@@ -27,7 +27,7 @@ internal static class UserEndpoints
                 (string address, Suspension wanted, Caller caller, UserOperations users, CancellationToken cancel) =>
                     users.SuspendAsync(caller, address, wanted.Suspended, cancel).NoContentAsync())
             .Describe("suspendUser", "Suspends or resumes a user", 404)
-            .WithDescription("A suspended user cannot log in. The mailbox keeps its mail.");
+            .WithDescription("A suspended user cannot log in, receive, forward or send. The mailbox keeps its mail.");
         api.MapDelete("/users/{address}",
                 (string address, bool? forGood, Caller caller, UserOperations users, CancellationToken cancel) =>
                     users.RemoveAsync(caller, address, forGood == true, cancel).NoContentAsync())

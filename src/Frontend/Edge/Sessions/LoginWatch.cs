@@ -25,7 +25,7 @@ internal sealed class LoginWatch : IDisposable
     /// <summary>With more changed domains than this, the pass checks all sessions.</summary>
     private const int DomainsMax = 1000;
 
-    /// <summary>The pause after a pass, in times its duration, so that a stream of changes cannot occupy the store.</summary>
+    /// <summary>A pass is followed by a pause this many times as long, to limit the load on the store.</summary>
     private const int PauseFactor = 4;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
@@ -42,7 +42,7 @@ internal sealed class LoginWatch : IDisposable
     private bool _isDisposed;
     private long _version;
 
-    /// <param name="directory">Has subscribed to the store before us, so its cache is cleared when we are called.</param>
+    /// <param name="directory">Subscribed to the store first, so its cache is cleared before our handler runs.</param>
     public LoginWatch(AccountDirectory directory, IDirectoryStore store, IdleClock connections, ILogger<LoginWatch> log)
     {
         (_directory, _store, _connections, _log) = (directory, store, connections, log);
@@ -50,16 +50,22 @@ internal sealed class LoginWatch : IDisposable
     }
 
     /// <summary>Called by a session before it takes input. Costs one comparison while nothing changes.</summary>
-    public ValueTask<bool> MayContinueAsync(ConnectionLogin? login)
-    {
-        var version = Volatile.Read(ref _version);
-        if (login is null || login.CheckedVersion == version)
-        {
-            return new(true);
-        }
+    public bool IsCheckDue(ConnectionLogin? login) =>
+        login is not null && login.CheckedVersion != Volatile.Read(ref _version);
 
-        login.CheckedVersion = version;
-        return CheckAsync(login.User);
+    /// <returns>False if the session must end. An outage of the store ends none: the pass repeats the check.</returns>
+    public async ValueTask<bool> CheckAsync(ConnectionLogin login)
+    {
+        login.CheckedVersion = Volatile.Read(ref _version);
+        try
+        {
+            return await IsActiveAsync(login.User).ConfigureAwait(false);
+        }
+        catch (StoreUnavailableException)
+        {
+            Schedule(DomainOf(login.User));
+            return true;
+        }
     }
 
     public void Dispose()
@@ -70,20 +76,6 @@ internal sealed class LoginWatch : IDisposable
 
     private static string DomainOf(SaslIdentity user) =>
         DomainName.Fold(user.Address[(user.Address.LastIndexOf('@') + 1)..]);
-
-    /// <summary>An outage of the store ends no session: the background pass repeats the check.</summary>
-    private async ValueTask<bool> CheckAsync(SaslIdentity user)
-    {
-        try
-        {
-            return await IsActiveAsync(user).ConfigureAwait(false);
-        }
-        catch (StoreUnavailableException)
-        {
-            Schedule(DomainOf(user));
-            return true;
-        }
-    }
 
     /// <summary>A user who was added again under the same address has another id.</summary>
     private async ValueTask<bool> IsActiveAsync(SaslIdentity user) =>

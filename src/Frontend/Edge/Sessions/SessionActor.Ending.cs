@@ -8,28 +8,25 @@ internal sealed partial class SessionActor
 {
     /// <summary>Checks the logged-in user before more input is taken.</summary>
     /// <returns>False: the input has to wait for the check, or the session is ending.</returns>
-    private bool MayTake(in ReadResult read)
+    private bool CheckLogin(in ReadResult read)
     {
-        var check = _services.LoginWatch.MayContinueAsync(_connection.Login);
-        if (check.IsCompletedSuccessfully)
+        var isAllowed = false;
+        Ask(_services.LoginWatch.CheckAsync(_connection.Login!), isActive =>
         {
-            if (check.Result)
-            {
-                return true;
-            }
-
-            check = new(false);
-        }
-
-        _connection.Input.AdvanceTo(read.Buffer.Start);
-        Ask(check, mayContinue =>
-        {
-            if (!mayContinue)
+            isAllowed = isActive;
+            if (!isActive)
             {
                 _connection.Expire(ConnectionEndReason.AccountDisabled);
             }
         });
-        return false;
+
+        // An answer from the cache has come by now.
+        if (!isAllowed)
+        {
+            _connection.Input.AdvanceTo(read.Buffer.Start);
+        }
+
+        return isAllowed;
     }
 
     /// <summary>The connection's time is over: stops waiting, so that the last line can be said.</summary>

@@ -226,7 +226,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
             _connection.Input.AdvanceTo(buffer.Start);
             SayLastLine(why);
         }
-        else if (!MayTake(read))
+        else if (_services.LoginWatch.IsCheckDue(_connection.Login) && !CheckLogin(read))
         {
             return;
         }
