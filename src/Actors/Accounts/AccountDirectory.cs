@@ -132,7 +132,7 @@ public sealed class AccountDirectory : IDisposable
     internal async ValueTask<bool> IsTenantSuspendedAsync(string domain, CancellationToken cancellationToken) =>
         await FindDomainAsync(DomainName.Fold(domain), cancellationToken) is { IsTenantSuspended: true };
 
-    /// <summary>Whether the address belongs to a suspended user or tenant. Unlike RCPT, the postmaster counts.</summary>
+    /// <summary>Whether the address belongs to a suspended user or tenant. The postmaster counts too.</summary>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     internal async ValueTask<bool> IsSuspendedAsync(SmtpPath address, CancellationToken cancellationToken) =>
         AddressName.TryFold(address.LocalPart, address.Domain ?? "", out var name)
