@@ -66,7 +66,9 @@ public sealed class DnsLookup(DnsOptions options, DnsMetrics metrics, TimeProvid
         CancellationToken cancellationToken)
     {
         name = name.TrimEnd('.').ToLowerInvariant();
-        if (!HostName.IsValid(name))
+
+        // No mail domain has a space, although other names from SPF macros can (RFC 7208 §7.1).
+        if (!HostName.CanBeQueried(name) || (type == QueryType.MX && name.Contains(' ', StringComparison.Ordinal)))
         {
             return new DnsAnswer<T>(DnsStatus.NoSuchName, [], false, options.LifetimeMin);
         }
@@ -87,7 +89,17 @@ public sealed class DnsLookup(DnsOptions options, DnsMetrics metrics, TimeProvid
     private async ValueTask<DnsAnswer<T>> AskAsync<T>(
         string name, QueryType type, Func<DnsResourceRecord, T> read, CancellationToken cancellationToken)
     {
-        var question = new DnsQuestion(name, type);
+        DnsQuestion question;
+        try
+        {
+            question = new DnsQuestion(name, type);
+        }
+        catch (ArgumentException)
+        {
+            // The library applies the rules of IDNA to a name with unusual characters.
+            return new DnsAnswer<T>(DnsStatus.NoSuchName, [], false, TimeSpan.Zero);
+        }
+
         var servers = Servers();
         for (var attempt = 0; attempt < options.Tries; attempt++)
         {

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.RegularExpressions;
 using DnsClient;
 using DnsClient.Protocol;
 
 namespace MailCluster.Remote.Dns;
 
 /// <summary>What an answer of a resolver says. Nothing in it is taken for granted.</summary>
-internal static class DnsResponses
+internal static partial class DnsResponses
 {
     /// <summary>Aliases followed. More is a fault or a trap: resolvers themselves give up at 8 to 16.</summary>
     private const int AliasesMax = 16;
@@ -68,10 +70,21 @@ internal static class DnsResponses
     /// A name inside a record as it was on the wire. The library keeps two forms, of which one has Unicode instead of
     /// A-labels: of such a name that is <see cref="DnsString.Original"/>, of an owner's <see cref="DnsString.Value"/>.
     /// </summary>
-    public static string TargetOf(DnsString name) => name.Value.TrimEnd('.').ToLowerInvariant();
+    public static string TargetOf(DnsString name) => Plain(name.Value);
 
     /// <summary>The name of a question or the owner of a record, as it was on the wire.</summary>
     private static string OwnerOf(DnsString name) => name.Original.TrimEnd('.').ToLowerInvariant();
+
+    /// <summary>The library escapes names inside records (RFC 1035 §5.1), but not the names of owners.</summary>
+    private static string Plain(string name) => Escape().Replace(name, static escape =>
+    {
+        var text = escape.ValueSpan[1..];
+        var character = text.Length == 1 ? text[0] : (char)int.Parse(text, CultureInfo.InvariantCulture);
+        return character is >= ' ' and <= '~' and not '.' ? character.ToString() : escape.Value;
+    }).TrimEnd('.').ToLowerInvariant();
+
+    [GeneratedRegex(@"\\(?:[0-9]{3}|.)")]
+    private static partial Regex Escape();
 
     /// <returns>False: the aliases make a loop, or are too many.</returns>
     private static bool TryFollow(

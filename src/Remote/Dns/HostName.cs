@@ -14,8 +14,18 @@ internal static class HostName
     private static readonly SearchValues<char> Allowed =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789-_");
 
+    /// <summary>A label can hold any byte (RFC 2181 §11). SPF and DKIM use the printable ones.</summary>
+    private static readonly SearchValues<char> Printable =
+        SearchValues.Create([.. Enumerable.Range(' ', '~' - ' ' + 1).Select(static code => (char)code)]);
+
     /// <param name="name">In lower case, with A-labels, without the dot of the root.</param>
-    public static bool IsValid(ReadOnlySpan<char> name)
+    public static bool IsValid(ReadOnlySpan<char> name) => HasLabelsOf(name, Allowed);
+
+    /// <summary>Whether DNS can be asked for the name, which need not be a host name.</summary>
+    /// <inheritdoc cref="IsValid"/>
+    public static bool CanBeQueried(ReadOnlySpan<char> name) => HasLabelsOf(name, Printable);
+
+    private static bool HasLabelsOf(ReadOnlySpan<char> name, SearchValues<char> characters)
     {
         if (name.Length is 0 or > LengthMax)
         {
@@ -25,7 +35,7 @@ internal static class HostName
         foreach (var range in name.Split('.'))
         {
             var label = name[range];
-            if (label.Length is 0 or > LabelLengthMax || label.ContainsAnyExcept(Allowed))
+            if (label.Length is 0 or > LabelLengthMax || label.ContainsAnyExcept(characters))
             {
                 return false;
             }

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.RegularExpressions;
 using MimeKit.Cryptography;
 
 namespace MailCluster.Remote.Origin;
@@ -15,7 +16,7 @@ internal sealed record ArcSet(string Sealer, AuthenticationResults? Results);
 internal sealed record ArcVerdict(OriginResult Code, string Reason, ImmutableArray<ArcSet> Sets);
 
 /// <summary>Authenticated Received Chain: the validator of RFC 8617 §5.2.</summary>
-internal static class ArcCheck
+internal static partial class ArcCheck
 {
     /// <summary>RFC 8617 §4.2.1.</summary>
     private const int SetsMax = 50;
@@ -23,6 +24,9 @@ internal static class ArcCheck
     private const string ResultsName = "arc-authentication-results";
     private const string SignatureName = "arc-message-signature";
     private const string SealName = "arc-seal";
+
+    /// <summary>White space and comments (RFC 5322 §3.2.2), without nesting.</summary>
+    private const string Cfws = @"(?>\s|\((?>[^()\\]|\\.)*\))*";
 
     public static async ValueTask<ArcVerdict> CheckAsync(
         MessageHead head, IOctets message, DkimKeys keys, CancellationToken cancellationToken)
@@ -42,10 +46,11 @@ internal static class ArcCheck
             return Fail("the sets are not 1 to n");
         }
 
-        var sealTags = seals.Select(x => TagList.Parse(x.Value)!).ToArray();
+        var sealTags = seals.Select(x => TagsOf(x)!).ToArray();
         for (var i = 0; i < count; i++)
         {
-            if (sealTags[i].GetValueOrDefault("cv") != (i == 0 ? "none" : "pass") || sealTags[i].ContainsKey("h"))
+            var status = sealTags[i].GetValueOrDefault("cv")?.ToLowerInvariant();
+            if (status != (i == 0 ? "none" : "pass") || sealTags[i].ContainsKey("h"))
             {
                 return Fail($"seal {i + 1} does not say that the chain held");
             }
@@ -57,10 +62,15 @@ internal static class ArcCheck
         }
 
         var key = await keys.FindAsync(tags.Domain, tags.Selector).ConfigureAwait(false);
-        BodyScope[] scopes = key.Code == OriginResult.Pass ? [DkimCheck.ScopeOf(tags)] : [];
+
+        // Without c= the RFC means "simple", but sealers that follow its drafts mean "relaxed".
+        SignatureTags[] readings = TagsOf(signatures[^1])!.ContainsKey("c") ? [tags]
+            : [tags, tags with { IsHeaderRelaxed = true, IsBodyRelaxed = true }];
+        var scopes = key.Code == OriginResult.Pass ? readings.Select(DkimCheck.ScopeOf) : [];
         var hashes = await BodyHashes.ComputeAsync(message, head.BodyAt, scopes, cancellationToken)
             .ConfigureAwait(false);
-        var signed = DkimCheck.Verify(head, signatures[^1], tags, key, hashes);
+        var signed = readings.Select(x => DkimCheck.Verify(head, signatures[^1], x, key, hashes))
+            .MinBy(x => x.Code != OriginResult.Pass)!;
         return signed.Code != OriginResult.Pass ? Fail("latest signature: " + signed.Reason)
             : await VerifySealsAsync(results, signatures, seals, sealTags, keys).ConfigureAwait(false);
     }
@@ -79,7 +89,7 @@ internal static class ArcCheck
             var domain = QueryName.From(tags[i].GetValueOrDefault("d", ""));
             var selector = QueryName.From(tags[i].GetValueOrDefault("s", ""));
             var signature = TagList.Base64(tags[i].GetValueOrDefault("b"));
-            if (domain is null || selector is null || signature is null)
+            if (domain is null || selector is null || signature is null || !SignatureTags.Number(tags[i], "t", out _))
             {
                 return Fail($"seal {i + 1} lacks a tag");
             }
@@ -88,8 +98,8 @@ internal static class ArcCheck
             seal.AppendData(sealedOctets.WrittenSpan);
             seal.AppendData(SignedHeader.Relaxed(SignedHeader.WithoutSignature(seals[i])).AsSpan()[..^2]);
             var key = await keys.FindAsync(domain, selector).ConfigureAwait(false);
-            if (key.Code != OriginResult.Pass
-                || !key.Verifies(tags[i].GetValueOrDefault("a", ""), seal.GetHashAndReset(), signature))
+            var algorithm = tags[i].GetValueOrDefault("a", "").ToLowerInvariant();
+            if (key.Code != OriginResult.Pass || !key.Verifies(algorithm, seal.GetHashAndReset(), signature))
             {
                 return Fail($"seal {i + 1}: {(key.Reason.Length > 0 ? key.Reason : "signature does not fit")}");
             }
@@ -112,15 +122,24 @@ internal static class ArcCheck
     /// <summary>0: none. It comes first in ARC-Authentication-Results: and anywhere in the others (§4.1).</summary>
     private static int InstanceOf(HeaderField field)
     {
-        var text = field.Value;
-        var tags = TagList.Parse(field.Name == ResultsName ? text[..Math.Max(0, text.IndexOf(';'))] : text);
-        return int.TryParse(
-            tags?.GetValueOrDefault("i"), NumberStyles.None, CultureInfo.InvariantCulture, out var instance)
-            ? instance : 0;
+        var text = field.Name == ResultsName ? Instance().Match(field.Text).Groups[1].Value
+            : TagsOf(field)?.GetValueOrDefault("i");
+        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var instance) ? instance : 0;
     }
 
+    /// <summary>The tags of a signature or seal, without comments around its instance; null if malformed.</summary>
+    private static Dictionary<string, string>? TagsOf(HeaderField field) =>
+        TagList.Parse(WithPlainInstance(field.Text)) is { } tags && tags.Keys.All(TagList.IsTagName) ? tags : null;
+
+    public static string WithPlainInstance(string value) => Instance().Replace(value, "i=$1;");
+
+    /// <summary>§3.9, §4.1: [CFWS] "i" [CFWS] "=" [CFWS] position [CFWS] ";" at the start of a field.</summary>
+    [GeneratedRegex($@"\A{Cfws}i{Cfws}={Cfws}([0-9]{{1,2}}){Cfws};")]
+    private static partial Regex Instance();
+
     private static AuthenticationResults? ReadResults(HeaderField field) =>
-        AuthenticationResults.TryParse(Encoding.Latin1.GetBytes(field.Value), out var results) ? results : null;
+        AuthenticationResults.TryParse(Encoding.UTF8.GetBytes(WithPlainInstance(field.Text)), out var results)
+            ? results : null;
 
     private static ArcVerdict Fail(string reason) => new(OriginResult.Fail, reason, []);
 }

@@ -95,8 +95,8 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : I
             return new(OriginResult.PermError, "no key record");
         }
 
-        string[] flags = [.. tags.GetValueOrDefault("t", "").Split(':').Select(x => x.Trim())];
-        var type = tags.GetValueOrDefault("k", "rsa");
+        var flags = TagList.Keywords(tags.GetValueOrDefault("t", ""));
+        var type = tags.GetValueOrDefault("k", "rsa").ToLowerInvariant();
         var octets = TagList.Base64(tags.GetValueOrDefault("p"));
         var key = new DkimKey(OriginResult.Pass, "", null, octets, flags.Contains("s"), flags.Contains("y"));
         return !Allows(tags, "h", "sha256") || !Allows(tags, "s", "email")
@@ -110,7 +110,7 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : I
     }
 
     private static bool Allows(Dictionary<string, string> tags, string name, string value) =>
-        !tags.TryGetValue(name, out var values) || values.Split(':').Any(x => x.Trim() == value || x.Trim() == "*");
+        !tags.TryGetValue(name, out var values) || TagList.Keywords(values).Any(x => x == value || x == "*");
 
     private static DkimKey ReadRsa(DkimKey key, byte[] octets)
     {

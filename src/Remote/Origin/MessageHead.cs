@@ -9,8 +9,11 @@ namespace MailCluster.Remote.Origin;
 /// <param name="ValueAt">Behind the colon.</param>
 internal sealed record HeaderField(string Name, ReadOnlyMemory<byte> Octets, int ValueAt)
 {
-    /// <summary>Octet by octet, with its folding: what signatures say is US-ASCII.</summary>
+    /// <summary>Octet by octet, with its folding.</summary>
     public string Value => Encoding.Latin1.GetString(Octets.Span[ValueAt..]);
+
+    /// <summary>The value as UTF-8: the tags of a signature can contain U-labels (RFC 8617 §4.1.4).</summary>
+    public string Text => Encoding.UTF8.GetString(Octets.Span[ValueAt..]);
 
     public bool IsBlank => Octets.Span[ValueAt..].Trim(" \t\r\n"u8).IsEmpty;
 }

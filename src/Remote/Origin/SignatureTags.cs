@@ -18,21 +18,20 @@ internal sealed record SignatureTags(
     /// <param name="problem">For people.</param>
     public static SignatureTags? Parse(HeaderField field, bool isArc, out string problem)
     {
-        var tags = TagList.Parse(field.Value);
+        var tags = TagList.Parse(isArc ? ArcCheck.WithPlainInstance(field.Text) : field.Text);
         problem = tags is null ? "not a list of tags" : "";
         if (tags is null)
         {
             return null;
         }
 
-        var methods = TagList.WithoutWhite(tags.GetValueOrDefault("c", "simple/simple")).Split('/');
+        var methods = TagList.WithoutWhite(tags.GetValueOrDefault("c", "simple")).ToLowerInvariant().Split('/');
         var signature = TagList.Base64(tags.GetValueOrDefault("b"));
         var bodyHash = TagList.Base64(tags.GetValueOrDefault("bh"));
         var domain = QueryName.From(tags.GetValueOrDefault("d", ""));
         var selector = QueryName.From(tags.GetValueOrDefault("s", ""));
-        string[] signed =
-            [.. TagList.WithoutWhite(tags.GetValueOrDefault("h", "")).ToLowerInvariant().Split(':')];
-        var identity = isArc ? "" : tags.GetValueOrDefault("i", "");
+        var signed = TagList.Keywords(tags.GetValueOrDefault("h", ""));
+        var identity = isArc ? "" : TagList.Unquoted(tags.GetValueOrDefault("i", ""));
         var isNumbered = Number(tags, "l", out var length) & Number(tags, "x", out var expires)
             & Number(tags, "t", out var made);
         problem = !isArc && tags.GetValueOrDefault("v") != "1" ? "no v=1"
@@ -40,9 +39,10 @@ internal sealed record SignatureTags(
                 ? "a tag is missing or malformed"
             : methods.Length > 2 || methods.Any(x => x is not ("simple" or "relaxed")) ? "unknown canonicalization"
             : !signed.Contains("from") ? "From is not signed"
+            : isArc && signed.Contains("arc-seal") ? "ARC-Seal is signed"
             : !isNumbered || expires < made ? "a number is malformed"
             : identity.Length > 0 && !IsWithin(identity, domain) ? "i= is not within d="
-            : tags.TryGetValue("q", out var query) && !query.Split(':').Any(x => x.Trim() == "dns/txt")
+            : tags.TryGetValue("q", out var query) && !TagList.Keywords(query).Contains("dns/txt")
                 ? "unknown query method"
             : "";
         return problem.Length > 0 ? null : new(
@@ -54,8 +54,8 @@ internal sealed record SignatureTags(
         identity.LastIndexOf('@') is >= 0 and var at && QueryName.From(identity[(at + 1)..]) is { } name
         && QueryName.IsAtOrBelow(name, domain);
 
-    /// <summary>At most 76 digits by the RFC; what does not fit into 63 bits is malformed here.</summary>
-    private static bool Number(Dictionary<string, string> tags, string name, out long? number)
+    /// <summary>A number can have 76 digits (RFC 6376 §3.5). One that exceeds 63 bits counts as infinite.</summary>
+    public static bool Number(Dictionary<string, string> tags, string name, out long? number)
     {
         number = null;
         if (!tags.TryGetValue(name, out var text))
@@ -63,8 +63,8 @@ internal sealed record SignatureTags(
             return true;
         }
 
-        var isNumber = long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var value);
-        number = value;
-        return isNumber;
+        number = long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
+            ? value : long.MaxValue;
+        return text.Length is > 0 and <= 76 && text.All(char.IsAsciiDigit);
     }
 }

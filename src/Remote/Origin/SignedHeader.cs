@@ -10,7 +10,10 @@ internal static class SignedHeader
     public static byte[] Hash(MessageHead head, HeaderField signature, SignatureTags tags)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var left = head.Fields.GroupBy(x => x.Name).ToDictionary(x => x.Key, x => new Stack<HeaderField>(x));
+
+        // §3.5: a name in h= never stands for the signature that is being verified.
+        var left = head.Fields.Where(x => !ReferenceEquals(x, signature))
+            .GroupBy(x => x.Name).ToDictionary(x => x.Key, x => new Stack<HeaderField>(x));
         foreach (var name in tags.SignedFields)
         {
             if (left.TryGetValue(name, out var fields) && fields.TryPop(out var field))

@@ -44,9 +44,11 @@ internal sealed class SpfEvaluation(
     private SpfOutcome? Excess => _lookups > LookupsMax ? TooManyLookups
         : _voidLookups > VoidLookupsMax ? TooManyVoidLookups : null;
 
-    public async ValueTask<SpfOutcome> CheckHostAsync(string domain)
+    public ValueTask<SpfOutcome> CheckHostAsync(string domain) => CheckNameAsync(QueryName.From(domain));
+
+    private async ValueTask<SpfOutcome> CheckNameAsync(string? name)
     {
-        if (QueryName.From(domain) is not { } name || !name.Contains('.'))
+        if (name is null || !name.Contains('.'))
         {
             return new(OriginResult.None, "no domain name");
         }
@@ -166,7 +168,7 @@ internal sealed class SpfEvaluation(
     /// <summary>§5.2: only a pass of the other record matches.</summary>
     private async ValueTask<SpfOutcome> IncludeAsync(string target)
     {
-        var included = await CheckHostAsync(target).ConfigureAwait(false);
+        var included = await CheckNameAsync(target).ConfigureAwait(false);
         return included.Code switch
         {
             OriginResult.Pass => Match,
@@ -186,7 +188,7 @@ internal sealed class SpfEvaluation(
             return excess;
         }
 
-        var outcome = target is null ? NoMatch : await CheckHostAsync(target).ConfigureAwait(false);
+        var outcome = target is null ? NoMatch : await CheckNameAsync(target).ConfigureAwait(false);
         return outcome.Code == OriginResult.None
             ? new(OriginResult.PermError, "no record at " + (target ?? redirect)) : outcome;
     }
@@ -288,7 +290,7 @@ internal sealed class SpfEvaluation(
     {
         var values = await ValuesAsync(domainSpec, domain).ConfigureAwait(false);
         return SpfMacros.Expand(domainSpec, values, false) is { } name
-            ? QueryName.From(SpfMacros.Shorten(name)) : null;
+            ? QueryName.FromSpfTerm(SpfMacros.Shorten(name)) : null;
     }
 
     /// <summary>

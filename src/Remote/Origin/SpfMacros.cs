@@ -39,11 +39,12 @@ internal static class SpfMacros
     private static readonly SearchValues<char> Unreserved = SearchValues.Create(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~");
 
-    public static bool IsMacroString(ReadOnlySpan<char> text)
+    /// <param name="allowsAnyLetter">True for text that is never expanded, such as an unknown modifier (§6).</param>
+    public static bool IsMacroString(ReadOnlySpan<char> text, bool allowsAnyLetter = false)
     {
         while (!text.IsEmpty)
         {
-            if (text[0] is <= ' ' or > '~' || (text[0] == '%' && !Read(text, false, out _, out _)))
+            if (text[0] is <= ' ' or > '~' || (text[0] == '%' && !Read(text, allowsAnyLetter, out _, out _)))
             {
                 return false;
             }

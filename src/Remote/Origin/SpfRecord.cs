@@ -50,7 +50,7 @@ internal sealed record SpfRecord(ImmutableArray<SpfDirective> Directives, string
                 var value = term[(equals + 1)..];
                 var isKnown = IsName(term.AsSpan(0, equals), "redirect") ? Once(ref redirect, value)
                     : IsName(term.AsSpan(0, equals), "exp") ? Once(ref explanation, value)
-                    : SpfMacros.IsMacroString(value);
+                    : SpfMacros.IsMacroString(value, allowsAnyLetter: true);
                 if (!isKnown)
                 {
                     return null;

@@ -48,6 +48,25 @@ internal static class TagList
     public static string WithoutWhite(string value) =>
         value.AsSpan().ContainsAny(White) ? string.Concat(value.Split(White)) : value;
 
+    /// <summary>The items of a colon-separated value, in lower case: ABNF ignores case (RFC 5234 §2.3).</summary>
+    public static string[] Keywords(string value) => WithoutWhite(value).ToLowerInvariant().Split(':');
+
+    /// <summary>tag-name = ALPHA *( ALPHA / DIGIT / "_" )</summary>
+    public static bool IsTagName(string name) =>
+        char.IsAsciiLetter(name[0]) && name.All(static c => char.IsAsciiLetterOrDigit(c) || c == '_');
+
+    /// <summary>
+    /// Decodes dkim-quoted-printable (RFC 6376 §2.11). A value with an unencoded "=" stays as it is.
+    /// </summary>
+    public static string Unquoted(string value)
+    {
+        var text = WithoutWhite(value);
+        var isEncoded = text.Split('=').Skip(1).All(static rest =>
+            rest is [var high, var low, ..] && char.IsAsciiHexDigit(high) && char.IsAsciiHexDigit(low));
+        return isEncoded
+            ? Uri.UnescapeDataString(text.Replace("%", "%25", StringComparison.Ordinal).Replace('=', '%')) : text;
+    }
+
     /// <returns>Null: no base64.</returns>
     public static byte[]? Base64(string? value)
     {
@@ -56,7 +75,9 @@ internal static class TagList
             return null;
         }
 
-        var text = WithoutWhite(value);
+        // The padding is optional (RFC 6376 §2.10).
+        var text = WithoutWhite(value).TrimEnd('=');
+        text = text.PadRight((text.Length + 3) / 4 * 4, '=');
         var octets = new byte[text.Length];
         return Convert.TryFromBase64String(text, octets, out var length) && length > 0 ? octets[..length] : null;
     }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using MailCluster.Remote.Dns;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Remote.Routing;
 
@@ -23,6 +24,12 @@ internal sealed record HostAddresses(
         if (isNamedByOperator && IPAddress.TryParse(name, out var literal))
         {
             return new HostAddresses(DnsStatus.Found, [literal], null, false, false);
+        }
+
+        name = DomainName.ToAscii(name);
+        if (!HostName.IsValid(name))
+        {
+            return new HostAddresses(DnsStatus.NoSuchName, [], null, false, false);
         }
 
         var (v6, v4) = (AskAsync(AddressFamily.InterNetworkV6), AskAsync(AddressFamily.InterNetwork));

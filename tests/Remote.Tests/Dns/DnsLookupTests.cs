@@ -370,6 +370,24 @@ public sealed class DnsLookupTests : IAsyncDisposable
         Assert.Equal(expected, DnsLookup.SystemServers());
     }
 
+    [Theory]
+    [InlineData("ann+news._spf.test")]
+    [InlineData("bounce-bob=example.test._spf.test")]
+    [InlineData("ann@xn--bcher-kva.test._spf.test")]
+    [InlineData("-a:b/c%20-.test")]
+    [InlineData("two words;\"(quoted)\"$\\032.test")]
+    public async Task A_name_may_contain_any_printable_character(string name)
+    {
+        _dns.Add(name, "192.0.2.1");
+        _dns.AddAlias("alias.test", name);
+
+        foreach (var asked in (string[])[name, "alias.test"])
+        {
+            var answer = await Lookup().AddressesAsync(asked, AddressFamily.InterNetwork, Stop);
+            Assert.Equal("192.0.2.1", Assert.Single(answer.Records).ToString());
+        }
+    }
+
     private DnsLookup Lookup(DnsOptions? options = null)
     {
         options ??= new DnsOptions { Timeout = Patient };
