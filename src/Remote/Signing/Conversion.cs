@@ -23,9 +23,6 @@ internal sealed class Conversion
     /// <summary>It is held in memory while it is converted and sent.</summary>
     private const int OctetsMax = 32 * 1024 * 1024;
 
-    /// <summary>RFC 5322 §2.1.1.</summary>
-    private const int LineOctetsMax = 998;
-
     private readonly Lacks _lacks;
     private readonly bool _takesEightBit;
     private readonly bool _isDeclared;
@@ -162,7 +159,8 @@ internal sealed class Conversion
         }
 
         var best = part.GetBestEncoding(
-            _takesEightBit ? EncodingConstraint.EightBit : EncodingConstraint.SevenBit, LineOctetsMax);
+            _takesEightBit ? EncodingConstraint.EightBit : EncodingConstraint.SevenBit,
+            LineNormalizer.LineOctetsMax);
         if (isBinary && part is not TextPart && best is ContentEncoding.SevenBit or ContentEncoding.EightBit)
         {
             // Its line ends would change on the way.

@@ -10,7 +10,7 @@ namespace MailCluster.Remote.Signing;
 
 /// <summary>
 /// Stored messages as they leave. A host that takes what the message has gets the stored octets, with signatures before
-/// them; for others it is converted and signed anew.
+/// them; for others it is converted and signed anew. Long lines and bare line ends are repaired before signing.
 /// </summary>
 /// <remarks>
 /// 8-bit text that nobody declared or labelled goes to a host without 8BITMIME as it is. RFC 6152 §3 speaks of what is
@@ -32,7 +32,7 @@ public sealed class OutgoingMail : IOutgoingMail
 
     private readonly IBodyStore _bodies;
     private readonly MessageSigner _signer;
-    private readonly BriefCache<Form, SignedMessage> _signed;
+    private readonly BriefCache<Form, Prepared> _signed;
 
     public OutgoingMail(
         IBodyStore bodies, ISigningKeyStore keys, IDirectoryStore directory, TimeProvider time, ILoggerFactory logs)
@@ -40,7 +40,7 @@ public sealed class OutgoingMail : IOutgoingMail
         _bodies = bodies;
         _signer = new MessageSigner(
             new SigningDomains(keys, directory, time, logs.CreateLogger<OutgoingMail>()), time);
-        _signed = new BriefCache<Form, SignedMessage>(SignedMax, SignedLifetime, time);
+        _signed = new BriefCache<Form, Prepared>(SignedMax, SignedLifetime, time);
     }
 
     public async ValueTask<OutgoingText> PrepareAsync(
@@ -55,11 +55,11 @@ public sealed class OutgoingMail : IOutgoingMail
         var isBinary = transfer.Kind == SmtpBodyKind.BinaryMime || (transfer.Traits & MessageTraits.Binary) != 0;
         var source = new MessageSource(
             transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null, transfer.SubmittedBy);
-        var form = new Form(transfer.Body, transfer.Octets, source, ReadsBody: !abilities.TakesEightBit);
-        var stored = new StoredOctets(_bodies, transfer.Body, transfer.Octets);
-        var signed = await _signed.GetAsync(
-            form, _ => _signer.SignAsync(stored, source, form.ReadsBody, CancellationToken.None), cancellationToken)
+        var form = new Form(transfer.Body, transfer.Octets, source, !abilities.TakesEightBit, isBinary);
+        IOctets stored = new StoredOctets(_bodies, transfer.Body, transfer.Octets);
+        var (normalization, signed) = await _signed.GetAsync(form, _ => SignAsync(stored, form), cancellationToken)
             .ConfigureAwait(false);
+        stored = NormalizedOctets.Apply(stored, normalization);
         if (transfer.ForwardedBy is { } alias && signed.DeliveredTo.Contains(DomainName.FoldAddress(alias)))
         {
             return ForwardLoop.Found;
@@ -83,14 +83,20 @@ public sealed class OutgoingMail : IOutgoingMail
             return isDeclared ? why : Ready(stored, signed);
         }
 
-        if (converted.Octets is { } octets)
+        var octets = converted.Octets ?? stored;
+        if (lacks.Binary || (!isBinary && converted.Octets is not null))
+        {
+            octets = await NormalizedOctets.OfAsync(octets, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (octets != stored)
         {
             signed = await _signer.SignAsync(octets, source, readsBody: true, cancellationToken).ConfigureAwait(false);
         }
 
         // Such as text before the first part, which has no encoding.
         return isDeclared && signed.HasNonAsciiBody && !abilities.TakesEightBit
-            ? Conversion.NotSupported : Ready(converted.Octets ?? stored, signed);
+            ? Conversion.NotSupported : Ready(octets, signed);
 
         OutgoingText.Ready Ready(IOctets message, SignedMessage reading)
         {
@@ -118,6 +124,16 @@ public sealed class OutgoingMail : IOutgoingMail
             IsTlsOptional: at >= 0 && System.Text.Ascii.EqualsIgnoreCase(header.ValueOf(at).Trim(" \t\r\n"u8), "No"u8));
     }
 
+    /// <summary>A binary message has no lines (RFC 3030 §3), so it is normalized only after a conversion.</summary>
+    private async Task<Prepared> SignAsync(IOctets stored, Form form)
+    {
+        var normalization = form.IsBinary ? null
+            : await NormalizedOctets.PlanAsync(stored, CancellationToken.None).ConfigureAwait(false);
+        return new(normalization, await _signer.SignAsync(
+            NormalizedOctets.Apply(stored, normalization), form.Source, form.ReadsBody, CancellationToken.None)
+            .ConfigureAwait(false));
+    }
+
     /// <summary>
     /// Of the reverse-path and recipients, before the @: a domain has another form (RFC 5890), a name has none.
     /// </summary>
@@ -130,7 +146,9 @@ public sealed class OutgoingMail : IOutgoingMail
     }
 
     /// <summary>Messages of one form leave with the same octets.</summary>
-    private readonly record struct Form(BodyId Body, long Octets, MessageSource Source, bool ReadsBody);
+    private readonly record struct Form(BodyId Body, long Octets, MessageSource Source, bool ReadsBody, bool IsBinary);
+
+    private sealed record Prepared(Normalization? Normalization, SignedMessage Signed);
 }
 
 /// <summary>What a message has and its host does not take.</summary>

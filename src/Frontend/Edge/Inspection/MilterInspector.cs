@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Milter;
+using MailCluster.Remote.Signing;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Smtp.Grammar;
 using MailCluster.Shared.Wire;
@@ -42,6 +43,7 @@ internal sealed class MilterInspector(
             return options.WhenTooBig == TooBigForMilter.Refuse ? TooBig : InspectionVerdict.Pass.Unchanged;
         }
 
+        message = await AsSentAsync(message, cancellationToken).ConfigureAwait(false);
         var shown = Shown(message) with { ClientName = await message.FindClientNameAsync().ConfigureAwait(false) };
         var since = time.GetTimestamp();
         var verdict = await client.AskAsync(shown, cancellationToken).ConfigureAwait(false);
@@ -67,6 +69,21 @@ internal sealed class MilterInspector(
                 _ => Deferred,
             },
         };
+    }
+
+    /// <summary>
+    /// Long lines and bare line ends are repaired when a message is sent to a remote server. The filter is shown those
+    /// bytes, so that its verdict and its signature hold for what the server receives.
+    /// </summary>
+    private static async ValueTask<ArrivedMessage> AsSentAsync(
+        ArrivedMessage message, CancellationToken cancellationToken)
+    {
+        var isRepaired = message.Envelope.Body != SmtpBodyKind.BinaryMime
+            && message.Envelope.Recipients.Any(static recipient => !recipient.Elsewhere.IsEmpty);
+        var octets = isRepaired
+            ? await NormalizedOctets.OfAsync(message.Octets, cancellationToken).ConfigureAwait(false) : message.Octets;
+        message.NewBody.Shown = octets == message.Octets ? null : octets;
+        return message with { Octets = octets };
     }
 
     private MilterMessage Shown(ArrivedMessage message) => new(

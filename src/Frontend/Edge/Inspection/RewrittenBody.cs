@@ -1,6 +1,7 @@
 using System.Buffers;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Sessions;
+using MailCluster.Remote;
 using MailCluster.Remote.Milter;
 using MailCluster.Shared.Smtp;
 
@@ -15,11 +16,17 @@ internal sealed class RewrittenBody(BodySpool spool, long octetsMax) : INewBody
     /// <summary>The old body is gone, and the new one has not ended.</summary>
     public bool IsBegun { get; private set; }
 
+    /// <summary>
+    /// The message as the current filter sees it; null: as it is stored. The filter's body belongs to that header,
+    /// which can name another transfer encoding.
+    /// </summary>
+    public IOctets? Shown { get; set; }
+
     /// <exception cref="StoreUnavailableException">It cannot be kept.</exception>
     public async ValueTask<bool> AddAsync(
         long headerOctets, ReadOnlyMemory<byte> piece, CancellationToken cancellationToken)
     {
-        if (!IsBegun && !spool.BeginBody(headerOctets))
+        if (!IsBegun && !await TryBeginAsync(headerOctets, cancellationToken).ConfigureAwait(false))
         {
             return false;
         }
@@ -44,6 +51,24 @@ internal sealed class RewrittenBody(BodySpool spool, long octetsMax) : INewBody
             await StoreAsync(isWhole: true).ConfigureAwait(false);
             IsBegun = false;
         }
+    }
+
+    /// <returns>False: the header does not fit into the head, and nothing was changed.</returns>
+    private async ValueTask<bool> TryBeginAsync(long headerOctets, CancellationToken cancellationToken)
+    {
+        if (Shown is null)
+        {
+            return spool.BeginBody(headerOctets);
+        }
+
+        if (spool.TraceOctets + headerOctets > BodyLayout.HeadOctetsMax)
+        {
+            return false;
+        }
+
+        var header = new byte[headerOctets];
+        await Shown.ReadAsync(0, header, cancellationToken).ConfigureAwait(false);
+        return spool.BeginBody(headerOctets, header);
     }
 
     private async ValueTask StoreAsync(bool isWhole)

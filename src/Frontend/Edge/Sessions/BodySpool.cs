@@ -180,19 +180,20 @@ internal sealed class BodySpool : IIncoming, IDisposable
     /// <summary>
     /// The body of a message that has been received whole is dropped, and what comes next takes its place, as it is.
     /// </summary>
+    /// <param name="newHeader">Replaces the header too; null: the header stays.</param>
     /// <returns>False: its header is longer than the head, and nothing was changed.</returns>
-    public bool BeginBody(long headerOctets)
+    public bool BeginBody(long headerOctets, byte[]? newHeader = null)
     {
-        if (TraceOctets + headerOctets > _headLength)
+        if (newHeader is null && TraceOctets + headerOctets > _headLength)
         {
             return false;
         }
 
         Discard();
         (_chunks, _octets, _isDotStuffed) = (0, _headLength - TraceOctets, false);
-        var header = Head.Span[..(TraceOctets + (int)headerOctets)];
+        byte[] header = [.. Head.Span[..TraceOctets], .. newHeader ?? Head.Span.Slice(TraceOctets, (int)headerOctets)];
         var isEnded = header is [.., (byte)'\n', (byte)'\n'] or [.., (byte)'\n', (byte)'\r', (byte)'\n'];
-        PutBehind(TraceOctets, [.. header[TraceOctets..], .. isEnded ? [] : "\r\n"u8]);
+        PutBehind(TraceOctets, [.. header.AsSpan(TraceOctets), .. isEnded ? [] : "\r\n"u8]);
         ExpectChunk(long.MaxValue, isLast: true);
         return true;
     }

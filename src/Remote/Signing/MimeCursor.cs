@@ -1,0 +1,132 @@
+using System.Buffers;
+using System.Text;
+using MimeKit;
+
+namespace MailCluster.Remote.Signing;
+
+/// <summary>What a line of a message belongs to.</summary>
+internal enum MimeRegion
+{
+    /// <summary>The header of the message, of a part or of an attached message.</summary>
+    Header,
+
+    /// <summary>Content without a transfer encoding, which can be given one.</summary>
+    Unencoded,
+    QuotedPrintable,
+    Base64,
+
+    /// <summary>A preamble, an epilogue, or content that must not be encoded (RFC 2045 §6.4).</summary>
+    Other,
+}
+
+/// <summary>Follows the MIME structure of a message line by line, in bounded memory (RFC 2046 §5).</summary>
+internal sealed class MimeCursor
+{
+    /// <summary>A multipart that is nested deeper is treated as opaque text.</summary>
+    private const int DepthMax = 100;
+
+    /// <summary>The rest of a longer Content-Type or Content-Transfer-Encoding field is ignored.</summary>
+    private const int ValueOctetsMax = 8192;
+
+    private readonly List<(byte[] Delimiter, bool IsDigest)> _multiparts = [];
+    private readonly ArrayBufferWriter<byte> _type = new();
+    private readonly ArrayBufferWriter<byte> _encoding = new();
+    private ArrayBufferWriter<byte>? _value;
+    private bool _isInDigest;
+    private bool _hasField;
+
+    public MimeRegion Region { get; private set; }
+
+    /// <summary>Numbers the message, its parts and attached messages in the order in which they begin.</summary>
+    public int Entity { get; private set; }
+
+    /// <summary>The current header is that of a message and has no MIME-Version so far.</summary>
+    public bool LacksVersion { get; private set; } = true;
+
+    /// <summary>The current header line belongs to a Content-Transfer-Encoding field.</summary>
+    public bool IsInEncodingField { get; private set; }
+
+    /// <summary>Moves on to the next part if the line is a boundary.</summary>
+    public bool TryBoundary(ReadOnlySpan<byte> line)
+    {
+        for (var depth = line.StartsWith("--"u8) ? _multiparts.Count - 1 : -1; depth >= 0; depth--)
+        {
+            var (delimiter, isDigest) = _multiparts[depth];
+            if (line.StartsWith(delimiter)
+                && line[delimiter.Length..].TrimEnd(" \t"u8) is ([] or [(byte)'-', (byte)'-']) and var rest)
+            {
+                var open = rest.IsEmpty ? depth + 1 : depth;
+                _multiparts.RemoveRange(open, _multiparts.Count - open);
+                BeginEntity(isMessage: false, isDigest);
+                Region = rest.IsEmpty ? MimeRegion.Header : MimeRegion.Other;
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Reads the start of a line in a header.</summary>
+    /// <returns>False if the line neither begins nor continues a field, which ends the header.</returns>
+    public bool TryField(ReadOnlySpan<byte> line)
+    {
+        if (line is [(byte)' ' or (byte)'\t', ..] && _hasField)
+        {
+            AddToField(line);
+            return true;
+        }
+
+        var name = MessageHeader.NameOf(line);
+        if (name.IsEmpty)
+        {
+            return false;
+        }
+
+        _hasField = true;
+        LacksVersion &= !Ascii.EqualsIgnoreCase(name, "MIME-Version"u8);
+        IsInEncodingField = Ascii.EqualsIgnoreCase(name, "Content-Transfer-Encoding"u8);
+        _value = IsInEncodingField ? _encoding : Ascii.EqualsIgnoreCase(name, "Content-Type"u8) ? _type : null;
+        _value = _value?.WrittenCount == 0 ? _value : null;
+        AddToField(line[(line.IndexOf((byte)':') + 1)..]);
+        return true;
+    }
+
+    /// <summary>Reads more of the current header line.</summary>
+    public void AddToField(ReadOnlySpan<byte> octets) =>
+        _value?.Write(octets[..Math.Min(octets.Length, ValueOctetsMax - _value.WrittenCount)]);
+
+    public void EndHeader()
+    {
+        var type = _type.WrittenCount > 0 && ContentType.TryParse(_type.WrittenSpan.ToArray(), out var parsed)
+            ? parsed : null;
+        Region = Encoding.ASCII.GetString(_encoding.WrittenSpan).Split('(', ';')[0].Trim().ToLowerInvariant() switch
+        {
+            "" or "7bit" or "8bit" or "binary" or "7-bit" or "8-bit" => MimeRegion.Unencoded,
+            "quoted-printable" => MimeRegion.QuotedPrintable,
+            "base64" => MimeRegion.Base64,
+            _ => MimeRegion.Other,
+        };
+        if (type?.IsMimeType("multipart", "*") is true)
+        {
+            Region = MimeRegion.Other;
+            if (type.Boundary is { Length: > 0 } boundary && _multiparts.Count < DepthMax)
+            {
+                _multiparts.Add((Encoding.UTF8.GetBytes("--" + boundary), type.IsMimeType("multipart", "digest")));
+            }
+        }
+        else if (Region == MimeRegion.Unencoded && (type?.IsMimeType("message", "*") ?? _isInDigest))
+        {
+            var isMessage = type?.MediaSubtype.ToLowerInvariant() is null or "rfc822" or "global";
+            BeginEntity(isMessage, isInDigest: false);
+            Region = isMessage ? MimeRegion.Header : MimeRegion.Other;
+        }
+    }
+
+    private void BeginEntity(bool isMessage, bool isInDigest)
+    {
+        Entity++;
+        (LacksVersion, _isInDigest, _hasField, IsInEncodingField, _value) = (isMessage, isInDigest, false, false, null);
+        _type.ResetWrittenCount();
+        _encoding.ResetWrittenCount();
+    }
+}
