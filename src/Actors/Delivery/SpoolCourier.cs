@@ -77,8 +77,9 @@ internal sealed class SpoolCourier(
     }
 
     public static TraceEvent EventOf(SpoolRow row, TraceKind kind, string reason) => new(
-        default, kind, row.Body, row.Mailbox, row.Octets, "", row.Envelope.Sender, row.Envelope.Recipient,
-        row.Envelope.AuthenticatedUser ?? "", reason);
+        default, kind, row.Body, row.Mailbox, row.Octets, "", row.Envelope.Sender,
+        row.Remote?.ForwardedBy ?? row.Envelope.Recipient, row.Envelope.AuthenticatedUser ?? "",
+        row.Remote?.ForwardedBy is null ? reason : TraceForwarding.Reason(row.Envelope.Recipient, reason));
 
     public void ReadFailed(Exception failure) => DeliveryLog.SpoolNotRead(log, failure);
 

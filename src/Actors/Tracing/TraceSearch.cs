@@ -198,9 +198,8 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
         {
             if (!found.Has(TraceKind.Waiting, message, row.Mailbox))
             {
-                Add(new TraceEvent(
-                    row.Queued, TraceKind.Waiting, message, row.Mailbox, row.Octets, "", row.Envelope.Sender,
-                    row.Envelope.Recipient, row.Envelope.AuthenticatedUser ?? "", row.LastError ?? ""));
+                var waiting = Delivery.SpoolCourier.EventOf(row, TraceKind.Waiting, row.LastError ?? "");
+                Add(waiting with { Time = row.Queued });
             }
         }
 

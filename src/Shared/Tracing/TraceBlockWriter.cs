@@ -67,6 +67,7 @@ public sealed class TraceBlockWriter(DateTimeOffset start)
         Keys.AddAddress(what.Sender);
         Keys.AddAddress(what.Recipient);
         Keys.AddAddress(what.User);
+        Keys.AddAddress(TraceForwarding.TargetOf(what));
     }
 
     private void Number(ulong value)

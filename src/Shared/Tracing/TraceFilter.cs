@@ -18,7 +18,7 @@ public sealed record TraceFilter
 
     public TraceKind? Kind { get; init; }
 
-    /// <summary>Sender, recipient or user; with an @ or a domain alone.</summary>
+    /// <summary>Sender, recipient, forwarding target or user; with an @ or a domain alone.</summary>
     public string? Address { get; init; }
 
     /// <summary>Of <see cref="Address"/>: what happened in it counts too, whatever the address was then.</summary>
@@ -62,7 +62,8 @@ public sealed record TraceFilter
         && (Reason is null || what.Reason.Contains(Reason, StringComparison.OrdinalIgnoreCase));
 
     private static bool Names(in TraceEvent what, string name) =>
-        Is(what.Recipient, name) || Is(what.Sender, name) || Is(what.User, name);
+        Is(what.Recipient, name) || Is(what.Sender, name) || Is(what.User, name)
+        || Is(TraceForwarding.TargetOf(what), name);
 
     private static bool IsOf(in TraceEvent what, ImmutableArray<string> domains)
     {
