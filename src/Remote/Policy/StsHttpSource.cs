@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Routing;
+using MailCluster.Remote.Smtp;
 
 namespace MailCluster.Remote.Policy;
 
@@ -51,7 +52,18 @@ public sealed class StsHttpSource(StsOptions options, RouteOptions routes, IDnsL
         UseProxy = false,
         MaxResponseHeadersLength = HeaderKilobytesMax,
         ConnectCallback = ConnectAsync,
-        SslOptions = new SslClientAuthenticationOptions { CertificateChainPolicy = ChainPolicy() },
+        SslOptions = TlsOptions(),
+    };
+
+    internal SslClientAuthenticationOptions TlsOptions() => new()
+    {
+        // Revocation checks and downloads would contact servers that the certificate names.
+        CertificateChainPolicy = new X509ChainPolicy
+        {
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        },
+        RemoteCertificateValidationCallback = IsTrusted,
     };
 
     private async Task<string?> ReadAsync(HttpContent content, CancellationToken cancellationToken)
@@ -76,16 +88,22 @@ public sealed class StsHttpSource(StsOptions options, RouteOptions routes, IDnsL
     {
         var host = await HostAddresses.FindAsync(
             dns, routes, context.DnsEndPoint.Host, isNamedByOperator: false, cancellationToken);
-        SocketException? failure = null;
+        var timeForEach = options.Timeout / (host.InOrder.Length + 1);
+        Exception? failure = null;
         foreach (var address in host.InOrder)
         {
             var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+
+            // A silent address must leave time for the others: without the policy, mail would go out unprotected.
+            using var share = address.Equals(host.InOrder[^1])
+                ? new CancellationTokenSource() : new CancellationTokenSource(timeForEach, time);
+            using var end = CancellationTokenSource.CreateLinkedTokenSource(share.Token, cancellationToken);
             try
             {
-                await socket.ConnectAsync(new IPEndPoint(address, context.DnsEndPoint.Port), cancellationToken);
+                await socket.ConnectAsync(new IPEndPoint(address, context.DnsEndPoint.Port), end.Token);
                 return new NetworkStream(socket, ownsSocket: true);
             }
-            catch (SocketException e)
+            catch (Exception e) when (e is SocketException || share.IsCancellationRequested)
             {
                 socket.Dispose();
                 failure = e;
@@ -100,20 +118,10 @@ public sealed class StsHttpSource(StsOptions options, RouteOptions routes, IDnsL
         throw new HttpRequestException("No address of the policy's host answers.", failure);
     }
 
-    private X509ChainPolicy ChainPolicy()
-    {
-        // Revocation would have us ask servers that the certificate names.
-        var policy = new X509ChainPolicy
-        {
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
-        if (!options.Authorities.IsEmpty)
-        {
-            policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-            policy.CustomTrustStore.AddRange(options.Authorities.ToArray());
-        }
-
-        return policy;
-    }
+    /// <summary>The system's CAs are trusted, and the configured ones in addition.</summary>
+    private bool IsTrusted(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
+        errors == SslPolicyErrors.None
+        || (errors == SslPolicyErrors.RemoteCertificateChainErrors && certificate is X509Certificate2 shown
+            && new CertificateCheck(TlsDemand.Encrypted.Instance, [.. options.Authorities], time)
+                .LeadsToRoots(shown, chain));
 }

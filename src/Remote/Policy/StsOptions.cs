@@ -42,6 +42,6 @@ public sealed record StsOptions
     /// <summary>Port of policy hosts. 1 to 65535. Default 443; another one for tests only.</summary>
     public int Port { get; init; } = 443;
 
-    /// <summary>Default: empty, the authorities that the system knows. Others for tests and closed networks.</summary>
+    /// <summary>CAs that are trusted in addition to the system's. Default: none.</summary>
     public ImmutableArray<X509Certificate2> Authorities { get; init; } = [];
 }

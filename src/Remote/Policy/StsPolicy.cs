@@ -39,6 +39,9 @@ public sealed record StsPolicy(StsMode Mode, TimeSpan MaxAge, ImmutableArray<str
         StsMode? mode = null;
         int? maxAge = null;
         var exchangers = ImmutableArray.CreateBuilder<string>();
+
+        // Some editors write a byte order mark. Rejecting the policy for it would switch its protection off.
+        text = text.TrimStart('\uFEFF');
         foreach (var range in text.Split('\n'))
         {
             var line = text[range];
@@ -137,7 +140,8 @@ public sealed record StsPolicy(StsMode Mode, TimeSpan MaxAge, ImmutableArray<str
 
     private static bool TryAddExchanger(ReadOnlySpan<char> value, ImmutableArray<string>.Builder exchangers)
     {
-        var name = value.ToString().ToLowerInvariant();
+        // Names are often copied from a zone file, with the final dot.
+        var name = (value.EndsWith('.') ? value[..^1] : value).ToString().ToLowerInvariant();
         if (exchangers.Count == ExchangersMax || !HostName.IsValid(name.StartsWith("*.", StringComparison.Ordinal)
                 ? name.AsSpan(2)
                 : name))

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using MailCluster.Remote.Dns;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Remote.Smtp;
 
@@ -12,6 +13,9 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
 {
     /// <summary>RFC 5280 §4.2.1.12: id-kp-serverAuth.</summary>
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
+
+    /// <summary>RFC 5280 Appendix A.1: id-at-commonName.</summary>
+    private const string CommonName = "2.5.4.3";
 
     private const byte DaneTa = 2;
     private const byte DaneEe = 3;
@@ -45,7 +49,7 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
     public static bool IsNamed(string shown, string demanded)
     {
         shown = shown.TrimEnd('.');
-        demanded = demanded.TrimEnd('.');
+        demanded = DomainName.ToAscii(demanded);
         if (shown.Equals(demanded, StringComparison.OrdinalIgnoreCase))
         {
             return true;
@@ -89,7 +93,17 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
             : shown.Any(own => IsNamed(own, name)));
     }
 
-    private bool LeadsToRoots(X509Certificate2 certificate, X509Chain? sent)
+    /// <summary>RFC 7672 §3.2.3: the subject's common name counts only if the certificate has no DNS name.</summary>
+    private static bool HasCommonName(X509Certificate2 certificate, IEnumerable<string> demanded) =>
+        !certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .Any(static names => names.EnumerateDnsNames().Any())
+        && certificate.SubjectName.EnumerateRelativeDistinguishedNames().Any(part =>
+            !part.HasMultipleElements && part.GetSingleElementType().Value == CommonName
+            && part.GetSingleElementValue() is { } shown && demanded.Any(name => IsNamed(shown, name)));
+
+    /// <summary>Whether the certificate chains to one of the additional CAs.</summary>
+    /// <param name="sent">Holds the other certificates that the server sent.</param>
+    public bool LeadsToRoots(X509Certificate2 certificate, X509Chain? sent)
     {
         if (roots is null or { Count: 0 })
         {
@@ -116,7 +130,7 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
         }
 
         TlsaRecord[] authorities = [.. usable.Where(static record => record.Usage == DaneTa)];
-        if (authorities.Length == 0 || !HasName(certificate, dane.Names))
+        if (authorities.Length == 0 || !(HasName(certificate, dane.Names) || HasCommonName(certificate, dane.Names)))
         {
             return false;
         }

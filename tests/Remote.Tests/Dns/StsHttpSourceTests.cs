@@ -1,4 +1,6 @@
 using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Policy;
 using MailCluster.Remote.Routing;
@@ -114,6 +116,16 @@ public sealed class StsHttpSourceTests : IAsyncLifetime
     public async Task A_policy_host_without_an_address_has_no_policy() =>
         Assert.Null(await Source().FetchAsync("gone.test"));
 
+    /// <summary>A test cannot add a CA to the system, so it checks what the handshake is given.</summary>
+    [Fact]
+    public void Configured_authorities_are_trusted_in_addition_to_the_systems()
+    {
+        var tls = Source().TlsOptions();
+
+        Assert.Equal(X509ChainTrustMode.System, tls.CertificateChainPolicy!.TrustMode);
+        Assert.True(tls.RemoteCertificateValidationCallback!(this, null, null, SslPolicyErrors.None));
+    }
+
     private StsOptions Options() => new()
     {
         Port = _host.Port, Authorities = [_host.Authority], Timeout = TimeSpan.FromSeconds(60),
@@ -140,4 +152,6 @@ public sealed class StsHttpSourceTests : IAsyncLifetime
             return System.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
     }
+
+
 }

@@ -32,6 +32,8 @@ public sealed class StsPolicyTests
     [InlineData("mode: none\nversion: STSv1\nmax_age: 1", true)]
     [InlineData("version:STSv1\nmode:testing  \n\nmx:a.test\nmax_age:1\nnew_field: any\n", true)]
     [InlineData("version: STSv1\nmode: enforce\nmode: nonsense\nmx: a.test\nmax_age: 1\nmax_age: x", true)]
+    [InlineData("\uFEFFversion: STSv1\nmode: enforce\nmx: a.test\nmax_age: 1", true)]
+    [InlineData("version: STSv1\nmode: enforce\nmx: a.test.\nmax_age: 1", true)]
     [InlineData("", false)]
     [InlineData("version: STSv2\nmode: none\nmax_age: 1", false)]
     [InlineData("mode: none\nmax_age: 1", false)]

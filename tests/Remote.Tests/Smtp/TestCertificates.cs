@@ -29,13 +29,19 @@ internal sealed class TestCertificates : IDisposable
 
     /// <param name="isExpired">Its time ended yesterday.</param>
     /// <param name="namesIssuerKey">False: it says the issuer's name only, and any key might have signed it.</param>
-    public X509Certificate2 For(string name, bool isExpired = false, bool namesIssuerKey = true)
+    /// <param name="name">The alternative name; null: the certificate has none.</param>
+    public X509Certificate2 For(
+        string? name, bool isExpired = false, bool namesIssuerKey = true, string commonName = "host")
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest("CN=host", key, HashAlgorithmName.SHA256);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName(name);
-        request.CertificateExtensions.Add(names.Build());
+        var request = new CertificateRequest($"O=Test, CN={commonName}", key, HashAlgorithmName.SHA256);
+        if (name is not null)
+        {
+            var names = new SubjectAlternativeNameBuilder();
+            names.AddDnsName(name);
+            request.CertificateExtensions.Add(names.Build());
+        }
+
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
         if (namesIssuerKey)
         {
