@@ -10,7 +10,7 @@ public readonly record struct PeerAbilities(
 
 /// <summary>What allows a message to leave with less TLS than was demanded (RFC 8689).</summary>
 /// <param name="IsReport">
-/// It arrived with the null sender (§5). The transfer cannot tell: forwarding also empties a sender that is too long.
+/// It arrived with the null sender (§5). The transfer cannot tell: forwarding also empties a sender without a domain.
 /// </param>
 /// <param name="IsTlsOptional">Its header says "TLS-Required: No" (§4.2.2).</param>
 public readonly record struct TlsExemptions(bool IsReport, bool IsTlsOptional);

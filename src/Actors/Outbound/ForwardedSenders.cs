@@ -1,3 +1,4 @@
+using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Shared.Smtp;
 
@@ -15,6 +16,22 @@ public sealed class ForwardedSenders(SenderRewriting rewriting, AccountDirectory
         var domain = sender[(sender.LastIndexOf('@') + 1)..];
         var isOurs = domain.Length > 0 && await directory.IsOursAsync(domain, cancellationToken);
         return rewriting.Rewrite(sender, isOurs, forwardedBy, now);
+    }
+
+    /// <summary>
+    /// Returns a short reverse-path if a server rejected all recipients in a way that a rewritten address of more than
+    /// 64 bytes can cause: a syntax error or a bad sender address (RFC 5321 §4.5.3.1.10). Otherwise returns null.
+    /// </summary>
+    internal string? ShorterAfter(TransferEnd end, string rewritten, DateTimeOffset now)
+    {
+        var at = rewritten.LastIndexOf('@');
+        return at > 0 && Encoding.UTF8.GetByteCount(rewritten.AsSpan(0, at)) > SenderRewriting.LocalPartOctetsMax
+            && end is TransferEnd.Answered answered && answered.Recipients.All(MayBeTooLong)
+                ? rewriting.Anonymous(rewritten[(at + 1)..], now) : null;
+
+        static bool MayBeTooLong(RecipientEnd end) => end.Fate == RecipientFate.Refused
+            && (end.Reply.Code is 500 or 501 or 553 || end.Reply.Status is "5.1.7" or "5.5.2" or "5.5.4"
+                || end.Reply.Text.Contains("too long", StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>The original sender; null: it is not one of our addresses, or too old.</summary>

@@ -40,9 +40,13 @@ public enum SenderRewritingFault
 public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets, int daysMax = 21)
 {
     /// <summary>
-    /// RFC 5321 §4.5.3.1.1. Many hosts take more, but one that does not would refuse the message.
+    /// The length that every server must accept (RFC 5321 §4.5.3.1.1). Nearly all accept more, and rewritten addresses
+    /// of bulk mail need more.
     /// </summary>
     public const int LocalPartOctetsMax = 64;
+
+    /// <summary>RFC 5321 §4.5.3.1.3, without the angle brackets.</summary>
+    private const int AddressOctetsMax = 254;
 
     /// <summary>30 bits, against guessing.</summary>
     private const int HashCharacters = 6;
@@ -65,8 +69,8 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
     /// <param name="isOurs">The sender's domain is one of ours: we may send for it, and it stays.</param>
     /// <param name="forwardedBy">The domain of ours whose address leads elsewhere.</param>
     /// <returns>
-    /// Empty, the null reverse-path, for the null sender and for one that does not fit into 64 octets, as those of bulk
-    /// mail often do not. Any host takes it; a report that the next host sends later than in its reply is lost.
+    /// Empty for the null sender and for a sender without a domain. If the rewritten address would exceed 254 bytes, a
+    /// short address of ours that does not lead back to the sender.
     /// </returns>
     public string Rewrite(string sender, bool isOurs, string forwardedBy, DateTimeOffset now)
     {
@@ -83,9 +87,15 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
 
         var local = RewriteLocalPart(path.LocalPart, path.Domain, now);
         var address = TraceHeaders.AddressOf(new(local, forwardedBy));
-        var octets = Encoding.UTF8.GetByteCount(address.AsSpan(0, address.LastIndexOf('@')));
-        return octets <= LocalPartOctetsMax ? address : string.Empty;
+        return Encoding.UTF8.GetByteCount(address) <= AddressOctetsMax ? address : Anonymous(forwardedBy, now);
     }
+
+    /// <summary>
+    /// A short reverse-path for a sender whose rewritten address is too long. It passes SPF and lets the forwarding
+    /// domain sign, but a bounce that the next server sends after accepting the message cannot be returned.
+    /// </summary>
+    internal string Anonymous(string forwardedBy, DateTimeOffset now) =>
+        $"{Signed(First, DayText(Day(now)))}@{forwardedBy}";
 
     /// <summary>To whom a report belongs that came for a rewritten address.</summary>
     /// <param name="address">As the wire has it.</param>

@@ -131,13 +131,17 @@ public sealed class SenderRewritingTests
     }
 
     [Fact]
-    public void A_local_part_has_64_octets_at_most_and_else_the_reverse_path_is_null()
+    public void A_long_sender_is_rewritten_as_long_as_the_address_has_254_octets()
     {
-        var longest = new string('l', SenderRewriting.LocalPartOctetsMax - "SRS0=HHHHHH=DD=a.test=".Length);
+        var longest = new string('l', 254 - "SRS0=HHHHHH=DD=a.test=@b.test".Length) + "@a.test";
 
-        Assert.NotEqual("", Ours.Rewrite(longest + "@a.test", isOurs: false, "b.test", Now));
-        Assert.Equal("", Ours.Rewrite(longest + "l@a.test", isOurs: false, "b.test", Now));
-        Assert.Equal("", Ours.Rewrite(longest[1..] + "ö@a.test", isOurs: false, "b.test", Now));
+        var rewritten = Ours.Rewrite(longest, isOurs: false, "b.test", Now);
+        var anonymous = Ours.Rewrite("l" + longest, isOurs: false, "b.test", Now);
+
+        Assert.Equal(SenderRewritingFault.None, Ours.Restore(rewritten, Now, out var restored));
+        Assert.Equal(longest, restored);
+        Assert.Matches("^SRS0=[A-Z2-7]{6}=[A-Z2-7]{2}@b.test$", anonymous);
+        Assert.Equal(SenderRewritingFault.Malformed, Ours.Restore(anonymous, Now, out _));
         Assert.Equal("", Ours.Rewrite("root", isOurs: false, "b.test", Now));
     }
 
