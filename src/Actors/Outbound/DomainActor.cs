@@ -193,7 +193,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     {
         // A tenant with rows under way is never dropped from the list.
         var rows = Rows(ended.Queue)!;
-        rows.Ended(ended.Rows, ended.End is SendEnd.Settled or SendEnd.Deferred);
+        rows.Ended(ended.Rows, ended.End is SendEnd.Settled or SendEnd.Deferred or SendEnd.Throttled);
         switch (ended.End)
         {
             case SendEnd.Settled settled:
@@ -207,11 +207,10 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
                 break;
             case SendEnd.Unreachable unreachable:
-                if (rows.Pace.Failed())
-                {
-                    OnUnreachable(rows, unreachable);
-                }
-
+                OnUnreachable(rows, unreachable);
+                break;
+            case SendEnd.Throttled throttled:
+                OnUnreachable(rows, throttled.Why);
                 break;
             case SendEnd.Deferred:
                 rows.Pace.Ended();
@@ -229,6 +228,11 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
     private void OnUnreachable(TenantRows rows, SendEnd.Unreachable unreachable)
     {
+        if (!rows.Pace.Failed())
+        {
+            return;
+        }
+
         if (rows.Pace == _pace)
         {
             Rest(unreachable);

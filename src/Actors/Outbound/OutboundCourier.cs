@@ -53,13 +53,12 @@ internal sealed class OutboundCourier(
     private static readonly RemoteReply LocalFault =
         new(0, "4.3.0", "This server could not read or send the message; its log says why");
 
-    private readonly Lock _gate = new();
-    private readonly Dictionary<long, SpoolRow> _underWay = [];
+    private readonly RowsInTransfer _inTransfer = new();
 
     /// <param name="rows">Copies of one message, of one queue.</param>
     public async Task<SendEnd> SendAsync(QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving)
     {
-        Note(rows, isUnderWay: true);
+        _inTransfer.Add(rows);
         try
         {
             var (allowed, end) = standings is null ? (rows, null) : await standings.DeferBlockedAsync(rows, this);
@@ -67,7 +66,7 @@ internal sealed class OutboundCourier(
         }
         finally
         {
-            Note(rows, isUnderWay: false);
+            _inTransfer.Remove(rows);
         }
     }
 
@@ -77,39 +76,20 @@ internal sealed class OutboundCourier(
     /// </summary>
     public async Task HandOverAsync(IReadOnlySet<int> shards)
     {
-        if (UnderWay(shards).Count == 0)
+        if (_inTransfer.Of(shards).Count == 0)
         {
             return;
         }
 
         await Task.Delay(CancelTime, time, CancellationToken.None);
         var next = time.GetUtcNow() + AnswerTime;
-        await Task.WhenAll(UnderWay(shards).GroupBy(static row => row.Shard).Select(rows =>
+        await Task.WhenAll(_inTransfer.Of(shards).GroupBy(static row => row.Shard).Select(rows =>
             GuardOf(rows.First().Remote!.Queue.Domain) is { } guard
                 ? CommitAsync(guard, [
                     .. rows.Select(row => new StoreOperation.DeferSpooled(
                         row.Id, row.Attempts, next, "its host has it and has not answered yet")),
                 ])
                 : Task.CompletedTask));
-    }
-
-    private List<SpoolRow> UnderWay(IReadOnlySet<int> shards)
-    {
-        lock (_gate)
-        {
-            return [.. _underWay.Values.Where(row => shards.Contains(row.Shard)).OrderBy(row => row.Id.Value)];
-        }
-    }
-
-    private void Note(ImmutableArray<SpoolRow> rows, bool isUnderWay)
-    {
-        lock (_gate)
-        {
-            foreach (var row in rows)
-            {
-                _ = isUnderWay ? _underWay.TryAdd(row.Id.Value, row) : _underWay.Remove(row.Id.Value);
-            }
-        }
     }
 
     private async Task<SendEnd> SendNotedAsync(
@@ -127,6 +107,10 @@ internal sealed class OutboundCourier(
             }
 
             end = await transport.SendAsync(TransferOf(queue, rows, sender), leaving);
+            if (sender != rows[0].Envelope.Sender && senders.ShorterAfter(end, sender, time.GetUtcNow()) is { } shorter)
+            {
+                end = await transport.SendAsync(TransferOf(queue, rows, shorter), leaving);
+            }
         }
         catch (OperationCanceledException) when (leaving.IsCancellationRequested)
         {
@@ -143,6 +127,11 @@ internal sealed class OutboundCourier(
         {
             case TransferEnd.Unreachable unreachable:
                 metrics.Ended(unreachable.Host, TransferVerdict.Unreachable, unreachable.Reply, rows.Length);
+                foreach (var row in rows)
+                {
+                    Trace(new ReportedCopy(row, unreachable.Host, unreachable.Reply), TraceKind.Waiting);
+                }
+
                 return new SendEnd.Unreachable(unreachable.Host, unreachable.Reply);
             case TransferEnd.Impossible impossible:
                 var refused = new RecipientEnd(RecipientFate.Refused, impossible.Reply);
@@ -202,7 +191,7 @@ internal sealed class OutboundCourier(
     {
         var deferred = new RecipientEnd(RecipientFate.Deferred, why);
         var end = await SettleAsync(rows, new(host, [.. rows.Select(_ => deferred)], PassesReportsOn: false));
-        return end is SendEnd.Settled ? SendEnd.Deferred.Instance : end;
+        return end is SendEnd.Settled or SendEnd.Throttled ? SendEnd.Deferred.Instance : end;
     }
 
     /// <summary>Rows that are marked as failed have become due: they are reported, never sent again.</summary>
@@ -222,7 +211,7 @@ internal sealed class OutboundCourier(
     public void ReadFailed(Exception failure) => OutboundLog.NotRead(log, failure);
 
     /// <summary>Delivery time expired (RFC 3463 §3.5), with what was said last.</summary>
-    private static RemoteReply Overdue(RemoteReply last) => last with { Status = "4.4.7" };
+    private static RemoteReply Overdue(RemoteReply last) => last.WithStatus("4.4.7");
 
     private static Transfer TransferOf(QueueKey queue, ImmutableArray<SpoolRow> rows, string sender)
     {
@@ -243,24 +232,32 @@ internal sealed class OutboundCourier(
         var taken = new List<ReportedCopy>();
         var refused = new List<ReportedCopy>();
         var deferred = new List<ReportedCopy>();
+        var successReports = new List<ReportedCopy>();
+        SendEnd.Unreachable? throttle = null;
         for (var i = 0; i < rows.Length; i++)
         {
             var (row, end) = (rows[i], answered.Recipients[i]);
-            var copy = new ReportedCopy(row, answered.Host, end.Reply);
+            var (host, passesReportsOn) = end.OtherHost ?? (answered.Host, answered.PassesReportsOn);
+            var copy = new ReportedCopy(row, host, end.Reply);
             var isOver = end.Fate == RecipientFate.Deferred && now - row.Queued >= options.Lifetime;
             (end.Fate == RecipientFate.Taken ? taken : isOver || end.Fate == RecipientFate.Refused ? refused : deferred)
                 .Add(isOver ? copy with { Reply = Overdue(end.Reply) } : copy);
+            throttle ??= end.Fate == RecipientFate.Deferred && end.Reply.AsksForBackoff ? new(host, end.Reply) : null;
+
+            // A server that offers DSN reports success itself (RFC 3461 §5.2.1).
+            if (end.Fate == RecipientFate.Taken && !passesReportsOn && copy.Wishes.WantsSuccess)
+            {
+                successReports.Add(copy);
+            }
         }
 
-        Note(answered.Host, taken, TransferVerdict.Taken);
-        Note(answered.Host, refused, TransferVerdict.Refused);
-        Note(answered.Host, deferred, TransferVerdict.Deferred);
+        Note(taken, TransferVerdict.Taken);
+        Note(refused, TransferVerdict.Refused);
+        Note(deferred, TransferVerdict.Deferred);
         var isWritten = true;
         if (taken.Count > 0)
         {
-            // A host that knows DSN tells of success itself (RFC 3461 §5.2.1).
-            var wanted = answered.PassesReportsOn ? [] : taken.FindAll(static copy => copy.Wishes.WantsSuccess);
-            isWritten = await WriteFactAsync([.. taken.Select(static copy => copy.Row)], wanted);
+            isWritten = await WriteFactAsync([.. taken.Select(static copy => copy.Row)], successReports);
         }
 
         if (refused.Count + deferred.Count > 0)
@@ -268,8 +265,9 @@ internal sealed class OutboundCourier(
             isWritten &= await PutOffAsync(refused, deferred, now);
         }
 
-        var isSlowedDown = deferred.Exists(copy => taken.Count == 0 || copy.Reply.Code == 421);
-        return isWritten ? new SendEnd.Settled(isSlowedDown) : SendEnd.Untouched.Instance;
+        return !isWritten ? SendEnd.Untouched.Instance
+            : throttle is not null && taken.Count == 0 ? new SendEnd.Throttled(throttle)
+            : new SendEnd.Settled(IsSlowedDown: throttle is not null || (deferred.Count > 0 && taken.Count == 0));
     }
 
     /// <summary>The host has them. Until that is written, a crash has them sent once more.</summary>
@@ -353,7 +351,7 @@ internal sealed class OutboundCourier(
             .. failure.Operations, .. delay.Operations,
             .. deferred.Select(copy => new StoreOperation.DeferSpooled(
                 copy.Row.Id, copy.Row.Attempts + 1, now + options.BackoffAfter(copy.Row.Attempts + 1),
-                copy.Host.Length > 0 ? $"{copy.Host}: {copy.Reply}" : copy.Reply.ToString())),
+                ReasonOf(copy))),
             .. late.Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold)),
         ]);
         if (outcome != CommitOutcome.Committed)
@@ -434,7 +432,7 @@ internal sealed class OutboundCourier(
         }
 
         writes.Committed();
-        Note(copies[0].Host, copies, TransferVerdict.Refused);
+        Note(copies, TransferVerdict.Refused);
         return true;
     }
 
@@ -471,19 +469,23 @@ internal sealed class OutboundCourier(
         return unit.Completion;
     }
 
-    private void Note(string host, List<ReportedCopy> copies, TransferVerdict verdict)
+    private void Note(List<ReportedCopy> copies, TransferVerdict verdict)
     {
         foreach (var copy in copies)
         {
-            metrics.Ended(host, verdict, copy.Reply, 1);
-            var kind = verdict switch
+            metrics.Ended(copy.Host, verdict, copy.Reply, 1);
+            Trace(copy, verdict switch
             {
                 TransferVerdict.Taken => TraceKind.Sent,
                 TransferVerdict.Refused => TraceKind.Returned,
                 _ => TraceKind.Waiting,
-            };
-            trace?.Add(Delivery.SpoolCourier.EventOf(
-                copy.Row, kind, host.Length > 0 ? $"{host}: {copy.Reply}" : copy.Reply.ToString()));
+            });
         }
     }
+
+    private void Trace(ReportedCopy copy, TraceKind kind) =>
+        trace?.Add(Delivery.SpoolCourier.EventOf(copy.Row, kind, ReasonOf(copy)));
+
+    private static string ReasonOf(ReportedCopy copy) =>
+        copy.Host.Length > 0 ? $"{copy.Host}: {copy.Reply}" : copy.Reply.ToString();
 }

@@ -97,6 +97,9 @@ internal abstract record SendEnd
     /// <param name="IsSlowedDown">The host said 421, or deferred recipients and took none.</param>
     public sealed record Settled(bool IsSlowedDown) : SendEnd;
 
+    /// <summary>The failed attempt is in the store, and the server asked us to stop sending for now.</summary>
+    public sealed record Throttled(Unreachable Why) : SendEnd;
+
     /// <summary>A failed attempt is in the store, for a reason that says nothing of the domain's hosts.</summary>
     public sealed record Deferred : SendEnd
     {

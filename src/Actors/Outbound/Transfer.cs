@@ -40,8 +40,25 @@ public sealed record TransferRecipient(string Address, NotifyOn Notify, string? 
 /// <param name="Text">One line, without control characters, at most 500 characters.</param>
 public sealed record RemoteReply(int Code, string Status, string Text)
 {
-    public override string ToString() =>
-        Code == 0 ? Text : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Code} {Status} {Text}");
+    /// <summary>
+    /// The reply as the server sent it, which need not contain <see cref="Status"/>. Null: it is code, status and
+    /// text. Equality ignores it.
+    /// </summary>
+    internal string? Verbatim { get; init; }
+
+    /// <summary>The server takes no mail from us for now, whatever the message (RFC 5321 §3.8).</summary>
+    internal bool AsksForBackoff => Code == 421 || (Code != 0 && Status is "4.3.2" or "4.7.28");
+
+    public bool Equals(RemoteReply? other) =>
+        other is not null && Code == other.Code && Status == other.Status && Text == other.Text;
+
+    public override int GetHashCode() => HashCode.Combine(Code, Status, Text);
+
+    public override string ToString() => Code == 0 ? Text
+        : Verbatim ?? string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Code} {Status} {Text}");
+
+    /// <summary>Replaces the status with one of ours. The reply is still quoted as the server sent it.</summary>
+    internal RemoteReply WithStatus(string status) => this with { Status = status, Verbatim = ToString() };
 }
 
 public enum RecipientFate
@@ -56,7 +73,11 @@ public enum RecipientFate
     Refused,
 }
 
-public sealed record RecipientEnd(RecipientFate Fate, RemoteReply Reply);
+public sealed record RecipientEnd(RecipientFate Fate, RemoteReply Reply)
+{
+    /// <summary>The server that answered, if it is not the one that <see cref="TransferEnd.Answered"/> names.</summary>
+    internal (string Name, bool PassesReportsOn)? OtherHost { get; init; }
+}
 
 /// <summary>How a transfer ended.</summary>
 public abstract record TransferEnd

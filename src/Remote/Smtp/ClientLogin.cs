@@ -9,7 +9,7 @@ namespace MailCluster.Remote.Smtp;
 
 /// <summary>
 /// AUTH as a client (RFC 4954 §4). Says the lines; who calls sends them and brings the replies. Passwords that others
-/// could read or replay leave only under TLS.
+/// could read or replay leave only under TLS, unless the route turns TLS off.
 /// </summary>
 internal sealed class ClientLogin
 {
@@ -44,11 +44,12 @@ internal sealed class ClientLogin
 
     /// <returns>Null: a way was found, and AUTH is written.</returns>
     public static HostFault? Begin(
-        RemoteLogin login, HostAbilities host, bool isEncrypted, IBufferWriter<byte> output, out ClientLogin? begun)
+        RemoteLogin login, HostAbilities host, bool mayShowPassword, IBufferWriter<byte> output,
+        out ClientLogin? begun)
     {
         begun = null;
         var name = InOrder.FirstOrDefault(name =>
-            host.Mechanisms.Contains(name) && (isEncrypted || name is not ("PLAIN" or "LOGIN"))
+            host.Mechanisms.Contains(name) && (mayShowPassword || name is not ("PLAIN" or "LOGIN"))
             && (login.Mechanism is null || name.Equals(login.Mechanism, StringComparison.OrdinalIgnoreCase)));
         if (name is null)
         {

@@ -29,9 +29,14 @@ internal sealed class ConnectionOpener(
         RemoteHost host, HostKey key, IPAddress address, CancellationToken cancellationToken)
     {
         var opened = await TryAsync(host, key, address, mayEncrypt: true, cancellationToken).ConfigureAwait(false);
-        return opened.Fault?.Reason == HostFailure.Tls && key.Tls is TlsDemand.Opportunistic && !host.IsTlsFromStart
-            ? await TryAsync(host, key, address, mayEncrypt: false, cancellationToken).ConfigureAwait(false)
-            : opened;
+        if (opened.Fault?.Reason != HostFailure.Tls || key.Tls is not TlsDemand.Opportunistic || host.IsTlsFromStart)
+        {
+            return opened;
+        }
+
+        var plain = await TryAsync(host, key, address, mayEncrypt: false, cancellationToken).ConfigureAwait(false);
+        plain.Connection?.IsDowngraded = true;
+        return plain.Fault is { Reply.Code: 0 } && opened.Fault.Reply.Code != 0 ? opened : plain;
     }
 
     private async ValueTask<(RemoteConnection? Connection, HostFault? Fault)> TryAsync(
@@ -128,7 +133,7 @@ internal sealed class ConnectionOpener(
             connection.Allow(opening.IsGreeted ? options.Times.Hello : options.Times.Greeting);
             if (await ReadAsync(connection).ConfigureAwait(false) is { } fault)
             {
-                return fault;
+                return opening.EhloRefusal is { } refusal ? new HostFault(HostFailure.Greeting, refusal) : fault;
             }
 
             connection.TryRead(out var reply, out _);
@@ -155,14 +160,7 @@ internal sealed class ConnectionOpener(
 
         connection.Output.Write("STARTTLS\r\n"u8);
         connection.Allow(options.Times.Hello);
-        try
-        {
-            if (await ReadAsync(connection).ConfigureAwait(false) is not null)
-            {
-                return NoAnswerToStartTls;
-            }
-        }
-        catch (Exception e) when (RemoteConnection.IsBreak(e))
+        if (await ReadAsync(connection).ConfigureAwait(false) is not null)
         {
             return NoAnswerToStartTls;
         }
@@ -171,6 +169,7 @@ internal sealed class ConnectionOpener(
         if (!reply.IsPositive)
         {
             // After 421 the host closes, so mail in the clear needs a new connection.
+            connection.IsDowngraded = true;
             return isDemanded || reply.Code == 421 ? new HostFault(HostFailure.Tls, reply.Keep()) : null;
         }
 
@@ -184,15 +183,9 @@ internal sealed class ConnectionOpener(
     /// </summary>
     private async ValueTask<HostFault?> GreetUnderTlsAsync(RemoteConnection connection)
     {
-        try
-        {
-            var fault = await GreetAsync(connection, isUnderNewTls: true).ConfigureAwait(false);
-            return fault?.Reason == HostFailure.Closed ? HostFault.HandshakeFailed : fault;
-        }
-        catch (Exception e) when (RemoteConnection.IsBreak(e))
-        {
-            return HostFault.HandshakeFailed;
-        }
+        var fault = await GreetAsync(connection, isUnderNewTls: true).ConfigureAwait(false);
+        return fault is { Reason: HostFailure.Closed or HostFailure.TimedOut, Reply.Code: 0 }
+            ? HostFault.HandshakeFailed : fault;
     }
 
     private async ValueTask<HostFault?> SecureAsync(RemoteConnection connection, RemoteHost host)
@@ -212,8 +205,10 @@ internal sealed class ConnectionOpener(
 
     private async ValueTask<HostFault?> LogInAsync(RemoteConnection connection, RemoteLogin login)
     {
+        // A route with Tls: None is the operator's decision to send the password in plaintext (RFC 4954 §4).
+        var mayShowPassword = connection.IsEncrypted || connection.Key.Tls is TlsDemand.Never;
         var fault = ClientLogin.Begin(
-            login, connection.Abilities, connection.IsEncrypted, connection.Output, out var exchange);
+            login, connection.Abilities, mayShowPassword, connection.Output, out var exchange);
         var isOver = fault is not null;
         while (!isOver)
         {
@@ -234,18 +229,23 @@ internal sealed class ConnectionOpener(
     /// <summary>Sends what is written and waits until a whole reply can be read.</summary>
     private static async ValueTask<HostFault?> ReadAsync(RemoteConnection connection)
     {
-        await connection.FlushAsync().ConfigureAwait(false);
-        while (true)
+        try
         {
-            if (connection.HasReply(out var fault))
+            await connection.FlushAsync().ConfigureAwait(false);
+            ReplyFault fault;
+            while (!connection.HasReply(out fault))
             {
-                return fault == ReplyFault.None ? null : HostFault.Of(fault);
+                if (!await connection.FillAsync().ConfigureAwait(false))
+                {
+                    return connection.Fault;
+                }
             }
 
-            if (!await connection.FillAsync().ConfigureAwait(false))
-            {
-                return connection.Fault;
-            }
+            return fault == ReplyFault.None ? null : connection.FaultOf(fault);
+        }
+        catch (Exception e) when (RemoteConnection.IsBreak(e))
+        {
+            return connection.Fault;
         }
     }
 

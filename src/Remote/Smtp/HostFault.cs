@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using MailCluster.Actors.Outbound;
 using MailCluster.Shared.Smtp.Client;
 
@@ -46,6 +47,14 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
     public bool IsUnmetRequirement =>
         Reason is HostFailure.RequireTls or HostFailure.Certificate || ReferenceEquals(this, NoTls);
 
+    /// <summary>A server's own reply says most about a failure, and a failed connection says least.</summary>
+    private int Detail => Reply.Code != 0 ? 2
+        : Reason is HostFailure.Refused or HostFailure.TimedOut or HostFailure.Closed ? 0 : 1;
+
+    /// <summary>Whether this fault explains a failed delivery better than an earlier one.</summary>
+    public bool Supersedes([NotNullWhen(false)] HostFault? earlier) =>
+        earlier is null || Detail > earlier.Detail || (Detail == earlier.Detail && Reply.Code == 0);
+
     public static HostFault Of(ReplyFault fault) => new(HostFailure.Protocol, new HostReply(0, "4.5.0", fault switch
     {
         ReplyFault.NoCode => "The host answered without a reply code",
@@ -54,5 +63,6 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
         _ => "The host answered without an end",
     }));
 
-    public static RemoteReply ReplyOf(in HostReply reply) => new(reply.Code, reply.Status, reply.Text);
+    public static RemoteReply ReplyOf(in HostReply reply) =>
+        new(reply.Code, reply.Status, reply.Text) { Verbatim = reply.Verbatim };
 }

@@ -16,7 +16,9 @@ namespace MailCluster.Remote.Smtp;
 /// <param name="MayRepeat">
 /// Nothing was taken, and the reason may be that the connection was used before: a new one, or RSET, helps then.
 /// </param>
-internal readonly record struct SendEnd(TransferEnd? End, HostFault? Fault = null, bool MayRepeat = false);
+/// <param name="IsInDoubt">The end of the data was not answered, so the server may have the message.</param>
+internal readonly record struct SendEnd(
+    TransferEnd.Answered? End, HostFault? Fault = null, bool MayRepeat = false, bool IsInDoubt = false);
 
 /// <summary>Runs the transaction of one transfer on a connection that is open.</summary>
 internal sealed class MessageSender(
@@ -161,7 +163,9 @@ internal sealed class MessageSender(
         return transaction is { MustClose: true, IsBegun: false }
             ? new SendEnd(
                 null, fault ?? new HostFault(HostFailure.Closed, transaction.Answers[0].Reply), mayRepeat)
-            : new SendEnd(Answer(connection, transaction, transfer), null, mayRepeat);
+            : new SendEnd(
+                Answer(connection, transaction, transfer), null, mayRepeat,
+                IsInDoubt: fault is not null && transaction.Awaited == ClientWait.DataEnd);
     }
 
     /// <summary>
@@ -213,7 +217,7 @@ internal sealed class MessageSender(
         }
         else
         {
-            fault = HostFault.Of(wrong);
+            fault = connection.FaultOf(wrong);
             step = transaction.Close(fault.Reply);
         }
 
@@ -375,7 +379,8 @@ internal sealed class MessageSender(
                 answers[i].Fate switch
                 {
                     ClientFate.Taken => RecipientFate.Taken,
-                    ClientFate.Refused => RecipientFate.Refused,
+                    ClientFate.Refused when !TlsRefusal.IsTemporary(connection, answers[i].Reply) =>
+                        RecipientFate.Refused,
                     _ => RecipientFate.Deferred,
                 },
                 HostFault.ReplyOf(answers[i].Reply));

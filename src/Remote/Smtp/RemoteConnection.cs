@@ -58,11 +58,27 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
     public bool HasInput => _end > _start;
 
     /// <summary>Why it broke, once something on it has failed.</summary>
-    public HostFault Fault => _endedBy ?? HostFault.Closed;
+    public HostFault Fault => WithUnreadRefusal(_endedBy ?? HostFault.Closed);
+
+    /// <summary>The server's address, once connected.</summary>
+    public IPAddress? Address { get; private set; }
+
+    /// <summary>The server offers STARTTLS, but TLS failed and the connection is in plaintext.</summary>
+    public bool IsDowngraded { get; set; }
+
+    /// <summary>Describes input that is no valid reply, and quotes what the server sent.</summary>
+    public HostFault FaultOf(ReplyFault wrong)
+    {
+        const int QuotedOctetsMax = 200;
+        var fault = HostFault.Of(wrong);
+        var quote = ReplyView.Transcribe(_input.AsSpan(_start, Math.Min(_end - _start, QuotedOctetsMax)));
+        return WithUnreadRefusal(fault with { Reply = fault.Reply with { Text = $"{fault.Reply.Text}: {quote}" } });
+    }
 
     public async ValueTask ConnectAsync(IPAddress address, int port)
     {
         await _socket.ConnectAsync(new IPEndPoint(address, port)).ConfigureAwait(false);
+        Address = address;
         _stream = new NetworkStream(_socket, ownsSocket: true);
     }
 
@@ -156,6 +172,9 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
         _stream?.Dispose();
         _socket.Dispose();
     }
+
+    private HostFault WithUnreadRefusal(HostFault fault) =>
+        ReplyReader.FindRefusal(_input.AsSpan(_start.._end)) is { } refusal ? fault with { Reply = refusal } : fault;
 
     /// <summary>What sockets and TLS throw when the host or the network fails, or <see cref="End"/> came.</summary>
     public static bool IsBreak(Exception e) =>

@@ -1,13 +1,14 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
 namespace MailCluster.Remote.Smtp;
 
 /// <summary>
-/// Brings messages to hosts elsewhere by SMTP. Hosts and their addresses are tried in order until one has answered for
-/// the message; connections are kept for the next one.
+/// Brings messages to hosts elsewhere by SMTP. Hosts and their addresses are tried in order until each recipient is
+/// accepted or rejected; connections are kept for the next one.
 /// </summary>
 public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
 {
@@ -68,9 +69,23 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     private async ValueTask<TransferEnd> TryAsync(
         RouteAnswer.Hosts hosts, Transfer transfer, CancellationToken cancellationToken)
     {
-        var budget = new Attempts { Left = _options.AddressesMax };
-        HostFault? last = null;
-        var lastHost = "";
+        var attempt = new DeliveryAttempt(transfer, _options.AddressesMax);
+        try
+        {
+            return await TryHostsAsync(hosts, transfer, attempt, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception e) when (attempt.HasReplies && e is OperationCanceledException or StoreUnavailableException)
+        {
+            // The replies so far must be recorded, or accepted recipients would get the message again.
+            return attempt.Outcome();
+        }
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<TransferEnd> TryHostsAsync(
+        RouteAnswer.Hosts hosts, Transfer transfer, DeliveryAttempt attempt, CancellationToken cancellationToken)
+    {
+        (string Host, HostFault Fault) last = ("", HostFault.NoTls);
         var isUnmet = transfer.RequiresTls;
         int? ourselves = null;
         foreach (var host in _dead.InOrder(hosts.InOrder))
@@ -81,10 +96,10 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
                 continue;
             }
 
-            lastHost = host.Name;
             if (DemandOf(host, transfer) is not { } demand)
             {
-                last = HostFault.NoTls;
+                last = (host.Name, HostFault.NoTls);
+                attempt.Failed(host.Name, HostFault.NoTls);
                 continue;
             }
 
@@ -92,31 +107,44 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
             var place = await _places.TakeAsync(key, cancellationToken).ConfigureAwait(false);
             if (place.Grant is PlaceGrant.Busy or PlaceGrant.Draining)
             {
-                return new TransferEnd.NotTried(place.Grant is PlaceGrant.Busy ? Congested : Draining);
+                return attempt.HasReplies ? attempt.Outcome()
+                    : new TransferEnd.NotTried(place.Grant is PlaceGrant.Busy ? Congested : Draining);
             }
 
-            var used = await UseAsync(place, host, key, transfer, budget, cancellationToken).ConfigureAwait(false);
-            if (used.End is not null)
+            var fault = await UseAsync(place, host, key, attempt, cancellationToken).ConfigureAwait(false);
+            if (attempt.IsOver)
             {
-                return used.End;
+                break;
             }
-
-            last = used.Fault!;
 
             // Where only this message demands TLS, broken TLS must not make the domain's other mail wait.
-            isUnmet &= last.IsUnmetRequirement
-                || (last.Reason == HostFailure.Tls && host.Tls is TlsDemand.Opportunistic);
-            if (last.Reason == HostFailure.Loop)
+            isUnmet &= fault.IsUnmetRequirement
+                || (fault.Reason == HostFailure.Tls && host.Tls is TlsDemand.Opportunistic);
+            if (fault.Reason == HostFailure.Loop)
             {
-                (ourselves, last) = (hosts.InOrder.IndexOf(host), HostFault.BackupLoop);
-                if (ourselves == 0)
+                (ourselves, fault) = (hosts.InOrder.IndexOf(host), HostFault.BackupLoop);
+                if (ourselves == 0 && !attempt.HasReplies)
                 {
                     return new TransferEnd.Impossible(host.Name, HostFault.ReplyOf(HostFault.Loop.Reply));
                 }
             }
+
+            last = (host.Name, fault);
+            attempt.Failed(host.Name, fault);
         }
 
-        if (isUnmet && transfer.Sender.Length == 0
+        return attempt.HasReplies ? attempt.Outcome()
+            : isUnmet ? await WithoutRequiredTlsAsync(hosts, transfer, last, cancellationToken).ConfigureAwait(false)
+            : new TransferEnd.Unreachable(
+                attempt.Failure!.Value.Host, HostFault.ReplyOf(attempt.Failure.Value.Fault.Reply));
+    }
+
+    /// <summary>Ends the transfer of a REQUIRETLS message for which no host qualifies.</summary>
+    private async ValueTask<TransferEnd> WithoutRequiredTlsAsync(
+        RouteAnswer.Hosts hosts, Transfer transfer, (string Host, HostFault Fault) last,
+        CancellationToken cancellationToken)
+    {
+        if (transfer.Sender.Length == 0
             && (await _mail.ReadExemptionsAsync(transfer, cancellationToken).ConfigureAwait(false)).IsReport)
         {
             // RFC 8689 §5: a report cannot be returned, so it goes like ordinary mail rather than being lost.
@@ -125,76 +153,111 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         }
 
         // RFC 8689 §4.2.1: a message that needs what no host has goes back.
-        return isUnmet
-            ? Answer(lastHost, transfer, RecipientFate.Refused, HostFault.ReplyOf(
-                last!.Reason == HostFailure.RequireTls ? last.Reply : HostFault.EncryptionNeeded))
-            : new TransferEnd.Unreachable(lastHost, HostFault.ReplyOf(last!.Reply));
+        return Answer(last.Host, transfer, RecipientFate.Refused, HostFault.ReplyOf(
+            last.Fault.Reason == HostFailure.RequireTls ? last.Fault.Reply : HostFault.EncryptionNeeded));
     }
 
     /// <summary>
-    /// Sends over the connection in the place, or over a new one. A kept one that was dead costs a new one, not the
-    /// message, and one that has to be reset is tried again.
+    /// Tries one host: the cached connection first, then its addresses in order. A cached connection that turns out to
+    /// be dead is replaced and does not count as a failure.
     /// </summary>
+    /// <returns>The fault that best explains why the host did not answer. It has no meaning if the host did.</returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<SendEnd> UseAsync(
-        Place place, RemoteHost host, HostKey key, Transfer transfer, Attempts budget,
-        CancellationToken cancellationToken)
+    private async ValueTask<HostFault> UseAsync(
+        Place place, RemoteHost host, HostKey key, DeliveryAttempt attempt, CancellationToken cancellationToken)
     {
         var connection = place.Connection;
+        HostFault? fault = null;
         try
         {
-            if (connection is not null)
+            if (connection is not null && attempt.MayTry(host, connection.Address!))
             {
                 _metrics.Reused();
-                var kept = await _sender.SendAsync(connection, transfer, cancellationToken).ConfigureAwait(false);
-                if (kept.MayRepeat && connection.IsUsable)
+                if (await SendAllAsync(connection, host, attempt, cancellationToken).ConfigureAwait(false)
+                    is { Fault: { } unsuitable, MayRepeat: false })
                 {
-                    connection.WantsResets = true;
-                    kept = await _sender.SendAsync(connection, transfer, cancellationToken).ConfigureAwait(false);
+                    return unsuitable;
                 }
-
-                if (!kept.MayRepeat)
-                {
-                    return kept;
-                }
-
-                _places.Close(connection);
-                connection = null;
             }
 
-            HostFault? fault = null;
-            foreach (var address in _dead.AddressesOf(host))
+            foreach (var address in attempt.AddressesToTry(host, _dead.AddressesOf(host)))
             {
+                if (connection is not null)
+                {
+                    await QuitAsync(connection).ConfigureAwait(false);
+                    connection = null;
+                }
+
                 _dead.Trying(address, host.Port);
                 (connection, var failed) = await _opener.OpenAsync(host, key, address, cancellationToken)
                     .ConfigureAwait(false);
-                if (connection is not null)
-                {
-                    budget.Left--;
-                    var sent = await _sender.SendAsync(connection, transfer, cancellationToken).ConfigureAwait(false);
-                    _dead.Tried(address, host.Port, sent.Fault);
-                    return sent;
-                }
-
+                failed ??= (await SendAllAsync(connection!, host, attempt, cancellationToken).ConfigureAwait(false))
+                    .Fault;
                 _dead.Tried(address, host.Port, failed);
                 if (ReferenceEquals(failed, HostFault.NoNetwork))
                 {
                     continue;
                 }
 
-                fault = failed!;
-                if (--budget.Left <= 0 || fault.Reason is HostFailure.Loop or HostFailure.Login)
+                if (failed?.Reason is HostFailure.Loop or HostFailure.Login or HostFailure.RequireTls)
+                {
+                    return failed;
+                }
+
+                fault = failed?.Supersedes(fault) is true ? failed : fault;
+                if (!attempt.MayReconnect && --attempt.AddressesLeft <= 0)
                 {
                     break;
                 }
             }
 
-            return new SendEnd(null, fault ?? HostFault.NoNetwork);
+            return fault ?? HostFault.NoNetwork;
         }
         finally
         {
             GiveBack(key, connection);
         }
+    }
+
+    /// <summary>Sends to the open recipients, in as many transactions as the server's recipient limit needs.</summary>
+    /// <returns>How the last transaction ended.</returns>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<SendEnd> SendAllAsync(
+        RemoteConnection connection, RemoteHost host, DeliveryAttempt attempt, CancellationToken cancellationToken)
+    {
+        attempt.BeginSession();
+        while (true)
+        {
+            var (transfer, wasUsed) = (attempt.NextTransaction(), connection.Messages > 0);
+            var sent = await _sender.SendAsync(connection, transfer, cancellationToken).ConfigureAwait(false);
+            if (wasUsed && sent.MayRepeat && connection.IsUsable)
+            {
+                connection.WantsResets = true;
+                sent = await _sender.SendAsync(connection, transfer, cancellationToken).ConfigureAwait(false);
+            }
+
+            if (sent.End is null || (wasUsed && sent.MayRepeat))
+            {
+                return sent;
+            }
+
+            attempt.Record(host, connection.Address!, sent.End, sent.IsInDoubt);
+            if (!attempt.HasUnsent || !connection.IsUsable)
+            {
+                return sent;
+            }
+        }
+    }
+
+    /// <summary>Ends a connection but keeps its slot.</summary>
+    private async ValueTask QuitAsync(RemoteConnection connection)
+    {
+        if (connection.IsUsable)
+        {
+            await connection.QuitAsync(_options.Times.Quit).ConfigureAwait(false);
+        }
+
+        _places.Close(connection);
     }
 
     private void GiveBack(HostKey key, RemoteConnection? connection)
@@ -208,8 +271,9 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
             _places.Close(connection);
             _places.Free(key);
         }
-        else if (connection.Messages >= _options.MessagesMax)
+        else if (connection.Messages >= _options.MessagesMax || connection.IsDowngraded)
         {
+            // After a failed handshake the next message tries TLS again.
             _ = _places.GiveUpAsync(connection);
         }
         else
@@ -235,10 +299,4 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     private static TransferEnd.Answered Answer(
         string host, Transfer transfer, RecipientFate fate, RemoteReply why) =>
         new(host, [.. transfer.Recipients.Select(_ => new RecipientEnd(fate, why))], PassesReportsOn: false);
-
-    /// <summary>Addresses that the transfer may still try, over all hosts; each host gets one try anyway.</summary>
-    private sealed class Attempts
-    {
-        public int Left { get; set; }
-    }
 }

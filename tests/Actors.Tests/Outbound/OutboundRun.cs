@@ -12,6 +12,7 @@ using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.Accounts;
 using MailCluster.Actors.Tests.StoreConformance;
+using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
@@ -43,10 +44,12 @@ internal sealed class OutboundRun : IDisposable
     private readonly ListedDirectory _directory = new();
     private Akka.Actor.ActorSystem? _system;
 
-    public OutboundRun(ulong seed = 1, OutboundOptions? options = null)
+    public OutboundRun(ulong seed = 1, OutboundOptions? options = null, ITraceStore? trace = null)
     {
         _options = options ?? new OutboundOptions { IsOn = true };
         Scheduler = new SeededScheduler(seed);
+        Trace = trace is null ? null : new MailTrace(
+            trace, new MailTraceOptions(), Scheduler.Time, new TraceMetrics(_meters), NullLoggerFactory.Instance);
         Store = new SimulatedMailDatabase(Scheduler);
         Hosts = new RemoteHosts(Scheduler);
         _directory.AddDomain("example.test");
@@ -61,6 +64,8 @@ internal sealed class OutboundRun : IDisposable
     public SimulatedMailDatabase Store { get; }
 
     public RemoteHosts Hosts { get; }
+
+    public MailTrace? Trace { get; }
 
     public SaslIdentity User { get; }
 
@@ -118,7 +123,7 @@ internal sealed class OutboundRun : IDisposable
         var tells = Tells = new OutboundTells(null);
         var spool = new Spool(
             system, region, Store.Spool, QuietSpool, new SpoolMetrics(_meters), NullLoggerFactory.Instance,
-            elsewhere: new ElsewhereRows(
+            trace: Trace, elsewhere: new ElsewhereRows(
                 Store.Spool, tells, _options, metrics, Scheduler.Time, NullLoggerFactory.Instance));
         var reports = new SenderReports(
             Routes, new Bodies(Store, this), Store.Spool, "mx.example.test", _options, metrics, Scheduler.Time,
@@ -128,7 +133,7 @@ internal sealed class OutboundRun : IDisposable
             NullLoggerFactory.Instance, answers: new DeliveryAnswers(reports, null, spool, Scheduler.Time));
         Queue = new OutboundMail(
             system, () => Hosts, Store.Spool, committer, reports, senders, spool, LoneHomes.Instance, tells, _options,
-            metrics, NullLoggerFactory.Instance, limits: limits);
+            metrics, NullLoggerFactory.Instance, Trace, limits);
     }
 
     /// <summary>From Alice, as a client would send it.</summary>

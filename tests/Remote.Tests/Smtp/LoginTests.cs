@@ -28,6 +28,20 @@ public sealed class LoginTests : IDisposable
         Assert.Equal(1, outside.Count("connections_failed:login"));
     }
 
+    [Fact]
+    public async Task A_route_without_TLS_logs_in_with_a_plain_password()
+    {
+        await using var host = new ScriptedHost(async peer =>
+        {
+            await peer.GreetAsync("AUTH_PLAIN_LOGIN");
+            await peer.AnswerAsync("235 in\r\n");
+            await peer.TakeAllAsync();
+        });
+        await using var outside = new Outside().To(host.Port, TlsDemand.Never.Instance, Alice);
+        Assert.Equal([(RecipientFate.Taken, 250, "2.0.0")], (await outside.SendAsync()).Fates());
+        Assert.Contains("AUTH PLAIN " + Plain, host.Lines);
+    }
+
     [Theory]
     [Trait("Requirement", "OXSMTP-GEN-06")]
     [InlineData("AUTH_PLAIN_LOGIN", "235 in\r\n", "AUTH PLAIN " + Plain)]

@@ -263,6 +263,65 @@ public sealed class TlsTests : IDisposable
             await run.Mail.ReadExemptionsAsync(run.Store(stored, own: ""), TestContext.Current.CancellationToken));
     }
 
+    [Theory]
+    [InlineData(null, "mx.example.test", true)]
+    [InlineData(null, "*.example.test", true)]
+    [InlineData(null, "another.test", false)]
+    [InlineData("another.test", "mx.example.test", false)]
+    public async Task With_DANE_the_common_name_counts_if_there_is_no_alternative_name(
+        string? name, string commonName, bool isGood)
+    {
+        using var certificate = _certificates.For(name, commonName: commonName);
+        await using var host = Host(certificate);
+        await using var outside = new Outside().To(
+            host.Port, new TlsDemand.Dane([Record(2, 0, 1, _certificates.Authority)], ["mx.example.test"]));
+        await ExpectAsync(outside, isGood);
+    }
+
+    [Theory]
+    [InlineData("220 go", "530 5.7.0 STARTTLS first", RecipientFate.Deferred)]
+    [InlineData("220 go", "550 Encryption is required", RecipientFate.Deferred)]
+    [InlineData("454 not now", "530 no", RecipientFate.Deferred)]
+    [InlineData("220 go", "550 5.1.1 <tls@example.test> is unknown", RecipientFate.Refused)]
+    [InlineData("220 go", "550 no such user", RecipientFate.Refused)]
+    public async Task After_failed_TLS_a_rejection_of_plaintext_is_temporary_and_the_next_message_tries_TLS(
+        string startTls, string rejection, RecipientFate fate)
+    {
+        using var certificate = _certificates.For("mx.example.test");
+        var handshakes = 0;
+        await using var host = new ScriptedHost(async peer =>
+        {
+            await peer.GreetAsync("STARTTLS");
+            while (await peer.HearAsync() is var line)
+            {
+                if (line != "STARTTLS")
+                {
+                    await peer.SayAsync(line.StartsWith('R') ? rejection + "\r\n" : "250 ok\r\n");
+                }
+                else if (Interlocked.Increment(ref handshakes) > 1)
+                {
+                    await peer.SayAsync("220 go\r\n");
+                    await peer.SecureAsync(certificate);
+                    await peer.HelloAsync();
+                    await peer.TakeAllAsync();
+                }
+                else
+                {
+                    await peer.SayAsync(startTls + "\r\n");
+                    if (startTls[0] == '2')
+                    {
+                        return;
+                    }
+                }
+            }
+        });
+        await using var outside = new Outside().To(host.Port);
+
+        Assert.Equal(fate, Assert.Single((await outside.SendAsync()).Answers()).Fate);
+        Assert.Equal(Taken, (await outside.SendAsync()).Fates());
+        Assert.Equal(1, outside.Count("connections_opened:encrypted"));
+    }
+
     private static async Task ExpectAsync(Outside outside, bool isGood)
     {
         var end = await outside.SendAsync();

@@ -11,6 +11,12 @@ namespace MailCluster.Actors.Outbound.Reports;
 /// </summary>
 public static class DeliveryReport
 {
+    /// <summary>Bytes of all quoted replies together, so that a report on many recipients stays small.</summary>
+    private const int RepliesOctetsMax = 25_000;
+
+    /// <summary>The longest reply line (RFC 5321 §4.5.3.1.5) is always quoted whole.</summary>
+    private const int ReplyOctetsMin = 510;
+
     /// <param name="recipients">
     /// At least one: those that <see cref="ReportPolicy.Due"/> gives for one attempt.
     /// </param>
@@ -23,6 +29,7 @@ public static class DeliveryReport
             throw new ArgumentException("A report needs recipients to report on and a sender to hear it.");
         }
 
+        recipients = WithinBudget(recipients);
         var header = WrittenMessage.HeaderOf(message.Octets.Span);
         var subject = WrittenMessage.SubjectOf(header);
         var gravest = recipients.Min(x => x.Action);
@@ -51,6 +58,14 @@ public static class DeliveryReport
 
         return WrittenMessage.Write(
             from, message.Sender, ReportText.Subject(gravest, subject), report, header, body, now);
+    }
+
+    private static ImmutableArray<ReportedRecipient> WithinBudget(ImmutableArray<ReportedRecipient> recipients)
+    {
+        var octets = Math.Max(ReplyOctetsMin, RepliesOctetsMax / recipients.Length);
+        return ImmutableArray.CreateRange(recipients, recipient => recipient.Reply.Verbatim is { } verbatim
+            ? recipient with { Reply = recipient.Reply with { Verbatim = ForeignText.OneLine(verbatim, octets) } }
+            : recipient);
     }
 
     private static bool HasUtf8(ReportedRecipient recipient) =>

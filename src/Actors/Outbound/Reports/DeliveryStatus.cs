@@ -93,7 +93,14 @@ internal static class DeliveryStatus
         var parts = recipient.Reply.Status.Split('.');
         var isStatus = parts is [['2' or '4' or '5'], { Length: > 0 and <= 3 }, { Length: > 0 and <= 3 }]
             && parts.All(part => part.All(char.IsAsciiDigit) && (part.Length == 1 || part[0] != '0'));
-        return isStatus ? recipient.Reply.Status : recipient.Action switch
+        if (isStatus)
+        {
+            // A 5yz greeting only delays a message, and class 5 would mean a permanent failure (RFC 3463 §2).
+            var status = recipient.Reply.Status;
+            return recipient.Action == ReportedAction.Delayed && status[0] == '5' ? $"4{status[1..]}" : status;
+        }
+
+        return recipient.Action switch
         {
             ReportedAction.Failed => "5.0.0",
             ReportedAction.Delayed => "4.0.0",
@@ -109,9 +116,9 @@ internal static class DeliveryStatus
     {
         text.Append(name).Append(':');
         var column = name.Length + 1;
-        foreach (var word in value.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        foreach (var word in value.TrimEnd(' ').Split(' '))
         {
-            if (column + 1 + word.Length > LineCharactersMax)
+            if (word.Length > 0 && column + 1 + word.Length > LineCharactersMax)
             {
                 text.Append("\r\n");
                 column = 0;

@@ -27,6 +27,7 @@ internal sealed class FailureReports(
 
     private const int FailedCommitsMax = 3;
     private const string NoHost = "-";
+    private const string VerbatimMark = "(reply) ";
 
     /// <summary>How long a failure waits for those of the message's other recipients.</summary>
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
@@ -126,15 +127,31 @@ internal sealed class FailureReports(
     private static bool IsReportWanted(ReportedCopy copy) =>
         ReportPolicy.IsDue(copy.Row.Envelope.Sender, copy.Wishes.Notify, ReportedAction.Failed);
 
-    /// <summary>The stored last error of a marked row: "mx.b.test: 550 5.1.1 User unknown".</summary>
-    private static string ErrorOf(ReportedCopy copy) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{(copy.Host.Length > 0 ? copy.Host : NoHost)}: {copy.Reply.Code} {copy.Reply.Status} {copy.Reply.Text}");
+    /// <summary>
+    /// The stored last error of a marked row: "mx.b.test: 550 5.1.1 User unknown". If the server spelled its reply
+    /// differently, the reply follows our status: "mx.b.test: 550 5.0.0 (reply) 550 User unknown".
+    /// </summary>
+    private static string ErrorOf(ReportedCopy copy)
+    {
+        var (host, reply) = (copy.Host.Length > 0 ? copy.Host : NoHost, copy.Reply);
+        var codes = string.Create(CultureInfo.InvariantCulture, $"{reply.Code} {reply.Status}");
+        var isPlain = reply.Code == 0
+            || (reply.ToString() == $"{codes} {reply.Text}"
+                && !reply.Text.StartsWith(VerbatimMark, StringComparison.Ordinal));
+        return $"{host}: {codes} {(isPlain ? reply.Text : VerbatimMark + reply)}";
+    }
 
     /// <summary>Reads <see cref="ErrorOf"/>, unless a hold or hand-over at that moment has overwritten it.</summary>
-    private static ReportedCopy CopyOf(SpoolRow row) =>
-        row.LastError?.Split(' ', 4) is [[.. var host, ':'], var number, var status, var text]
-        && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var code)
-            ? new(row, host == NoHost ? "" : host, new RemoteReply(code, status, text))
-            : new(row, "", new RemoteReply(0, "5.0.0", "The message could not be delivered"));
+    private static ReportedCopy CopyOf(SpoolRow row)
+    {
+        if (row.LastError?.Split(' ', 4) is not [[.. var host, ':'], var number, var status, var text]
+            || !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var code))
+        {
+            return new(row, "", new RemoteReply(0, "5.0.0", "The message could not be delivered"));
+        }
+
+        var verbatim = text.StartsWith(VerbatimMark, StringComparison.Ordinal) ? text[VerbatimMark.Length..] : null;
+        return new(
+            row, host == NoHost ? "" : host, new RemoteReply(code, status, verbatim ?? text) { Verbatim = verbatim });
+    }
 }

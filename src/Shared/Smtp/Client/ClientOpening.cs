@@ -35,6 +35,12 @@ public sealed class ClientOpening(string ownName)
 
     public HostReply Refusal { get; private set; }
 
+    /// <summary>
+    /// The 5yz reply to EHLO, unless it only says that the command is unknown. A server that blocks us there often
+    /// closes the connection or answers HELO with a mere 503.
+    /// </summary>
+    internal HostReply? EhloRefusal { get; private set; }
+
     /// <summary>The greeting is over: RFC 5321 §4.5.3.2.1 gives it a time of its own.</summary>
     public bool IsGreeted => _awaited != Awaited.Greeting;
 
@@ -54,10 +60,11 @@ public sealed class ClientOpening(string ownName)
         if (_awaited == Awaited.Ehlo && reply.Code >= 500)
         {
             _awaited = Awaited.Helo;
+            EhloRefusal = reply.Code is 500 or 502 ? null : reply.Keep();
             return Write("HELO "u8, output);
         }
 
-        Refusal = reply.Keep();
+        Refusal = reply.Code is 500 or 502 or 503 && EhloRefusal is { } first ? first : reply.Keep();
         return OpeningStep.Refused;
     }
 

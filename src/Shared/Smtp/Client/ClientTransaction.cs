@@ -67,7 +67,6 @@ public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities hos
 {
     private const int ServiceClosing = 421;
     private const int BadSequence = 503;
-    private const int TooManyRecipients = 552;
 
     private readonly ClientAnswer[] _answers = new ClientAnswer[envelope.Recipients.Length];
     private readonly bool _isPipelined = host.Offers(HostExtensions.Pipelining);
@@ -189,6 +188,13 @@ public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities hos
         return ClientStep.Done;
     }
 
+    /// <summary>
+    /// Whether a reply to RCPT means that the transaction has enough recipients: status X.5.3, or 452 or the older 552
+    /// (RFC 5321 §4.5.3.1.10). A full mailbox has those codes too, but a status of X.2.X.
+    /// </summary>
+    internal static bool SaysTooManyRecipients(int code, string status) =>
+        status is "4.5.3" or "5.5.3" || (code is 452 or 552 && status is not [_, '.', '2', '.', ..]);
+
     private static ClientFate FateOf(int code) => code switch
     {
         < 300 => ClientFate.Taken,
@@ -242,10 +248,8 @@ public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities hos
         }
         else
         {
-            // RFC 5321 §4.5.3.1.10: "too many recipients" was 552 once; a full mailbox has its own status.
             var said = reply.Keep();
-            var isTooMany = reply.Code == TooManyRecipients && _accepted > 0
-                && !said.Status.StartsWith("5.2.", StringComparison.Ordinal);
+            var isTooMany = _accepted > 0 && SaysTooManyRecipients(said.Code, said.Status);
             _answers[_next] = new ClientAnswer(isTooMany ? ClientFate.Deferred : FateOf(reply.Code), said);
         }
 

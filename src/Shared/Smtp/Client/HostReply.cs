@@ -9,4 +9,17 @@ namespace MailCluster.Shared.Smtp.Client;
 public readonly record struct HostReply(int Code, string Status, string Text)
 {
     public const int TextCharactersMax = 500;
+
+    /// <summary>With the name of a header field it still fits on one line (RFC 5322 §2.1.1).</summary>
+    internal const int VerbatimCharactersMax = 900;
+
+    /// <summary>
+    /// The reply as the server sent it, with its codes and a space between its lines (RFC 3461 §9.2). Null if no
+    /// server sent it. Equality ignores it, because it only spells the other members differently.
+    /// </summary>
+    internal string? Verbatim { get; init; }
+
+    public bool Equals(HostReply other) => Code == other.Code && Status == other.Status && Text == other.Text;
+
+    public override int GetHashCode() => HashCode.Combine(Code, Status, Text);
 }

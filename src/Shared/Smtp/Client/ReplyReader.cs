@@ -80,6 +80,36 @@ public static class ReplyReader
         }
     }
 
+    /// <summary>
+    /// Finds a 4yz or 5yz reply in input that is malformed or incomplete. Postfix's postscreen, for example, follows
+    /// a "220-" line with a 521, and other servers close the connection before the end of the line.
+    /// </summary>
+    /// <returns>The first run of lines with such a code; null if there is none.</returns>
+    internal static HostReply? FindRefusal(ReadOnlySpan<byte> input)
+    {
+        var (start, end, code) = (0, 0, 0);
+        foreach (var range in input.Split((byte)'\n'))
+        {
+            var own = 0;
+            var isValid = ReadLine(input[range], ref own, out var isLast) == ReplyFault.None;
+            if (code != 0 && own != code)
+            {
+                break;
+            }
+
+            if (isValid && own >= 400)
+            {
+                (start, end, code) = (code == 0 ? range.Start.Value : start, range.End.Value, own);
+                if (isLast)
+                {
+                    break;
+                }
+            }
+        }
+
+        return code == 0 ? null : new ReplyView(code, (byte[])[.. input[start..end], (byte)'\n']).Keep();
+    }
+
     private static ReplyFault ReadLine(ReadOnlySpan<byte> line, ref int code, out bool isLast)
     {
         line = line.TrimEnd((byte)'\r');

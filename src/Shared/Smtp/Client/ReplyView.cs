@@ -65,7 +65,24 @@ public readonly ref struct ReplyView(int code, ReadOnlySpan<byte> octets)
             }
         }
 
-        return new HostReply(Code, status ?? StatusOf(Code), Cut(several?.ToString() ?? single ?? ""));
+        var joined = Cut(several?.ToString() ?? single ?? "", HostReply.TextCharactersMax);
+        return new HostReply(Code, status ?? StatusOf(Code), joined) { Verbatim = Transcribe(Octets) };
+    }
+
+    /// <summary>Joins the lines that a server sent into one printable line of bounded length.</summary>
+    internal static string Transcribe(ReadOnlySpan<byte> lines)
+    {
+        var text = "";
+        foreach (var range in lines.Split((byte)'\n'))
+        {
+            var line = lines[range].TrimEnd("\r "u8);
+            if (!line.IsEmpty && text.Length < HostReply.VerbatimCharactersMax)
+            {
+                text = text.Length == 0 ? TextOf(line) : $"{text} {TextOf(line)}";
+            }
+        }
+
+        return Cut(text, HostReply.VerbatimCharactersMax);
     }
 
     /// <summary>For a host that gives no status: its class is known, nothing else (RFC 3463 §3.1).</summary>
@@ -129,8 +146,6 @@ public readonly ref struct ReplyView(int code, ReadOnlySpan<byte> octets)
             });
     }
 
-    private static string Cut(string text) =>
-        text.Length <= HostReply.TextCharactersMax ? text
-        : text[..(HostReply.TextCharactersMax
-            - (char.IsHighSurrogate(text[HostReply.TextCharactersMax - 1]) ? 1 : 0))];
+    private static string Cut(string text, int length) =>
+        text.Length <= length ? text : text[..(length - (char.IsHighSurrogate(text[length - 1]) ? 1 : 0))];
 }
