@@ -14,15 +14,28 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
     private const string Message =
         "SELECT number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords FROM message ";
 
-    /// <summary>The upper limit is the folder's UIDNEXT, which leaves out the messages of an unfinished COPY.</summary>
-    private const string InUidRange =
-        "WHERE mailbox = $1 AND folder = $2 AND removed IS NULL AND uid > $3 AND uid < $4";
+    /// <summary>$4 is the folder's UIDNEXT, which leaves out the messages of an unfinished COPY.</summary>
+    internal const string ListMessages =
+        Message + "WHERE mailbox = $1 AND folder = $2 AND removed IS NULL AND uid > $3 AND uid < $4";
 
-    /// <summary>The rows that <see cref="ReadFolder"/> reads, of mailbox $1.</summary>
-    private const string Folders =
-        $"SELECT f.id, f.name, f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, "
-        + $"coalesce(f.special_use, ''), f.recent_from, {VisibleFolder.Counts} FROM {VisibleFolder.Tables} "
-        + "WHERE f.mailbox = $1 ";
+    /// <summary>The columns that <see cref="ReadFolder"/> reads.</summary>
+    private const string FolderColumns =
+        $"f.id, f.name, f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, "
+        + $"coalesce(f.special_use, ''), f.recent_from, {VisibleFolder.Counts}";
+
+    private const string Folders = $"SELECT {FolderColumns} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 ";
+
+    /// <summary>
+    /// Folder $2 and the first folder below it, each with its number of subscriptions. Names compare as bytes, and "0"
+    /// follows the separator "/".
+    /// </summary>
+    internal const string FindFolder =
+        $"{WithSubscription} f.name = $2 UNION ALL {WithSubscription} f.name = "
+        + "(SELECT min(name) FROM folder WHERE mailbox = $1 AND name > $2 || '/' AND name < $2 || '0')";
+
+    private const string WithSubscription =
+        $"SELECT {FolderColumns}, (SELECT count(*) FROM subscription s WHERE s.mailbox = $1 AND s.name = f.name) "
+        + $"FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND";
 
     private static readonly FolderCounts None = new(0, 0, 0, 0, 0);
 
@@ -47,6 +60,26 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         },
         cancellationToken);
 
+    ValueTask<MailboxFolders?> IFolderStore.FindAsync(
+        MailboxId mailbox, string name, CancellationToken cancellationToken) =>
+        engine.ReadAsync(async session =>
+        {
+            // No folder's name has a NUL or a lone surrogate, and neither can be sent to PostgreSQL.
+            var isText = !name.EnumerateRunes().Any(static rune => rune.Value is 0 or 0xFFFD);
+            var rows = !isText ? [] : await session.ListAsync(
+                FindFolder, static row => (Folder: ReadFolder(row, withCounts: true), IsSubscribed: row.Number(12) > 0),
+                mailbox.Value, name).ConfigureAwait(false);
+            if (rows.IsEmpty && (await HeadAsync(session, mailbox, FolderId.Inbox).ConfigureAwait(false)).IsEmpty)
+            {
+                return null;
+            }
+
+            return new MailboxFolders(
+                [.. rows.Select(static row => row.Folder)],
+                [.. rows.Where(static row => row.IsSubscribed).Select(static row => row.Folder.Name)], IsNew: false);
+        },
+        cancellationToken);
+
     public async ValueTask<FolderCounts> CountAsync(
         MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
         await engine.ReadAsync(
@@ -65,7 +98,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
             }
 
             var messages = await session.ListAsync(
-                Message + InUidRange, Read, mailbox.Value, (long)folder.Value, 0L, (long)head[0].Next.Value)
+                ListMessages, Read, mailbox.Value, (long)folder.Value, 0L, (long)head[0].Next.Value)
                 .ConfigureAwait(false);
             var keywords = await KeywordsAsync(session, mailbox).ConfigureAwait(false);
             return new FolderView(
@@ -88,7 +121,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
 
             var last = since.Count == 0 ? 0L : since[since.Count - 1].Uid.Value;
             var messages = await session.ListAsync(
-                Message + InUidRange + " UNION ALL " + Message
+                ListMessages + " UNION ALL " + Message
                 + "WHERE mailbox = $1 AND changed > $5 AND uid <= $3 AND folder = $2",
                 Read, mailbox.Value, (long)since.Folder.Value, last, (long)head[0].Next.Value,
                 since.HighestModSeq.Value).ConfigureAwait(false);

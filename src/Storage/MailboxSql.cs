@@ -21,10 +21,18 @@ internal static class MailboxSql
     public const string ListTakenNumbers =
         "SELECT number FROM foreign_unique_id WHERE mailbox = $1 AND number IS NOT NULL";
 
-    public const string CountInbox = "SELECT count(*) " + OfInbox;
+    /// <summary>Only those that a new message could still get.</summary>
+    public const string ListTakenNumbersAhead =
+        ListTakenNumbers + " AND number > (SELECT max(last_number) FROM folder WHERE mailbox = $1)";
 
+    public const string CountInbox = $"SELECT {VisibleFolder.Messages} {OfInbox}";
+
+    /// <summary>No rows if INBOX has more than $2 messages. Within a folder, numbers rise with the UIDs.</summary>
     public const string ListInbox =
-        $"SELECT number, body, octets, wire_octets, traits, foreign_unique_id {OfInbox} ORDER BY number";
+        "SELECT number, body, octets, wire_octets, traits, foreign_unique_id FROM message "
+        + "WHERE mailbox = $1 AND folder = 1 AND removed IS NULL "
+        + $"AND uid < (SELECT CASE WHEN {VisibleFolder.Messages} <= $2 THEN {VisibleFolder.UidNext} ELSE 0 END "
+        + $"{OfInbox}) ORDER BY uid";
 
     public const string RenameFolder = "UPDATE folder SET name = $3 WHERE mailbox = $1 AND id = $2";
 
@@ -44,7 +52,7 @@ internal static class MailboxSql
         + "ON CONFLICT (mailbox, id) DO UPDATE SET name = $3 WHERE keyword.name = $4";
 
     // INBOX is folder 1 of every mailbox.
-    private const string OfInbox = "FROM message WHERE mailbox = $1 AND folder = 1";
+    private const string OfInbox = $"FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = 1";
 
     /// <summary>Reads the row of <see cref="Totals"/>.</summary>
     public static MailboxTotals ReadTotals(ISqlRow row) =>

@@ -21,22 +21,30 @@ internal sealed record FolderDecision(
     Action? Undone = null);
 
 /// <summary>
-/// Decides on changes that IMAP asks for. Of folders other than INBOX it knows counters only: what is named there and
-/// gone already, the store refuses, and the asker looks again.
+/// Decides on changes that IMAP asks for. It knows only the counters of a folder, except for an INBOX that is listed in
+/// the mailbox's state. The store refuses a change that names a message that is gone, and the asker looks again.
 /// </summary>
-internal sealed class FolderChanges(MailboxState state, FolderBook book)
+/// <param name="unlistedOctets">The size of INBOX if it is not listed; null if it is.</param>
+internal sealed class FolderChanges(MailboxState state, FolderBook book, long? unlistedOctets)
 {
     private static readonly FolderDecision Conflict = new(new MailboxChanged(ChangeOutcome.Conflict));
     private static readonly FolderDecision Limit = new(new MailboxChanged(ChangeOutcome.LimitReached));
 
-    public long OtherOctets => book.OtherOctets;
+    private long? _unlistedOctets = unlistedOctets;
+
+    /// <summary>False: the mailbox's state gives out ids, but holds no messages.</summary>
+    public bool IsInboxListed => _unlistedOctets is null;
+
+    /// <summary>The size of all folders that the mailbox's state does not list.</summary>
+    public long OtherOctets => book.OtherOctets + (_unlistedOctets ?? 0);
 
     public ImmutableArray<string> Keywords => book.Keywords;
 
     public static FolderChanges Of(MailboxState state, MailboxImage image) => new(state, new FolderBook(
         [.. image.Folders.Select(static folder => new FolderPlace(
             folder.Folder, folder.UidValidity, folder.UidNext, folder.Octets, folder.SpecialUse))],
-        image.Keywords, image.NextFolder, image.NextUidValidity, image.UnusedKeywords));
+        image.Keywords, image.NextFolder, image.NextUidValidity, image.UnusedKeywords),
+        image.IsInboxListed ? null : image.Folders.First(static folder => folder.Folder == FolderId.Inbox).Octets);
 
     /// <summary>As <see cref="FolderBook.Junk"/>.</summary>
     public FolderPlace? Junk => book.Junk;
@@ -50,8 +58,18 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book)
         }
     }
 
-    /// <summary>It is committed. INBOX's octets are counted by the mailbox's state.</summary>
-    public void Publish(MailboxEvent.MessageAdded added) => book.Grow(added.Folder, added.Octets);
+    /// <summary>The message is committed.</summary>
+    public void Publish(MailboxEvent.MessageAdded added) => Grow(added.Folder, added.Octets);
+
+    /// <summary>Counts a committed change in size. A listed INBOX is counted by the mailbox's state.</summary>
+    public void Grow(FolderId folder, long octets)
+    {
+        book.Grow(folder, octets);
+        _unlistedOctets += folder == FolderId.Inbox ? octets : 0;
+    }
+
+    /// <summary>Null if there is no such folder.</summary>
+    public Uid? UidNext(FolderId folder) => folder == FolderId.Inbox ? state.UidNext : book.Find(folder)?.UidNext;
 
     /// <summary>A decision that named keywords could not be placed.</summary>
     public void Undo(ImmutableArray<string> keywords) => book.Unname(keywords);
@@ -119,13 +137,13 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book)
             ? new(
                 new MailboxChanged(ChangeOutcome.Done, modSeq),
                 [new StoreOperation.DeleteMessages(state.Mailbox, remove.Folder, remove.Numbers, modSeq)], removed,
-                    () => book.Grow(remove.Folder, -remove.Octets))
+                    () => Grow(remove.Folder, -remove.Octets))
             : Conflict;
     }
 
     /// <summary>Null: INBOX has not all of them.</summary>
     private MailboxEvent? Removed(FolderId folder, ImmutableArray<MessageNumber> numbers, ModSeq modSeq) =>
-        folder != FolderId.Inbox ? new MailboxEvent.Elsewhere(state.LastNumber, modSeq)
+        folder != FolderId.Inbox || !IsInboxListed ? new MailboxEvent.Elsewhere(state.LastNumber, modSeq)
         : numbers.All(number => state.Contains(number) && !state.IsLeaving(number))
             ? new MailboxEvent.MessagesRemoved(folder, numbers, modSeq) : null;
 
@@ -176,8 +194,11 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book)
             new MailboxEvent.Several(events.ToImmutable()),
             () =>
             {
-                book.Grow(put.Folder, octets);
-                book.Grow(put.From ?? FolderId.Inbox, -octets);
+                Grow(put.Folder, octets);
+                if (put.From is { } source)
+                {
+                    Grow(source, -octets);
+                }
             },
             isCertain);
     }
@@ -254,7 +275,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book)
                 import.Folder, number, uid, modSeq, message.Body, message.Octets, message.WireOctets, date,
                 message.Traits, message.Flags, import.UniqueId)
                 : new MailboxEvent.Elsewhere(number, modSeq),
-            () => book.Grow(import.Folder, message.Octets), isCertain, () => folder.UidValidity = before);
+            isInbox ? null : () => Grow(import.Folder, message.Octets), isCertain, () => folder.UidValidity = before);
     }
 
     private FolderDecision End(MailboxChange.EndImport end, DateTimeOffset now)

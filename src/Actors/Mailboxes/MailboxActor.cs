@@ -6,7 +6,6 @@ using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
-using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;
 
@@ -123,6 +122,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
                 {
                     _ledger.WarnIfDue(Now);
                     Stash.UnstashAll();
+                    ContinueCopy(_ledger);
                 }
 
                 break;
@@ -230,43 +230,45 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
 
     private void Handle(MailboxProtocol.IRequest request, MailboxLedger ledger)
     {
-        switch (request)
+        if (ledger.TryHandle(request, _waitsForQuiet, Stash, Context, Now))
         {
-            case Deliver or MailboxProtocol.Remove or MailboxProtocol.Change when ledger.IsHeld:
-            case MailboxProtocol.TakeSnapshot when ledger.IsOutOfOrder:
-                Stash.StashOrRefuse(request, Context);
-                break;
-            case Deliver deliver:
-                ledger.Deliver(deliver, Now);
-                break;
-            case MailboxProtocol.Prepare:
-                Sender.Tell(new MailboxProtocol.Prepared(MailboxReadiness.Ready));
-                break;
-            case MailboxProtocol.TakeSnapshot:
-                ledger.SendSnapshot(Sender);
-                break;
-            case MailboxProtocol.Remove remove:
-                ledger.Remove(remove.Command, Sender, Now);
-                break;
-            case MailboxProtocol.Change change:
-                if (!ledger.TryChange(change, Sender, Now))
-                {
-                    RetryAfterLoad(change, ledger);
-                }
+            ContinueCopy(ledger);
+            return;
+        }
 
-                break;
-            case MailboxProtocol.Show:
-                Sender.Tell(new MailboxProtocol.Totals(ledger.Totals()));
-                break;
+        // Pending writes end before the full load, which would leave their askers without an answer. During a large
+        // COPY new writes go on, and the request is tried again when the COPY has ended.
+        Stash.StashOrRefuse(request, Context);
+        _loading.LoadsAll = true;
+        _waitsForQuiet = !ledger.IsCopying;
+        if (ledger.IsQuiet)
+        {
+            Load();
         }
     }
 
-    /// <summary>Writes that are under way end first: a load would leave their askers without an answer.</summary>
-    private void RetryAfterLoad(MailboxProtocol.Change change, MailboxLedger ledger)
+    private void ContinueCopy(MailboxLedger ledger)
     {
-        Stash.StashOrRefuse(change, Context);
-        _waitsForQuiet = !ledger.IsQuiet;
-        if (ledger.IsQuiet)
+        if (!ledger.TryContinueCopy(Now))
+        {
+            Discard(ledger);
+        }
+    }
+
+    /// <summary>The state in memory is in doubt after a failed write.</summary>
+    private void Discard(MailboxLedger ledger)
+    {
+        var wasRollingBack = ledger.IsRollingBack;
+        _parts.Metrics.Reloading();
+        ledger.GiveUp(ledger.IsAtHome ? AskFailure.Failed : AskFailure.Interrupted);
+        _isAfterFailure = true;
+        if (wasRollingBack)
+        {
+            // A load would repeat the rollback at once, in a loop for as long as the store fails.
+            _ledger = null;
+            BecomeUnavailable();
+        }
+        else
         {
             Load();
         }
@@ -274,30 +276,35 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
 
     private void OnCommitEnded(CommitUnit unit, CommitOutcome outcome, MailboxLedger ledger)
     {
-        var wasOutOfOrder = ledger.IsOutOfOrder;
+        var (wasOutOfOrder, wasCopying) = (ledger.IsOutOfOrder, ledger.IsCopying);
         var isReleased = ledger.TryRelease(unit);
         if (!ledger.TryEnd(unit, outcome))
         {
             MailboxLog.Reloading(_parts.Log, _mailbox.Value, outcome);
-            _parts.Metrics.Reloading();
-            ledger.GiveUp(ledger.IsAtHome ? AskFailure.Failed : AskFailure.Interrupted);
-            _isAfterFailure = true;
+            Discard(ledger);
+            return;
+        }
+
+        if (_waitsForQuiet && ledger.IsQuiet)
+        {
             Load();
             return;
         }
 
         ledger.WarnIfDue(Now);
-        if (isReleased || (wasOutOfOrder && !ledger.IsOutOfOrder) || (_waitsForQuiet && ledger.IsQuiet))
+        if (isReleased || (wasOutOfOrder && !ledger.IsOutOfOrder) || (wasCopying && !ledger.IsCopying))
         {
-            _waitsForQuiet = false;
             Stash.UnstashAll();
         }
+
+        ContinueCopy(ledger);
     }
 
     /// <summary>It writes under the epoch of now: what another home writes after the load fences it off.</summary>
     private void Load()
     {
         _ledger = null;
+        _waitsForQuiet = false;
         var home = _parts.Homes.Find(_row);
         if (home.Kind != HomeKind.Here)
         {
@@ -332,19 +339,8 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
             return;
         }
 
-        if (image.Folders.FirstOrDefault(folder => folder.Folder == FolderId.Inbox) is not { } inbox)
-        {
-            OnLoadFailed(new NoInboxException());
-            return;
-        }
-
         _parts.Metrics.LoadEnded(Elapsed, failed: false, missing: false);
-        var state = new MailboxState(
-            _mailbox, image.LastNumber, image.ModSeq, inbox.UidNext, image.Inbox, image.ForeignUniqueIds,
-            image.TakenNumbers.AsSpan());
-        var watch = new QuotaWatch(_mailbox, _parts.Notices, loaded.Quota, image.IsWarned);
-        _ledger = new MailboxLedger(
-            state, FolderChanges.Of(state, image), watch, new ShardEpoch(_row, _epoch), _parts, this);
+        _ledger = _loading.NewLedger(image, loaded.Quota, new ShardEpoch(_row, _epoch));
         if (!_isAfterFailure)
         {
             // Makes up for a quota warning lost in a crash. After a store failure the next write brings it.
@@ -359,6 +355,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         _isAfterFailure = false;
         Become(Active);
         Stash.UnstashAll();
+        ContinueCopy(_ledger);
     }
 
     private void OnLoadFailed(Exception failure)

@@ -3,6 +3,7 @@ using Akka.Actor;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -20,11 +21,21 @@ internal sealed class MailboxLedger(
 {
     private readonly PendingWrites _pending = new();
     private Deliver? _held;
+    private LargeCopy? _copy;
+    private bool _isCopyCommitting;
 
-    /// <summary>Since the load, a keyword may have lost its last message.</summary>
+    /// <summary>A full load may find unused keywords that this ledger does not know of.</summary>
     private bool _mayHaveFreedKeywords;
 
-    public bool IsQuiet => _pending.IsEmpty;
+    public bool IsQuiet => _pending.IsEmpty && _copy is null;
+
+    /// <summary>False: requests that need the messages of INBOX have to wait for a full load.</summary>
+    public bool IsInboxListed => folders.IsInboxListed;
+
+    /// <summary>A large COPY is running or being rolled back.</summary>
+    public bool IsCopying => _copy is not null;
+
+    public bool IsRollingBack => _copy is { IsRollback: true };
 
     /// <summary>
     /// Something is committed, and perhaps acknowledged, that cannot be shown before an earlier write has ended.
@@ -61,6 +72,51 @@ internal sealed class MailboxLedger(
     /// </summary>
     public bool IsAtHome => home.Epoch == 0
         || (parts.Homes.Find(home.Shard) is { Kind: HomeKind.Here } now && now.Epoch == home.Epoch);
+
+    /// <summary>Takes over what the load has left to do.</summary>
+    public void Begin(MailboxImage image)
+    {
+        _mayHaveFreedKeywords = image.IsBrief;
+        if (image.UnfinishedCopy is { } unfinished)
+        {
+            _copy = new LargeCopy(state, folders, parts.Options.MessagesPerCommit, unfinished);
+        }
+    }
+
+    /// <summary>Whether the message may go into the folder that a large COPY is writing to.</summary>
+    public bool CollidesWithCopy(Deliver deliver) => _copy is { Folder: var target } && (target == FolderId.Inbox
+        || (target == folders.Junk?.Id && (deliver.Command.Traits & MessageTraits.Junk) != 0));
+
+    /// <summary>Queues the next commit of a large COPY, if one is due.</summary>
+    /// <returns>False: the COPY has failed, and the mailbox must be loaded again to roll it back.</returns>
+    public bool TryContinueCopy(DateTimeOffset now)
+    {
+        if (_copy is not { } copy || _isCopyCommitting || IsHeld)
+        {
+            return true;
+        }
+
+        var step = copy.Next(now);
+        var write = new PendingWrite(new CommitUnit(1), step.Event, copy.Asker)
+        {
+            Reply = new MailboxProtocol.Changed(step.Reply),
+            IsAnswered = copy.IsAtLastCommit,
+            Then = () =>
+            {
+                step.Then?.Invoke();
+                (_copy, _isCopyCommitting) = (copy.IsAtLastCommit ? null : copy, false);
+            },
+        };
+        if (step.Operations.IsDefault)
+        {
+            _copy = null;
+            copy.Asker.Answer(write.Reply);
+            return false;
+        }
+
+        _isCopyCommitting = Contribute(write, step.Operations.AsSpan());
+        return _isCopyCommitting;
+    }
 
     public void Deliver(Deliver deliver, DateTimeOffset now)
     {
@@ -161,6 +217,13 @@ internal sealed class MailboxLedger(
     /// <returns>False: not answered. There is no room for its keywords, and a new load may find some.</returns>
     public bool TryChange(MailboxProtocol.Change change, IActorRef asker, DateTimeOffset now)
     {
+        if (change is { Value: MailboxChange.Put { From: null } copy, Bodies.IsEmpty: true }
+            && copy.Messages.Length > parts.Options.MessagesPerCommit)
+        {
+            _copy = new LargeCopy(state, folders, parts.Options.MessagesPerCommit, copy, asker);
+            return true;
+        }
+
         var keywords = folders.Keywords;
         var decision = folders.Decide(change.Value, change.Bodies, now);
         if (decision.Operations.IsDefault)
@@ -203,15 +266,7 @@ internal sealed class MailboxLedger(
 
         folders.Undo(keywords);
         decision.Undone?.Invoke();
-        if (IsAtHome)
-        {
-            asker.Answer(MailboxProtocol.Changed.Not(isConflict: false));
-        }
-        else
-        {
-            asker.Refuse(AskFailure.NotHere);
-        }
-
+        AnswerUnchanged(asker);
         return true;
     }
 
@@ -221,7 +276,7 @@ internal sealed class MailboxLedger(
     /// </summary>
     public void WarnIfDue(DateTimeOffset now)
     {
-        if (IsHeld || state.IsAnyLeaving || !watch.IsDue(Octets))
+        if (IsHeld || IsCopying || state.IsAnyLeaving || !watch.IsDue(Octets))
         {
             return;
         }
@@ -273,7 +328,28 @@ internal sealed class MailboxLedger(
     }
 
     /// <summary>Askers of what is still under way are told that nobody knows.</summary>
-    public void GiveUp(AskFailure why) => _pending.GiveUp(why);
+    public void GiveUp(AskFailure why)
+    {
+        _pending.GiveUp(why);
+        if (_copy is { } copy && !_isCopyCommitting)
+        {
+            AnswerUnchanged(copy.Asker);
+        }
+
+        _copy = null;
+    }
+
+    private void AnswerUnchanged(IActorRef asker)
+    {
+        if (IsAtHome)
+        {
+            asker.Answer(MailboxProtocol.Changed.Not(isConflict: false));
+        }
+        else
+        {
+            asker.Refuse(AskFailure.NotHere);
+        }
+    }
 
     private void Publish(PendingWrite write)
     {
@@ -288,7 +364,7 @@ internal sealed class MailboxLedger(
                 break;
         }
 
-        if (write.Event is not null)
+        if (write.Event is not null && IsInboxListed)
         {
             state.Publish(write.Event);
         }
@@ -307,7 +383,10 @@ internal sealed class MailboxLedger(
             parts.News.Tell(state.Mailbox, write.Event.ModSeq);
         }
 
-        write.Asker.Answer(write.Reply);
+        if (write.IsAnswered)
+        {
+            write.Asker.Answer(write.Reply);
+        }
     }
 
     /// <summary>

@@ -1,6 +1,8 @@
 using Akka.Actor;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
+using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;
 
@@ -10,12 +12,15 @@ namespace MailCluster.Actors.Mailboxes;
 /// empty unit takes its place behind them, and the load begins when that has ended. Nothing here waits: both ends come
 /// as messages.
 /// </summary>
-internal sealed class MailboxLoading(MailboxId mailbox, MailboxParts parts, ICommitParticipant participant)
+internal sealed class MailboxLoading(MailboxId mailbox, MailboxParts parts, IDeliveryParticipant participant)
 {
     private CommitUnit? _fence;
     private object? _ticket;
 
     public bool IsRunning => _fence is not null || _ticket is not null;
+
+    /// <summary>Set once a request has needed more than a brief load gives.</summary>
+    public bool LoadsAll { get; set; }
 
     /// <summary>False: there is no place in the lane; later perhaps.</summary>
     public bool TryBegin(IActorRef self)
@@ -64,6 +69,19 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxParts parts, ICom
         return true;
     }
 
+    public MailboxLedger NewLedger(MailboxImage image, MailboxQuota? quota, ShardEpoch home)
+    {
+        var state = new MailboxState(
+            mailbox, image.LastNumber, image.ModSeq, image.Folders.First(IsInbox).UidNext, image.Inbox,
+            image.ForeignUniqueIds, image.TakenNumbers.AsSpan());
+        var watch = new QuotaWatch(mailbox, parts.Notices, quota, image.IsWarned);
+        var ledger = new MailboxLedger(state, FolderChanges.Of(state, image), watch, home, parts, participant);
+        ledger.Begin(image);
+        return ledger;
+    }
+
+    private static bool IsInbox(FolderImage folder) => folder.Folder == FolderId.Inbox;
+
     private void Load(IActorRef self)
     {
         var ticket = _ticket = new object();
@@ -73,8 +91,12 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxParts parts, ICom
 
     private async Task<MailboxProtocol.Loaded> ReadAsync(object ticket)
     {
+        var loadsAll = LoadsAll;
         var quota = parts.Notices is { Quotas: var quotas }
             ? await quotas.FindAsync(mailbox, CancellationToken.None) : null;
-        return new(ticket, await parts.Store.LoadAsync(mailbox, CancellationToken.None), quota);
+        var image = loadsAll
+            ? await parts.Store.LoadAsync(mailbox, CancellationToken.None)
+            : await parts.Store.LoadBriefAsync(mailbox, parts.Options.InboxListedMax, CancellationToken.None);
+        return image is null || image.Folders.Any(IsInbox) ? new(ticket, image, quota) : throw new NoInboxException();
     }
 }

@@ -30,6 +30,18 @@ public sealed record MailboxOptions
     /// <summary>Removal, which ends with a commit. Default 30 s: at a QUIT the client waits for nothing else.</summary>
     public TimeSpan DeleteDeadline { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>
+    /// The most messages that one commit copies, moves, flags or removes; a larger command takes several commits.
+    /// Default 1,000, which holds up other mail for some tens of milliseconds.
+    /// </summary>
+    internal int MessagesPerCommit { get; init; } = 1000;
+
+    /// <summary>
+    /// An INBOX with more messages is listed only when POP3 needs it. Default 100, so that a small maildrop is opened
+    /// with one load.
+    /// </summary>
+    internal int InboxListedMax { get; init; } = 100;
+
     /// <summary>The shards' mailboxes differ little in number, so each has its part of the bound.</summary>
     internal int AliveMaxOfShard => Math.Max((AliveMax + ShardGroup.Count - 1) / ShardGroup.Count, 1);
 }

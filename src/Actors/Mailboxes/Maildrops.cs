@@ -53,7 +53,8 @@ public sealed class Maildrops
 
     /// <summary>
     /// Removes exactly these; true after the commit. Those already removed by another session count as done. False:
-    /// nothing was removed. An exception: it is not known whether they are.
+    /// they were not removed. An exception: it is not known whether they are. A large removal takes several commits and
+    /// may fail partway through (RFC 1939 §6).
     /// </summary>
     public ValueTask<bool> DeleteAsync(
         MailboxId mailbox, ImmutableArray<MessageNumber> numbers, CancellationToken cancellationToken)
@@ -63,6 +64,11 @@ public sealed class Maildrops
         if (numbers.IsEmpty)
         {
             return ValueTask.FromResult(true);
+        }
+
+        if (numbers.Length > _region.Options.MessagesPerCommit)
+        {
+            return DeleteInPartsAsync(mailbox, numbers);
         }
 
         return _asks is null
@@ -81,5 +87,18 @@ public sealed class Maildrops
         return _asks is null
             ? _region.TotalsAsync(mailbox, deadline)
             : _asks.RouteAsync<ShowAsk, MaildropTotals?>(new ShowAsk(_region, mailbox), deadline);
+    }
+
+    private async ValueTask<bool> DeleteInPartsAsync(MailboxId mailbox, ImmutableArray<MessageNumber> numbers)
+    {
+        foreach (var part in numbers.Chunk(_region.Options.MessagesPerCommit))
+        {
+            if (!await DeleteAsync(mailbox, [.. part], CancellationToken.None))
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 }

@@ -114,6 +114,9 @@ internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActor
     /// <summary>What the asker is told after the commit.</summary>
     public object Reply { get; init; } = MailboxProtocol.Removed.Yes;
 
+    /// <summary>False if more commits of the same request follow. A failure is reported in any case.</summary>
+    public bool IsAnswered { get; init; } = true;
+
     /// <summary>Done after the commit, before the asker is told.</summary>
     public Action? Then { get; init; }
 

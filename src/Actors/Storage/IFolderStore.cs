@@ -12,6 +12,15 @@ public interface IFolderStore
     /// <param name="withCounts">Fills in <see cref="FolderRow.Counts"/>.</param>
     ValueTask<MailboxFolders?> ListAsync(MailboxId mailbox, bool withCounts, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Like <see cref="ListAsync"/>, at a cost that does not grow with the number of folders. The result has at least
+    /// the named folder if it exists, one of the folders below it, and its subscription. Rows may have their counts.
+    /// </summary>
+    /// <param name="name">Normalized by <see cref="FolderName.Normalize"/>.</param>
+    internal ValueTask<MailboxFolders?> FindAsync(
+        MailboxId mailbox, string name, CancellationToken cancellationToken) =>
+        ListAsync(mailbox, withCounts: false, cancellationToken);
+
     /// <summary>All zero for a folder that is not there.</summary>
     ValueTask<FolderCounts> CountAsync(MailboxId mailbox, FolderId folder, CancellationToken cancellationToken);
 

@@ -36,7 +36,23 @@ public sealed record MailboxImage(
     public FolderId NextFolder { get; init; } = new(FolderId.Inbox.Value + 1);
 
     public UidValidity NextUidValidity { get; init; } = new(2);
+
+    /// <summary>
+    /// True if it comes from <see cref="IMailboxStore.LoadBriefAsync"/>: <see cref="UnusedKeywords"/> is not computed.
+    /// </summary>
+    internal bool IsBrief { get; init; }
+
+    /// <summary>False if INBOX was too large for a brief load; <see cref="Inbox"/> is then empty.</summary>
+    internal bool IsInboxListed { get; init; } = true;
+
+    internal UnfinishedCopy? UnfinishedCopy { get; init; }
 }
+
+/// <summary>A large COPY that was interrupted and has to be rolled back.</summary>
+/// <param name="UidEnd">As in the latest <see cref="StoreOperation.HideCopy"/>.</param>
+/// <param name="Numbers">The hidden messages.</param>
+/// <param name="Octets">Their total size, which is included in <see cref="FolderImage.Octets"/>.</param>
+internal sealed record UnfinishedCopy(FolderId Folder, Uid UidEnd, ImmutableArray<MessageNumber> Numbers, long Octets);
 
 /// <summary>What the store knows of a message that is to be imported.</summary>
 public enum ImportStanding
@@ -57,6 +73,13 @@ public interface IMailboxStore
     /// read.
     /// </summary>
     ValueTask<MailboxImage?> LoadAsync(MailboxId mailbox, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Loads what a delivery or an IMAP change needs, at a cost that does not depend on the number of messages. INBOX
+    /// is listed only if it has at most <paramref name="inboxMax"/> messages.
+    /// </summary>
+    internal ValueTask<MailboxImage?> LoadBriefAsync(
+        MailboxId mailbox, int inboxMax, CancellationToken cancellationToken) => LoadAsync(mailbox, cancellationToken);
 
     /// <summary>Looks up a committed import. Throws as <see cref="LoadAsync"/>.</summary>
     /// <param name="key">The key given to <see cref="StoreOperation.RecordImport"/>.</param>

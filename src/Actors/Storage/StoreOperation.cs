@@ -115,6 +115,16 @@ public abstract record StoreOperation
     public sealed record SetUids(MailboxId Mailbox, FolderId Folder, UidValidity UidValidity, Uid UidNext)
         : StoreOperation, IFolderWrite;
 
+    /// <summary>
+    /// Part of each commit of a large COPY but the last. The first one hides the messages that are added to the folder
+    /// from now on: readers see the folder as it is now, until <see cref="EndCopy"/>.
+    /// </summary>
+    /// <param name="UidEnd">The folder's real UIDNEXT after this commit.</param>
+    internal sealed record HideCopy(MailboxId Mailbox, FolderId Folder, Uid UidEnd) : StoreOperation, IFolderWrite;
+
+    /// <summary>Ends <see cref="HideCopy"/>: the hidden messages that are left become visible at once.</summary>
+    internal sealed record EndCopy(MailboxId Mailbox) : StoreOperation, IFolderWrite;
+
     /// <summary>The mailbox has had the notice that it is nearly full.</summary>
     public sealed record MarkWarned(MailboxId Mailbox) : StoreOperation;
 

@@ -15,7 +15,7 @@ internal static class Folders
     /// <inheritdoc cref="Find(ImapSession, string?, Action{FolderRow}, string)"/>
     public static void Find(
         ImapSession session, string? name, Action<FolderRow, MailboxFolders> then, string code = "NONEXISTENT") =>
-        session.Ask(new ImapEffect.ListFolders(), folders =>
+        session.Ask(new ImapEffect.ListFolders { Only = FolderName.Normalize(name ?? FolderName.Inbox) }, folders =>
         {
             if (name is not null && folders.Find(name) is { } folder)
             {

@@ -56,7 +56,11 @@ public abstract record ImapEffect
     /// <summary>After the flush: both sides compress (RFC 4978 §3).</summary>
     public sealed record Compress : Question<CompressionStarted>;
 
-    public sealed record ListFolders(bool WithCounts = false) : Question<MailboxFolders>;
+    public sealed record ListFolders(bool WithCounts = false) : Question<MailboxFolders>
+    {
+        /// <summary>If set, the answer needs only this folder, one folder below it, and its subscription.</summary>
+        internal string? Only { get; init; }
+    }
 
     public sealed record CountFolder(FolderRow Folder) : Question<FolderCounts>;
 

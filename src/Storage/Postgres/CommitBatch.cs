@@ -19,6 +19,7 @@ internal sealed class CommitBatch
     private readonly HashSet<long> _existing = [];
     private readonly Dictionary<long, int> _stagedBy = [];
     private readonly List<CommitUnit> _units = [];
+    private readonly UnitBodies _bodies = new();
     private readonly SpoolBatch _spool;
 
     public CommitBatch() => _spool = new SpoolBatch(Columns);
@@ -67,38 +68,6 @@ internal sealed class CommitBatch
         SpoolChange = 0;
     }
 
-    private static bool IsWithin(IReadOnlyList<StoreOperation> operations, long body)
-    {
-        for (var index = 0; index < operations.Count; index++)
-        {
-            if (operations[index] is StoreOperation.InsertBody inserted && inserted.Body.Value == body)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    private static bool IsReferenced(IReadOnlyList<StoreOperation> operations, long body)
-    {
-        for (var index = 0; index < operations.Count; index++)
-        {
-            var isReference = operations[index] switch
-            {
-                StoreOperation.InsertMessage message => message.Body.Value == body,
-                StoreOperation.InsertSpool spooled => spooled.Row.Body.Value == body,
-                _ => false,
-            };
-            if (isReference)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
     private string? TryAdd(CommitUnit unit)
     {
         foreach (var guard in unit.Guards)
@@ -110,12 +79,13 @@ internal sealed class CommitBatch
         }
 
         var operations = unit.Operations;
+        _bodies.Read(operations);
         for (var index = 0; index < operations.Count; index++)
         {
             var refusal = operations[index] switch
             {
-                StoreOperation.InsertMessage message => Insert(message, operations),
-                StoreOperation.InsertBody body => Insert(body, operations),
+                StoreOperation.InsertMessage message => Insert(message),
+                StoreOperation.InsertBody body => Insert(body),
                 StoreOperation.StageChunk chunk => Stage(chunk),
                 StoreOperation.DiscardStaged discard => Discard(discard.Body.Value),
                 StoreOperation.DeleteMessages delete => Delete(delete),
@@ -123,8 +93,8 @@ internal sealed class CommitBatch
                 StoreOperation.MarkWarned mark => Mark(mark.Mailbox.Value),
                 StoreOperation.RearmWarning rearm => Rearm(rearm),
                 StoreOperation.RaiseOldest raise => Raise(raise),
-                StoreOperation.InsertSpool spooled => Insert(spooled.Row, operations),
-                StoreOperation.TakeSpooled taken => Take(taken, operations),
+                StoreOperation.InsertSpool spooled => Insert(spooled.Row),
+                StoreOperation.TakeSpooled taken => Take(taken),
                 StoreOperation.DeferSpooled deferred => _spool.Defer(deferred),
                 StoreOperation.MarkSpooled marked => _spool.Mark(marked),
                 StoreOperation.CountSent sent => _spool.Count(sent),
@@ -137,6 +107,8 @@ internal sealed class CommitBatch
                 StoreOperation.InsertKeyword keyword => Add(keyword, keyword.Mailbox.Value),
                 StoreOperation.RaiseRecent raise => Add(raise, raise.Mailbox.Value),
                 StoreOperation.SetUids uids => Add(uids, uids.Mailbox.Value),
+                StoreOperation.HideCopy hide => Add(hide, hide.Mailbox.Value),
+                StoreOperation.EndCopy end => Add(end, end.Mailbox.Value),
                 _ => throw new UnreachableException(),
             };
             if (refusal is not null)
@@ -162,7 +134,7 @@ internal sealed class CommitBatch
         return true;
     }
 
-    private string? Insert(StoreOperation.InsertBody body, IReadOnlyList<StoreOperation> operations)
+    private string? Insert(StoreOperation.InsertBody body)
     {
         var staged = body.Octets - body.Head.Length;
         if (staged < 0 || (body.Chunks == 0 && staged != 0))
@@ -186,7 +158,7 @@ internal sealed class CommitBatch
         Columns.BodyOctets.Add(body.Octets);
         Columns.BodyChunks.Add(body.Chunks);
         Columns.BodyHead.Add(body.Head);
-        if (!IsReferenced(operations, body.Body.Value))
+        if (!_bodies.IsReferenced(body.Body.Value))
         {
             Columns.Unreferenced.Add(body.Body.Value);
         }
@@ -227,7 +199,7 @@ internal sealed class CommitBatch
     /// <summary>True once in a batch for each body that is staged, discarded or made live from chunks.</summary>
     private bool TryTouchStaged(long body) => _stagedBy.TryAdd(body, _units.Count);
 
-    private string? Insert(StoreOperation.InsertMessage message, IReadOnlyList<StoreOperation> operations)
+    private string? Insert(StoreOperation.InsertMessage message)
     {
         ref var mark = ref MarkOf(message.Mailbox.Value);
         var key = (message.Mailbox.Value, message.Folder.Value);
@@ -262,7 +234,7 @@ internal sealed class CommitBatch
             Columns.ForeignNumber.Add(ForeignUniqueId.AsNumber(foreign)?.Value);
         }
 
-        if (!IsWithin(operations, message.Body.Value) && NamedByTake(operations) != message.Body.Value)
+        if (!_bodies.IsInserted(message.Body.Value) && _bodies.TakenFromSpool != message.Body.Value)
         {
             Exists(message.Body.Value);
         }
@@ -406,9 +378,9 @@ internal sealed class CommitBatch
         return null;
     }
 
-    private string? Insert(SpoolRow row, IReadOnlyList<StoreOperation> operations)
+    private string? Insert(SpoolRow row)
     {
-        if (!IsWithin(operations, row.Body.Value))
+        if (!_bodies.IsInserted(row.Body.Value))
         {
             Exists(row.Body.Value);
         }
@@ -418,41 +390,12 @@ internal sealed class CommitBatch
         return null;
     }
 
-    private string? Take(StoreOperation.TakeSpooled taken, IReadOnlyList<StoreOperation> operations)
+    private string? Take(StoreOperation.TakeSpooled taken)
     {
         Columns.TakeId.Add(taken.Id.Value);
-        Columns.TakeBody.Add(NamedByTake(operations));
+        Columns.TakeBody.Add(_bodies.TakenFromSpool);
         SpoolChange--;
         return null;
-    }
-
-    /// <summary>
-    /// The body that the unit moves from its one row of the spool into messages: the row keeps it alive until then, so
-    /// it needs no lock of its own. 0: the unit does something else.
-    /// </summary>
-    private static long NamedByTake(IReadOnlyList<StoreOperation> operations)
-    {
-        var takes = 0;
-        var body = 0L;
-        for (var index = 0; index < operations.Count; index++)
-        {
-            switch (operations[index])
-            {
-                case StoreOperation.TakeSpooled:
-                    takes++;
-                    break;
-                case StoreOperation.InsertMessage message when !IsWithin(operations, message.Body.Value):
-                    if (body != 0 && body != message.Body.Value)
-                    {
-                        return 0;
-                    }
-
-                    body = message.Body.Value;
-                    break;
-            }
-        }
-
-        return takes == 1 ? body : 0;
     }
 
     private ref MailboxMark MarkOf(long mailbox)

@@ -207,11 +207,8 @@ internal sealed class CommitQueue : ICommitter
         {
             switch (unit.Operations[index])
             {
-                case StoreOperation.InsertMessage message:
-                    lanes |= Of(message.Mailbox.Shard);
-                    break;
-                case StoreOperation.DeleteMessages delete:
-                    lanes |= Of(delete.Mailbox.Shard);
+                case IFolderWrite write:
+                    lanes |= Of(write.Mailbox.Shard);
                     break;
                 case StoreOperation.RecordImport import:
                     lanes |= Of(import.Mailbox.Shard);

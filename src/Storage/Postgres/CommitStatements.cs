@@ -12,6 +12,7 @@ internal sealed class CommitStatements : IDisposable
     private readonly NpgsqlBatchCommand _lock;
     private readonly NpgsqlBatchCommand _check;
     private readonly (Func<bool> IsNeeded, NpgsqlBatchCommand Command)[] _writes;
+    private readonly NpgsqlBatchCommand _trimRemoved;
     private readonly NpgsqlBatchCommand _writeToken;
     private readonly List<NpgsqlParameter<long>> _now = [];
     private readonly List<NpgsqlParameter<int>> _node = [];
@@ -63,8 +64,6 @@ internal sealed class CommitStatements : IDisposable
                 Now())),
             (() => c.RemovalMailbox.Count > 0, Command(
                 CommitSql.TrimTombstones, List(c.RemovalMailbox), Value((long)options.TombstonesPerMailbox))),
-            (() => isKept && c.RemovalMailbox.Count > 0, Command(
-                CommitSql.TrimRemoved, List(c.RemovalMailbox), Value(options.Removed.OctetsMax), Now())),
             (() => c.Warned.Count > 0, Command(CommitSql.MarkWarned, List(c.Warned))),
             (() => c.RearmMailbox.Count > 0, Command(
                 CommitSql.RearmWarning, List(c.RearmMailbox), List(c.RearmBelow))),
@@ -77,6 +76,7 @@ internal sealed class CommitStatements : IDisposable
                 CommitSql.CountSent, List(c.SentAccount), List(c.SentHour), List(c.SentRecipients),
                 List(c.SentHourMost), List(c.SentDayMost))),
         ];
+        _trimRemoved = Command(CommitSql.TrimRemoved, List(c.RemovalMailbox), Value(options.Removed.OctetsMax), Now());
         _writeToken = Command(CommitSql.Token, Node(), Value(lane), _token, _looked);
     }
 
@@ -94,6 +94,7 @@ internal sealed class CommitStatements : IDisposable
             _batch.BatchCommands.Add(command);
         }
 
+        _batch.BatchCommands.Add(_trimRemoved);
         _batch.BatchCommands.Add(_writeToken);
         await _batch.PrepareAsync(cancellationToken).ConfigureAwait(false);
     }
@@ -138,6 +139,12 @@ internal sealed class CommitStatements : IDisposable
             other => FolderSql.Of(other, _isKept, () => now).Concat(TroubleSql.Of(other))))
         {
             commands.Add(Command(sql, [.. values.Select(static value => new NpgsqlParameter { Value = value })]));
+        }
+
+        // After the moved messages have been deleted: they must not displace messages that can still be restored.
+        if (_isKept && _columns.RemovalMailbox.Count > 0)
+        {
+            commands.Add(_trimRemoved);
         }
 
         commands.Add(_writeToken);

@@ -102,6 +102,12 @@ internal static class FolderSql
                     uids.Mailbox.Value, uids.Folder.Value, (long)uids.UidValidity.Value, (long)uids.UidNext.Value,
                 ]);
                 break;
+            case StoreOperation.HideCopy hide:
+                yield return (UnfinishedCopySql.Hide, [hide.Mailbox.Value, hide.Folder.Value, (long)hide.UidEnd.Value]);
+                break;
+            case StoreOperation.EndCopy end:
+                yield return (UnfinishedCopySql.End, [end.Mailbox.Value]);
+                break;
             case StoreOperation.DeleteMessages { IsMove: true } moved when isKept:
                 yield return (ForgetMoved,
                     [moved.Mailbox.Value, moved.Numbers.Select(static number => number.Value).ToArray()]);

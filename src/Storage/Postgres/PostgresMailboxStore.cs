@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -10,8 +9,19 @@ namespace MailCluster.Storage.Postgres;
 
 internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
 {
+    private const string ListKeywords = "SELECT name, 0::bigint FROM keyword WHERE mailbox = $1 ORDER BY id";
+
+    private static readonly string ListKeywordsAndUnused =
+        $"SELECT name, CASE WHEN id + 1 = {FolderBook.KeywordsCheckedFrom} THEN "
+        + "(SELECT ~coalesce(bit_or(keywords), 0) FROM message WHERE mailbox = $1) ELSE 0 END "
+        + "FROM keyword WHERE mailbox = $1 ORDER BY id";
+
     public ValueTask<MailboxImage?> LoadAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
-        pool.ReadAsync(LoadAsync, mailbox, cancellationToken);
+        pool.ReadAsync(LoadAsync, (mailbox, (int?)null), cancellationToken);
+
+    ValueTask<MailboxImage?> IMailboxStore.LoadBriefAsync(
+        MailboxId mailbox, int inboxMax, CancellationToken cancellationToken) =>
+        pool.ReadAsync(LoadAsync, (mailbox, (int?)inboxMax), cancellationToken);
 
     public ValueTask<ImportStanding> FindImportAsync(
         MailboxId mailbox, string key, string? foreignUniqueId, CancellationToken cancellationToken) =>
@@ -41,11 +51,14 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
             (Mailbox: mailbox, Key: key, Foreign: foreignUniqueId),
             cancellationToken);
 
-    // One round trip and one snapshot.
-    private static async ValueTask<MailboxImage?> LoadAsync(
-        NpgsqlConnection connection, MailboxId mailbox, CancellationToken cancellationToken)
+    /// <summary>One round trip and one snapshot.</summary>
+    /// <param name="inboxMax">Null for a full load.</param>
+    private static NpgsqlBatch LoadStatements(NpgsqlConnection connection, MailboxId mailbox, int? inboxMax)
     {
-        await using var batch = new NpgsqlBatch(connection)
+        var isBrief = inboxMax is not null;
+        var inbox = Of(mailbox, MailboxSql.ListInbox);
+        inbox.Parameters.Add(new NpgsqlParameter<int> { TypedValue = inboxMax ?? int.MaxValue });
+        return new(connection)
         {
             BatchCommands =
             {
@@ -53,15 +66,24 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
                 Of(mailbox, "SELECT tenant, last_number, modseq, is_warned, next_folder, next_uidvalidity "
                     + "FROM mailbox WHERE id = $1"),
                 Of(mailbox, MailboxSql.ListFolders),
-                Of(mailbox, $"SELECT name, CASE WHEN id + 1 = {FolderBook.KeywordsCheckedFrom} THEN "
-                    + "(SELECT ~coalesce(bit_or(keywords), 0) FROM message WHERE mailbox = $1) ELSE 0 END "
-                    + "FROM keyword WHERE mailbox = $1 ORDER BY id"),
-                Of(mailbox, MailboxSql.ListTakenNumbers),
+                Of(mailbox, isBrief ? ListKeywords : ListKeywordsAndUnused),
+                Of(mailbox, isBrief ? MailboxSql.ListTakenNumbersAhead : MailboxSql.ListTakenNumbers),
+                Of(mailbox, UnfinishedCopySql.Find),
                 Of(mailbox, MailboxSql.CountInbox),
-                Of(mailbox, MailboxSql.ListInbox),
+
+                // The index returns the rows in order. A sort would keep the server silent until it has read them all.
+                new("SET LOCAL enable_sort = off"),
+                inbox,
                 new("COMMIT"),
             },
         };
+    }
+
+    private static async ValueTask<MailboxImage?> LoadAsync(
+        NpgsqlConnection connection, (MailboxId Mailbox, int? InboxMax) load, CancellationToken cancellationToken)
+    {
+        var (mailbox, inboxMax) = load;
+        await using var batch = LoadStatements(connection, mailbox, inboxMax);
         await using var rows = await batch.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         if (!await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
         {
@@ -95,39 +117,54 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
             taken.Add(new MessageNumber(rows.GetInt64(0)));
         }
 
-        var (inbox, foreign) = await InboxAsync(rows, cancellationToken).ConfigureAwait(false);
+        await NextAsync(rows, cancellationToken).ConfigureAwait(false);
+        var copy = new UnfinishedCopySql.Reader();
+        while (await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
+        {
+            copy.Add(new PostgresRow(rows));
+        }
+
+        var (inbox, foreign) =
+            await InboxAsync(rows, inboxMax ?? int.MaxValue, cancellationToken).ConfigureAwait(false);
         return new MailboxImage(
-            mailbox, tenant, new MessageNumber(lastNumber), new ModSeq(modSeq), folders.DrainToImmutable(), inbox,
-            foreign, taken.ToImmutable(), isWarned)
+            mailbox, tenant, new MessageNumber(lastNumber), new ModSeq(modSeq), folders.DrainToImmutable(),
+            inbox ?? [], foreign, taken.ToImmutable(), isWarned)
         {
             Keywords = keywords, UnusedKeywords = unused, NextFolder = nextFolder, NextUidValidity = nextValidity,
+            IsBrief = inboxMax is not null, IsInboxListed = inbox is not null, UnfinishedCopy = copy.Build(),
         };
     }
 
-    private static async ValueTask<(ImmutableArray<MessageEntry> Inbox, ForeignUniqueIds? Foreign)> InboxAsync(
-        NpgsqlDataReader rows, CancellationToken cancellationToken)
+    /// <summary>The list is null if INBOX has more than <paramref name="inboxMax"/> messages.</summary>
+    private static async ValueTask<(ImmutableArray<MessageEntry>? Inbox, ForeignUniqueIds? Foreign)> InboxAsync(
+        NpgsqlDataReader rows, int inboxMax, CancellationToken cancellationToken)
     {
         // Counted first: the array is made once and in its final size, whatever the mailbox holds.
         await NextAsync(rows, cancellationToken).ConfigureAwait(false);
-        _ = await rows.ReadAsync(cancellationToken).ConfigureAwait(false);
-        var entries = new MessageEntry[rows.GetInt64(0)];
+        var messages = await rows.ReadAsync(cancellationToken).ConfigureAwait(false) ? rows.GetInt64(0) : 0;
+        if (messages > inboxMax)
+        {
+            return (null, null);
+        }
+
+        var entries = ImmutableArray.CreateBuilder<MessageEntry>((int)messages);
         await NextAsync(rows, cancellationToken).ConfigureAwait(false);
         var foreignIds = new ForeignUniqueIds.Builder();
-        for (var index = 0; await rows.ReadAsync(cancellationToken).ConfigureAwait(false); index++)
+        while (await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
         {
-            entries[index] = new MessageEntry(
+            entries.Add(new MessageEntry(
                 new MessageNumber(rows.GetInt64(0)),
                 new BodyId(rows.GetInt64(1)),
                 (uint)rows.GetInt64(2),
                 (uint)rows.GetInt64(3),
-                (MessageTraits)rows.GetInt32(4));
+                (MessageTraits)rows.GetInt32(4)));
             if (!await rows.IsDBNullAsync(5, cancellationToken).ConfigureAwait(false))
             {
-                foreignIds.Add(entries[index].Number, rows.GetString(5));
+                foreignIds.Add(entries[^1].Number, rows.GetString(5));
             }
         }
 
-        return (ImmutableCollectionsMarshal.AsImmutableArray(entries), foreignIds.Build());
+        return (entries.DrainToImmutable(), foreignIds.Build());
     }
 
     private static Task<bool> NextAsync(NpgsqlDataReader rows, CancellationToken cancellationToken) =>

@@ -141,6 +141,20 @@ internal sealed class FolderWriter(Database database, CounterBook counters, Remo
         return null;
     }
 
+    public string? Hide(StoreOperation.HideCopy hide)
+    {
+        // The statement copies the folder's row, which must include the earlier units of this transaction.
+        counters.Flush();
+        Run(UnfinishedCopySql.Hide, hide.Mailbox.Value, (long)hide.Folder.Value, (long)hide.UidEnd.Value);
+        return null;
+    }
+
+    public string? End(StoreOperation.EndCopy end)
+    {
+        Run(UnfinishedCopySql.End, end.Mailbox.Value);
+        return null;
+    }
+
     private void Run(string sql, params ReadOnlySpan<object> values)
     {
         var statement = database.GetShared(sql);

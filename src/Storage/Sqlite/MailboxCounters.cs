@@ -3,7 +3,7 @@ namespace MailCluster.Storage.Sqlite;
 /// <summary>The counters of one mailbox while the writer works on it; the rows are written once per batch.</summary>
 internal sealed class MailboxCounters(long mailbox)
 {
-    private readonly List<FolderCounters> _folders = new(1);
+    private readonly Dictionary<int, FolderCounters> _folders = new(1);
 
     public long Mailbox { get; } = mailbox;
 
@@ -21,15 +21,15 @@ internal sealed class MailboxCounters(long mailbox)
     /// <summary>The mailbox's own row has to be written.</summary>
     public bool IsDirty { get; set; }
 
-    public void Add(FolderCounters folder) => _folders.Add(folder);
+    public void Add(FolderCounters folder) => _folders.Add(folder.Folder, folder);
 
-    public void Remove(FolderCounters folder) => _folders.Remove(folder);
+    public void Remove(FolderCounters folder) => _folders.Remove(folder.Folder);
 
     /// <summary>Of all messages.</summary>
     public long Octets()
     {
         var octets = 0L;
-        foreach (var folder in _folders)
+        foreach (var folder in _folders.Values)
         {
             octets += folder.Octets;
         }
@@ -37,18 +37,7 @@ internal sealed class MailboxCounters(long mailbox)
         return octets;
     }
 
-    public FolderCounters? Find(int folder)
-    {
-        foreach (var candidate in _folders)
-        {
-            if (candidate.Folder == folder)
-            {
-                return candidate;
-            }
-        }
-
-        return null;
-    }
+    public FolderCounters? Find(int folder) => _folders.GetValueOrDefault(folder);
 }
 
 internal sealed class FolderCounters(MailboxCounters mailbox, int folder)

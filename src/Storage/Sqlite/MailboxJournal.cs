@@ -31,9 +31,13 @@ internal sealed class MailboxJournal
     /// <summary>Null: not read yet.</summary>
     public ImmutableArray<string>? Keywords { get; set; }
 
+    /// <summary>The list was too long to remember. The journal then stays empty and only records this.</summary>
+    public bool HasManyFolders { get; private set; }
+
     public void Begin(MailboxFolders? read)
     {
-        if (Folders is null && read is not null && read.Folders.Length + read.Subscribed.Length <= NamesMost)
+        HasManyFolders |= Folders is null && read?.Folders.Length + read?.Subscribed.Length > NamesMost;
+        if (Folders is null && read is not null && !HasManyFolders)
         {
             Folders = read;
             foreach (var folder in read.Folders)

@@ -55,6 +55,21 @@ internal sealed class RememberedFolders(IFolderStore stored) : IFolderStore
         return folders;
     }
 
+    /// <summary>A short list of folders is read whole and remembered. A long one is searched in the database.</summary>
+    ValueTask<MailboxFolders?> IFolderStore.FindAsync(
+        MailboxId mailbox, string name, CancellationToken cancellationToken)
+    {
+        bool hasManyFolders;
+        lock (_gate)
+        {
+            hasManyFolders = _journals.GetValueOrDefault(mailbox) is { HasManyFolders: true };
+        }
+
+        return hasManyFolders
+            ? stored.FindAsync(mailbox, name, cancellationToken)
+            : ListAsync(mailbox, withCounts: false, cancellationToken);
+    }
+
     public async ValueTask<FolderDelta?> ReadChangesAsync(
         MailboxId mailbox, FolderView since, CancellationToken cancellationToken)
     {
@@ -95,7 +110,7 @@ internal sealed class RememberedFolders(IFolderStore stored) : IFolderStore
             for (var i = 0; _journals.Count > 0 && i < unit.Operations.Count; i++)
             {
                 if (unit.Operations[i] is IFolderWrite write && _journals.TryGetValue(write.Mailbox, out var journal)
-                    && !journal.TryFollow(write))
+                    && !journal.HasManyFolders && !journal.TryFollow(write))
                 {
                     _journals.Remove(write.Mailbox);
                 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -10,7 +9,11 @@ namespace MailCluster.Storage.Sqlite;
 internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
 {
     public ValueTask<MailboxImage?> LoadAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
-        new(readers.Ask(database => Load(database, mailbox), cancellationToken));
+        new(readers.Ask(database => Load(database, mailbox, inboxMax: null), cancellationToken));
+
+    ValueTask<MailboxImage?> IMailboxStore.LoadBriefAsync(
+        MailboxId mailbox, int inboxMax, CancellationToken cancellationToken) =>
+        new(readers.Ask(database => Load(database, mailbox, inboxMax), cancellationToken));
 
     public ValueTask<ImportStanding> FindImportAsync(
         MailboxId mailbox, string key, string? foreignUniqueId, CancellationToken cancellationToken) =>
@@ -35,7 +38,8 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
         return there;
     }
 
-    private static MailboxImage? Load(Database database, MailboxId mailbox)
+    /// <param name="inboxMax">Null for a full load.</param>
+    private static MailboxImage? Load(Database database, MailboxId mailbox, int? inboxMax)
     {
         // One snapshot: a commit between two of the queries would show a message without its counter.
         database.Get("BEGIN").Run();
@@ -57,15 +61,17 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
             var (nextFolder, nextValidity) = (new FolderId((int)head.Long(4)), new UidValidity((uint)head.Long(5)));
             head.Reset();
             var folders = Folders(database, mailbox, ref lastNumber, ref modSeq);
-            var inbox = Inbox(database, mailbox, out var foreign);
+            var isBrief = inboxMax is not null;
+            var inbox = Inbox(database, mailbox, inboxMax ?? int.MaxValue, out var foreign);
             var keywords = Keywords(database, mailbox);
             return new MailboxImage(
-                mailbox, tenant, new MessageNumber(lastNumber), new ModSeq(modSeq), folders, inbox, foreign,
-                TakenNumbers(database, mailbox), isWarned)
+                mailbox, tenant, new MessageNumber(lastNumber), new ModSeq(modSeq), folders, inbox ?? [], foreign,
+                TakenNumbers(database, mailbox, isBrief), isWarned)
             {
                 Keywords = keywords, NextFolder = nextFolder, NextUidValidity = nextValidity,
                 UnusedKeywords =
-                    keywords.Length < FolderBook.KeywordsCheckedFrom ? 0 : ~UsedKeywords(database, mailbox),
+                    isBrief || keywords.Length < FolderBook.KeywordsCheckedFrom ? 0 : ~UsedKeywords(database, mailbox),
+                IsBrief = isBrief, IsInboxListed = inbox is not null, UnfinishedCopy = FindCopy(database, mailbox),
             };
         }
         finally
@@ -119,9 +125,23 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
         return bits;
     }
 
-    private static ImmutableArray<MessageNumber> TakenNumbers(Database database, MailboxId mailbox)
+    private static UnfinishedCopy? FindCopy(Database database, MailboxId mailbox)
     {
-        var rows = database.GetShared(MailboxSql.ListTakenNumbers);
+        var rows = database.GetShared(UnfinishedCopySql.Find);
+        rows.Bind(1, mailbox.Value);
+        var (copy, row) = (new UnfinishedCopySql.Reader(), new SqliteRow(rows));
+        while (rows.Step())
+        {
+            copy.Add(row);
+        }
+
+        rows.Reset();
+        return copy.Build();
+    }
+
+    private static ImmutableArray<MessageNumber> TakenNumbers(Database database, MailboxId mailbox, bool isBrief)
+    {
+        var rows = database.GetShared(isBrief ? MailboxSql.ListTakenNumbersAhead : MailboxSql.ListTakenNumbers);
         rows.Bind(1, mailbox.Value);
         ImmutableArray<MessageNumber>.Builder? numbers = null;
         while (rows.Step())
@@ -134,34 +154,42 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
         return numbers?.DrainToImmutable() ?? [];
     }
 
-    private static ImmutableArray<MessageEntry> Inbox(
-        Database database, MailboxId mailbox, out ForeignUniqueIds? foreign)
+    /// <summary>Null if INBOX has more than <paramref name="inboxMax"/> messages.</summary>
+    private static ImmutableArray<MessageEntry>? Inbox(
+        Database database, MailboxId mailbox, int inboxMax, out ForeignUniqueIds? foreign)
     {
         // Counted first: the array is made once and in its final size, whatever the mailbox holds.
         var count = database.GetShared(MailboxSql.CountInbox);
         count.Bind(1, mailbox.Value);
-        _ = count.Step();
-        var entries = new MessageEntry[count.Long(0)];
+        var messages = count.Step() ? count.Long(0) : 0;
         count.Reset();
+        if (messages > inboxMax)
+        {
+            foreign = null;
+            return null;
+        }
+
+        var entries = ImmutableArray.CreateBuilder<MessageEntry>((int)messages);
         var rows = database.GetShared(MailboxSql.ListInbox);
         rows.Bind(1, mailbox.Value);
+        rows.Bind(2, inboxMax);
         var foreignIds = new ForeignUniqueIds.Builder();
-        for (var index = 0; rows.Step(); index++)
+        while (rows.Step())
         {
-            entries[index] = new MessageEntry(
+            entries.Add(new MessageEntry(
                 new MessageNumber(rows.Long(0)),
                 new BodyId(rows.Long(1)),
                 (uint)rows.Long(2),
                 (uint)rows.Long(3),
-                (MessageTraits)rows.Long(4));
+                (MessageTraits)rows.Long(4)));
             if (!rows.IsNull(5))
             {
-                foreignIds.Add(entries[index].Number, rows.Text(5));
+                foreignIds.Add(entries[^1].Number, rows.Text(5));
             }
         }
 
         rows.Reset();
         foreign = foreignIds.Build();
-        return ImmutableCollectionsMarshal.AsImmutableArray(entries);
+        return entries.DrainToImmutable();
     }
 }

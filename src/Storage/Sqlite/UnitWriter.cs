@@ -12,6 +12,7 @@ internal sealed class UnitWriter(
     /// <summary>Chunk rows are numbered body * 65536 + sequence.</summary>
     public const int ChunkShift = 16;
 
+    private readonly UnitBodies _bodies = new();
     private readonly SpoolWriter _spool = new(database);
     private readonly OutboundWriter _outbound = new(database);
     private readonly FolderWriter _folders = new(database, counters, removed, time);
@@ -67,12 +68,13 @@ internal sealed class UnitWriter(
     public string? Write(CommitUnit unit)
     {
         var operations = unit.Operations;
+        _bodies.Read(operations);
         for (var index = 0; index < operations.Count; index++)
         {
             var refusal = operations[index] switch
             {
-                StoreOperation.InsertMessage message => Insert(message, operations),
-                StoreOperation.InsertBody body => Insert(body, operations),
+                StoreOperation.InsertMessage message => Insert(message),
+                StoreOperation.InsertBody body => Insert(body),
                 StoreOperation.StageChunk chunk => Stage(chunk),
                 StoreOperation.DiscardStaged discard => Discard(discard.Body.Value),
                 StoreOperation.DeleteMessages delete => Delete(delete),
@@ -84,12 +86,14 @@ internal sealed class UnitWriter(
                 StoreOperation.InsertKeyword keyword => _folders.Insert(keyword),
                 StoreOperation.RaiseRecent raise => _folders.Raise(raise),
                 StoreOperation.SetUids uids => _folders.Set(uids),
+                StoreOperation.HideCopy hide => _folders.Hide(hide),
+                StoreOperation.EndCopy end => _folders.End(end),
                 StoreOperation.RecordImport import => Record(import),
                 StoreOperation.MarkWarned mark => Warn(mark.Mailbox, null),
                 StoreOperation.RearmWarning rearm => Warn(rearm.Mailbox, rearm.Below),
                 StoreOperation.RaiseOldest raise => Raise(raise),
-                StoreOperation.InsertSpool spooled => Insert(spooled.Row, operations),
-                StoreOperation.TakeSpooled taken => Take(taken, operations),
+                StoreOperation.InsertSpool spooled => Insert(spooled.Row),
+                StoreOperation.TakeSpooled taken => Take(taken),
                 StoreOperation.DeferSpooled deferred => Defer(deferred),
                 StoreOperation.MarkSpooled marked => _outbound.Mark(marked),
                 StoreOperation.NoteTrouble noted => _outbound.Note(noted.Trouble),
@@ -106,38 +110,6 @@ internal sealed class UnitWriter(
         return null;
     }
 
-    private static bool IsWithin(IReadOnlyList<StoreOperation> operations, long body)
-    {
-        for (var index = 0; index < operations.Count; index++)
-        {
-            if (operations[index] is StoreOperation.InsertBody inserted && inserted.Body.Value == body)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    private static bool IsReferenced(IReadOnlyList<StoreOperation> operations, long body)
-    {
-        for (var index = 0; index < operations.Count; index++)
-        {
-            var isReference = operations[index] switch
-            {
-                StoreOperation.InsertMessage message => message.Body.Value == body,
-                StoreOperation.InsertSpool spooled => spooled.Row.Body.Value == body,
-                _ => false,
-            };
-            if (isReference)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
     private static bool IsThere(Statement statement, long key)
     {
         statement.Bind(1, key);
@@ -146,7 +118,7 @@ internal sealed class UnitWriter(
         return there;
     }
 
-    private string? Insert(StoreOperation.InsertBody body, IReadOnlyList<StoreOperation> operations)
+    private string? Insert(StoreOperation.InsertBody body)
     {
         var staged = 0L;
         if (body.Chunks > 0)
@@ -172,7 +144,7 @@ internal sealed class UnitWriter(
         _insertBody.Bind(3, body.Chunks);
         _insertBody.Bind(4, body.Head.Span);
         _insertBody.Run();
-        if (!IsReferenced(operations, body.Body.Value))
+        if (!_bodies.IsReferenced(body.Body.Value))
         {
             Unreferenced(body.Body.Value);
         }
@@ -232,7 +204,7 @@ internal sealed class UnitWriter(
         return null;
     }
 
-    private string? Insert(StoreOperation.InsertMessage message, IReadOnlyList<StoreOperation> operations)
+    private string? Insert(StoreOperation.InsertMessage message)
     {
         var mailbox = counters.Find(message.Mailbox.Value);
         if (mailbox?.Find(message.Folder.Value) is not { } folder)
@@ -247,7 +219,7 @@ internal sealed class UnitWriter(
         }
 
         var body = message.Body.Value;
-        if (!IsWithin(operations, body) && !IsThere(_findBody, body))
+        if (!_bodies.IsInserted(body) && !IsThere(_findBody, body))
         {
             return "a message without a body";
         }
@@ -413,9 +385,9 @@ internal sealed class UnitWriter(
         return null;
     }
 
-    private string? Insert(SpoolRow row, IReadOnlyList<StoreOperation> operations)
+    private string? Insert(SpoolRow row)
     {
-        if (!IsWithin(operations, row.Body.Value) && !IsThere(_findBody, row.Body.Value))
+        if (!_bodies.IsInserted(row.Body.Value) && !IsThere(_findBody, row.Body.Value))
         {
             return "a spooled message without a body";
         }
@@ -425,7 +397,7 @@ internal sealed class UnitWriter(
         return null;
     }
 
-    private string? Take(StoreOperation.TakeSpooled taken, IReadOnlyList<StoreOperation> operations)
+    private string? Take(StoreOperation.TakeSpooled taken)
     {
         if (_spool.Take(taken.Id) is not { } body)
         {
@@ -433,7 +405,7 @@ internal sealed class UnitWriter(
         }
 
         SpoolChange--;
-        if (!IsReferenced(operations, body) && !IsThere(_findReference, body))
+        if (!_bodies.IsReferenced(body) && !IsThere(_findReference, body))
         {
             Unreferenced(body);
         }

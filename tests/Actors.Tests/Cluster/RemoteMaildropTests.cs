@@ -148,7 +148,7 @@ public sealed class RemoteMaildropTests
     }
 
     [Fact]
-    public void A_large_removal_goes_in_parts_and_is_one_commit()
+    public void A_large_removal_takes_one_commit_for_each_thousand_messages()
     {
         var run = WithLarge();
         run.Scheduler.Run(async () =>
@@ -157,6 +157,19 @@ public sealed class RemoteMaildropTests
             var half = snapshot.Messages.Where((_, i) => i % 2 == 0).Select(entry => entry.Number);
             Assert.True(await run.Two.DeleteAsync(Large, [.. half]));
             Assert.Equal(Many / 2, run.Database.Rows(Large).Count);
+            Assert.Equal(Many / 2 / 1000, run.Database.Ended.Count);
+        });
+    }
+
+    [Fact]
+    public void A_removal_that_is_sent_in_several_frames_is_one_commit()
+    {
+        var run = WithLarge(new MaildropLinkOptions { NumbersInPart = 64 });
+        run.Scheduler.Run(async () =>
+        {
+            var snapshot = (await run.Two.OpenAsync(Large))!;
+            Assert.True(await run.Two.DeleteAsync(Large, [.. snapshot.Messages[..1000].Select(one => one.Number)]));
+            Assert.Equal(Many - 1000, run.Database.Rows(Large).Count);
             Assert.Single(run.Database.Ended);
         });
     }

@@ -119,6 +119,21 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    public async Task A_move_does_not_displace_removed_messages_that_can_be_restored()
+    {
+        var alice = await Store.AddUserAsync();
+        await Store.DeliverAsync(alice, 1, "removed");
+        var large = await Store.DeliverAsync(alice, 2, new string('x', (int)RemovedSuite.Kept.OctetsMax));
+        await Store.CommitAsync(new StoreOperation.InsertFolder(alice, Second, "a", new UidValidity(9), null));
+        await Store.CommitAsync(StoreSteps.Removal(alice, 4, 1));
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(
+            StoreSteps.Message(alice, 3, large, 1, 5) with { Folder = Second },
+            StoreSteps.Removal(alice, 5, 2) with { IsMove = true }));
+
+        Assert.Equal(1, Assert.Single(await Store.Removed.ListMessagesAsync(alice, default, 10, Token)).Number.Value);
+    }
+
+    [Fact]
     public async Task Folders_are_made_renamed_and_deleted_with_what_is_in_them()
     {
         var alice = await Store.AddUserAsync();

@@ -50,3 +50,8 @@ public sealed class PostgresRestoreTests() : RestoreSuite(
 public sealed class PostgresUsageTests() : UsageSuite(
     new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } },
     OldSpool.UndoPostgresIndex);
+
+public sealed class PostgresLargeChangeTests() : LargeChangeSuite(
+    new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
+
+public sealed class PostgresLargeMailboxTests() : LargeMailboxSuite(new PostgresEngine());

@@ -50,3 +50,8 @@ public sealed class SqliteRestoreTests() : RestoreSuite(
 public sealed class SqliteUsageTests() : UsageSuite(
     new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } },
     OldSpool.UndoSqliteIndex);
+
+public sealed class SqliteLargeChangeTests() : LargeChangeSuite(
+    new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
+
+public sealed class SqliteLargeMailboxTests() : LargeMailboxSuite(new SqliteEngine());

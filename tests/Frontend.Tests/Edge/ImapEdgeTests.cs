@@ -162,7 +162,7 @@ public sealed class ImapEdgeTests(RunningNode node) : IClassFixture<RunningNode>
         return client;
     }
 
-    private async Task<PipeClient> LogInAsync(string name, TimeSpan? timeout = null)
+    internal async Task<PipeClient> LogInAsync(string name, TimeSpan? timeout = null)
     {
         var directory = node.Node.Store.Directory;
         await directory.AddDomainAsync(name, $"{name}.test", Token);

@@ -10,8 +10,11 @@ internal sealed class ChangeParts
     /// <summary>Changes under way at once. Whoever gives up says nothing, so the oldest makes room.</summary>
     private const int Most = 256;
 
-    /// <summary>Octets of one change: enough to copy a hundred thousand messages.</summary>
-    private const int OctetsMost = 8 * 1024 * 1024;
+    /// <summary>The size of one change. A COPY takes about 35 bytes per message, plus its keywords.</summary>
+    private const int OctetsMost = 128 * 1024 * 1024;
+
+    /// <summary>The size of all changes together. Beyond it, the oldest ones are dropped.</summary>
+    private const int TotalOctetsMax = 256 * 1024 * 1024;
 
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<(NodePeer Peer, ulong Transfer), ArrayBufferWriter<byte>> _changes = [];
@@ -43,6 +46,11 @@ internal sealed class ChangeParts
             {
                 _changes.Remove(key);
                 return false;
+            }
+
+            while (_changes.Values.Sum(static change => change.WrittenCount) > TotalOctetsMax)
+            {
+                _changes.RemoveAt(_changes.GetAt(0).Key == key ? 1 : 0);
             }
 
             octets.Write(part.Change.Span);

@@ -20,12 +20,16 @@ public sealed class OpenFolders : IDisposable
     /// <summary>Messages in the views of closed folders, all together; 64 octets each.</summary>
     private const int ClosedMessagesMost = 128 * 1024;
 
+    /// <summary>Counting a larger view costs more than reading the folder's counts from the store.</summary>
+    private const int CountedInMemoryMax = 4096;
+
     private readonly Lock _gate = new();
     private readonly ClosedViews _closed = new(ClosedMessagesMost);
     private readonly Dictionary<MailboxId, List<OpenFolder>> _open = [];
     private readonly ConcurrentDictionary<MailboxId, long> _heard = new();
     private readonly IFolderStore _store;
     private readonly MailboxRegion _region;
+    private readonly SplitChanges _changes;
     private readonly ShardAsks? _asks;
     private readonly ITimer? _watching;
 
@@ -33,6 +37,7 @@ public sealed class OpenFolders : IDisposable
     public OpenFolders(IFolderStore store, MailboxRegion region, ShardAsks? asks)
     {
         (_store, _region, _asks) = (store, region, asks);
+        _changes = new SplitChanges(store, region.Options, SendAsync);
         if (asks is not null)
         {
             _ = new FolderAnswers(region, asks);
@@ -66,18 +71,29 @@ public sealed class OpenFolders : IDisposable
         MailboxId mailbox, bool withCounts, CancellationToken cancellationToken) =>
         _store.ListAsync(mailbox, withCounts, cancellationToken);
 
+    /// <inheritdoc cref="IFolderStore.FindAsync"/>
+    internal ValueTask<MailboxFolders?> FindAsync(
+        MailboxId mailbox, string name, CancellationToken cancellationToken) =>
+        _store.FindAsync(mailbox, name, cancellationToken);
+
     /// <inheritdoc cref="IFolderStore.CountAsync"/>
     public async ValueTask<FolderCounts> CountAsync(
         MailboxId mailbox, FolderRow folder, CancellationToken cancellationToken)
     {
+        if (folder.Counts is { } counts)
+        {
+            return counts;
+        }
+
         OpenFolder? open;
         lock (_gate)
         {
             open = _open.GetValueOrDefault(mailbox)?.Find(other => other.Folder == folder.Id);
         }
 
-        // A folder that is open is counted in memory, once its view has all that the store's row tells of.
-        return open is not null && await open.RefreshAsync(folder.HighestModSeq) is { } view
+        // A small open folder is counted in memory, once its view is as recent as the store's row.
+        return open is { View.Count: <= CountedInMemoryMax }
+            && await open.RefreshAsync(folder.HighestModSeq) is { } view
             ? view.CountAll(folder.RecentFrom) : await _store.CountAsync(mailbox, folder.Id, cancellationToken);
     }
 
@@ -132,17 +148,12 @@ public sealed class OpenFolders : IDisposable
         }
     }
 
-    /// <summary>One commit, at the home.</summary>
+    /// <summary>Makes the change at the mailbox's owner. A large one takes several commits.</summary>
     /// <param name="bodies">As of <see cref="MailboxProtocol.Change"/>.</param>
     /// <exception cref="AskFailedException">Nobody knows whether it was made.</exception>
     public ValueTask<MailboxChanged> ChangeAsync(
-        MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies)
-    {
-        var deadline = _region.Options.DeleteDeadline;
-        return _asks is null
-            ? _region.ChangeAsync(mailbox, change, bodies, deadline)
-            : _asks.RouteAsync<ChangeAsk, MailboxChanged>(new ChangeAsk(_region, mailbox, change, bodies), deadline);
-    }
+        MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies) =>
+        _changes.ChangeAsync(mailbox, change, bodies);
 
     public void Dispose() => _watching?.Dispose();
 
@@ -150,6 +161,12 @@ public sealed class OpenFolders : IDisposable
     internal bool HearsOf(MailboxId mailbox) => _asks is null || _region.IsHome(mailbox)
         || (_heard.TryGetValue(mailbox, out var heard)
             && _asks.Time.GetElapsedTime(heard) < FolderAnswers.WatchFor / 2);
+
+    private ValueTask<MailboxChanged> SendAsync(
+        MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies, TimeSpan deadline) =>
+        _asks is null
+            ? _region.ChangeAsync(mailbox, change, bodies, deadline)
+            : _asks.RouteAsync<ChangeAsk, MailboxChanged>(new ChangeAsk(_region, mailbox, change, bodies), deadline);
 
     private void WatchAll()
     {

@@ -206,6 +206,9 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         var mailbox = _account!.Value.Mailbox;
         switch (question)
         {
+            case ImapEffect.ListFolders { Only: { } name }:
+                Ask(() => services.Folders.FindAsync(mailbox, name, CancellationToken.None));
+                break;
             case ImapEffect.ListFolders list:
                 Ask(() => list.WithCounts ? CountAllAsync(mailbox)
                     : services.Folders.ListAsync(mailbox, withCounts: false, CancellationToken.None));

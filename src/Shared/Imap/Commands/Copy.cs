@@ -83,27 +83,23 @@ internal static class Copy
         var octets = isMove ? 0 : messages.Sum(static message => (long)message.Octets);
         session.Ask(new ImapEffect.Change(put, octets), changed =>
         {
+            var code = CopyUid(messages, changed.PartsMade(messages.Length));
+            if (isMove && code is not null)
+            {
+                // Before the messages go (RFC 6851 §4.3), and also if a large MOVE has stopped partway through.
+                session.Output.Say($"* OK [{code}] Moved\r\n");
+            }
+
             if (isMove && changed.Outcome == ChangeOutcome.Conflict && attempt < Expunge.AttemptsMost)
             {
                 Put(session, named, to, isMove, attempt + 1);
-                return;
             }
-
-            if (changed.Outcome != ChangeOutcome.Done)
+            else if (changed.Outcome != ChangeOutcome.Done)
             {
                 Folders.Refuse(session, changed.Outcome);
-                return;
             }
-
-            var first = changed.FirstUid.Value;
-            var last = first + (uint)messages.Length - 1;
-            var code = $"COPYUID {changed.UidValidity.Value} "
-                + $"{SequenceSet.Of(messages.Select(static message => message.Uid.Value))} "
-                + (last == first ? $"{first}" : $"{first}:{last}");
-            if (isMove)
+            else if (isMove)
             {
-                // Before the messages go (RFC 6851 §4.3).
-                session.Output.Say($"* OK [{code}] Moved\r\n");
                 session.Ok("MOVE completed", withModSeq: session.IsQresync);
             }
             else
@@ -111,6 +107,20 @@ internal static class Copy
                 session.Ok("COPY completed", code);
             }
         });
+    }
+
+    /// <summary>The response code of RFC 4315 §3. Null if no message was copied.</summary>
+    private static string? CopyUid(ImmutableArray<FolderMessage> messages, ImmutableArray<ChangePart> parts)
+    {
+        if (parts.IsEmpty)
+        {
+            return null;
+        }
+
+        var sources = messages.Take(parts.Sum(static part => part.Messages)).Select(static each => each.Uid.Value);
+        var copies = parts.Select(
+            static part => (part.Changed.FirstUid.Value, part.Changed.FirstUid.Value + (uint)part.Messages - 1));
+        return $"COPYUID {parts[0].Changed.UidValidity.Value} {SequenceSet.Of(sources)} {SequenceSet.Of(copies)}";
     }
 
     public static MailboxChange.Put Moving(ImmutableArray<FolderMessage> messages, FolderView from, FolderId to) => new(

@@ -62,9 +62,7 @@ internal static class Expunge
                 return;
             }
 
-            var remove = new MailboxChange.Remove(
-                view.Folder, [.. deleted.Select(static message => message.Number)],
-                deleted.Sum(static message => (long)message.Octets));
+            var remove = MailboxChange.Remove.Of(view.Folder, deleted);
             session.Ask(new ImapEffect.Change(remove), changed =>
             {
                 if (changed.Outcome == ChangeOutcome.Done)

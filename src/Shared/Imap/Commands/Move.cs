@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>MOVE. RFC 9051 §6.4.8: one commit, so that no message is in both mailboxes or in none.</summary>
+/// <summary>MOVE. RFC 9051 §6.4.8: each message moves in one commit, so it is never in both or neither.</summary>
 internal static class Move
 {
     public static readonly ImapCommandSpec Spec =

@@ -59,14 +59,14 @@ internal static class Store
 
         var store = new MailboxChange.SetFlags(
             selection.View.Folder, [.. messages.Select(static message => message.Number)], change, unchangedSince);
-        Change(session, store, messages, (now, modSeq) => Tell(session, now, messages, store, modSeq, isSilent, isUid));
+        Change(session, store, messages, (now, own) => Tell(session, now, messages, store, own, isSilent, isUid));
     }
 
     /// <summary>Flags that are certainly as wanted already cost no commit.</summary>
-    /// <param name="then">Gets the folder afterwards, and the MODSEQ of the commit if there was one.</param>
+    /// <param name="then">Gets the folder afterwards, and the MODSEQs of the commits that were made.</param>
     private static void Change(
         ImapSession session, MailboxChange.SetFlags store, ImmutableArray<FolderMessage> messages,
-        Action<OpenedFolder, ModSeq> then)
+        Action<OpenedFolder, HashSet<ModSeq>> then)
     {
         if (!ChangesNothing(store.Flags, messages, session.Selection!.View))
         {
@@ -78,7 +78,7 @@ internal static class Store
         {
             if (opened is { IsExact: true, View: { } view } && ChangesNothing(store.Flags, messages, view))
             {
-                then(opened, default);
+                then(opened, []);
             }
             else
             {
@@ -92,13 +92,15 @@ internal static class Store
         && messages.All(message => view.IndexOf(message.Uid) is >= 0 and var place
             && IsAsExpected(view[place], view[place], change, view));
 
-    private static void Commit(ImapSession session, MailboxChange.SetFlags store, Action<OpenedFolder, ModSeq> then)
+    private static void Commit(
+        ImapSession session, MailboxChange.SetFlags store, Action<OpenedFolder, HashSet<ModSeq>> then)
     {
         session.Ask(new ImapEffect.Change(store), changed =>
         {
             if (changed.Outcome == ChangeOutcome.Done)
             {
-                session.Ask(new ImapEffect.Refresh(changed.ModSeq), opened => then(opened, changed.ModSeq));
+                HashSet<ModSeq> own = [changed.ModSeq, .. changed.Parts.Select(static part => part.Changed.ModSeq)];
+                session.Ask(new ImapEffect.Refresh(changed.ModSeq), opened => then(opened, own));
             }
             else
             {
@@ -109,7 +111,7 @@ internal static class Store
 
     private static void Tell(
         ImapSession session, OpenedFolder opened, ImmutableArray<FolderMessage> before,
-        MailboxChange.SetFlags store, ModSeq modSeq, bool isSilent, bool isUid)
+        MailboxChange.SetFlags store, HashSet<ModSeq> own, bool isSilent, bool isUid)
     {
         if (opened.View is not { } after)
         {
@@ -120,7 +122,7 @@ internal static class Store
         var asked = before.ToDictionary(static message => message.Uid);
         var failed = store.UnchangedSince is { } since
             ? before.Where(message => after.IndexOf(message.Uid) is >= 0 and var place
-                && after[place].ModSeq != modSeq && after[place].ModSeq.Value > since.Value).ToArray()
+                && !own.Contains(after[place].ModSeq) && after[place].ModSeq.Value > since.Value).ToArray()
             : [];
         var refused = failed.Select(static message => message.Uid).ToHashSet();
         var selection = session.Selection!;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Mailboxes.Folders;
 
-/// <summary>What IMAP asks the home of a mailbox to change. Each is one commit.</summary>
+/// <summary>A change that IMAP requests from the owner of a mailbox. Each is made completely or not at all.</summary>
 public abstract record MailboxChange
 {
     private MailboxChange()
@@ -17,7 +17,24 @@ public abstract record MailboxChange
 
     /// <summary>Exactly these, all or none: when one of them is gone, the asker looks again.</summary>
     /// <param name="Octets">Sum of their sizes, as stored.</param>
-    public sealed record Remove(FolderId Folder, ImmutableArray<MessageNumber> Numbers, long Octets) : MailboxChange;
+    public sealed record Remove(FolderId Folder, ImmutableArray<MessageNumber> Numbers, long Octets) : MailboxChange
+    {
+        /// <summary>The size of each message; default if only the sum is known.</summary>
+        private ImmutableArray<uint> Sizes { get; init; }
+
+        internal static Remove Of(FolderId folder, ImmutableArray<FolderMessage> messages) => new(
+            folder, [.. messages.Select(static message => message.Number)],
+            messages.Sum(static message => (long)message.Octets))
+        {
+            Sizes = [.. messages.Select(static message => message.Octets)],
+        };
+
+        /// <summary>The removal of some of the messages. Without their sizes, the last part carries the sum.</summary>
+        internal Remove Part(Range range) => new(
+            Folder, Numbers[range],
+            !Sizes.IsDefault ? Sizes[range].Sum(static size => (long)size)
+            : range.End.GetOffset(Numbers.Length) == Numbers.Length ? Octets : 0);
+    }
 
     /// <summary>Adds messages whose bodies are in the store, or come with this change.</summary>
     /// <param name="From">Where they are removed at the same time (MOVE); null: they stay there.</param>
@@ -102,4 +119,18 @@ public enum ChangeOutcome
 /// <param name="UidValidity">UIDVALIDITY of the folder that got messages.</param>
 /// <param name="FirstUid">UID of the first message that was put; the others follow it without a gap.</param>
 public sealed record MailboxChanged(
-    ChangeOutcome Outcome, ModSeq ModSeq = default, UidValidity UidValidity = default, Uid FirstUid = default);
+    ChangeOutcome Outcome, ModSeq ModSeq = default, UidValidity UidValidity = default, Uid FirstUid = default)
+{
+    /// <summary>
+    /// If the change was split, the parts that were made, in order; the other members then describe the last part that
+    /// was tried. Empty if it was not split.
+    /// </summary>
+    internal ImmutableArray<ChangePart> Parts { get; init; } = [];
+
+    /// <summary>The parts that were made of a change of this many messages, whether it was split or not.</summary>
+    internal ImmutableArray<ChangePart> PartsMade(int messages) =>
+        Parts.IsEmpty && Outcome == ChangeOutcome.Done ? [new(messages, this)] : Parts;
+}
+
+/// <summary>One commit of a change that was split.</summary>
+internal sealed record ChangePart(int Messages, MailboxChanged Changed);

@@ -1,0 +1,131 @@
+using Akka.Actor;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Actors.Mailboxes;
+
+/// <summary>
+/// A COPY that takes many commits, so that other mailboxes' mail is stored in between. It is still all-or-nothing
+/// (RFC 9051 §6.4.7): the store hides the new messages until the last commit. If a commit fails or the node dies, the
+/// next load of the mailbox finds the hidden messages and rolls the COPY back, also in many commits.
+/// </summary>
+internal sealed class LargeCopy
+{
+    private static readonly MailboxChanged Done = new(ChangeOutcome.Done);
+
+    private readonly MailboxState _state;
+    private readonly FolderChanges _folders;
+    private readonly int _perCommit;
+    private readonly MailboxChange.Put? _put;
+    private readonly UnfinishedCopy? _unfinished;
+    private readonly List<MailboxEvent> _hiddenEvents = [];
+    private MailboxChanged? _firstReply;
+    private bool _hasBegun;
+    private int _written;
+
+    /// <summary>Copies the messages.</summary>
+    public LargeCopy(MailboxState state, FolderChanges folders, int perCommit, MailboxChange.Put put, IActorRef asker)
+    {
+        (_state, _folders, _perCommit, _put) = (state, folders, perCommit, put);
+        (Folder, Asker) = (put.Folder, asker);
+    }
+
+    /// <summary>Rolls back the COPY that a load has found.</summary>
+    public LargeCopy(MailboxState state, FolderChanges folders, int perCommit, UnfinishedCopy unfinished)
+    {
+        (_state, _folders, _perCommit, _unfinished) = (state, folders, perCommit, unfinished);
+        (Folder, Asker) = (unfinished.Folder, ActorRefs.Nobody);
+    }
+
+    /// <summary>The target folder. No other write may change it until the COPY ends.</summary>
+    public FolderId Folder { get; }
+
+    public IActorRef Asker { get; }
+
+    public bool IsRollback => _unfinished is not null;
+
+    /// <summary>True once <see cref="Next"/> has returned the last commit.</summary>
+    public bool IsAtLastCommit { get; private set; }
+
+    /// <summary>
+    /// Returns the next commit; call it after the previous one has succeeded. Its ids are taken at once, so the mailbox
+    /// must be loaded again if the commit is not made. A decision without operations means that the COPY has failed.
+    /// </summary>
+    public FolderDecision Next(DateTimeOffset now) => _unfinished is null ? Copy(_put!, now) : RollBack(_unfinished);
+
+    private FolderDecision Copy(MailboxChange.Put put, DateTimeOffset now)
+    {
+        if (!_hasBegun)
+        {
+            // A commit of its own, because the store saves the folder's counters before any message is added.
+            _hasBegun = true;
+            return _folders.UidNext(Folder) is { } first
+                ? new(Done, [Hide(first)]) : new(new MailboxChanged(ChangeOutcome.Conflict));
+        }
+
+        if (_written == put.Messages.Length)
+        {
+            return Show();
+        }
+
+        var messages = put.Messages.Slice(_written, Math.Min(_perCommit, put.Messages.Length - _written));
+        var part = _folders.Decide(put with { Messages = messages }, [], now);
+        if (part.Operations.IsDefault)
+        {
+            return part;
+        }
+
+        _written += messages.Length;
+        _firstReply ??= part.Reply;
+        _state.Apply(part.Event!);
+        _hiddenEvents.Add(part.Event!);
+        return part with { Operations = part.Operations.Add(Hide(_folders.UidNext(Folder)!.Value)), Event = null };
+    }
+
+    /// <summary>Takes a new MODSEQ, so that sessions that have the folder open read it again.</summary>
+    private FolderDecision Show()
+    {
+        IsAtLastCommit = true;
+        var shown = TakeModSeq();
+        return new(
+            _firstReply! with { ModSeq = shown.ModSeq },
+            [
+                new StoreOperation.SetFlags(_state.Mailbox, Folder, [], default, default, 0, 0, shown.ModSeq, null),
+                new StoreOperation.EndCopy(_state.Mailbox),
+            ],
+            new MailboxEvent.Several([.. _hiddenEvents, shown]));
+    }
+
+    private FolderDecision RollBack(UnfinishedCopy copy)
+    {
+        if (copy.Numbers.IsEmpty)
+        {
+            IsAtLastCommit = true;
+            return new(Done, [new StoreOperation.EndCopy(_state.Mailbox)]);
+        }
+
+        var numbers = copy.Numbers.Slice(_written, Math.Min(_perCommit, copy.Numbers.Length - _written));
+        _written += numbers.Length;
+        IsAtLastCommit = _written == copy.Numbers.Length;
+        var removed = TakeModSeq();
+
+        // Removed like moved messages, because they must not be restorable.
+        var delete = new StoreOperation.DeleteMessages(_state.Mailbox, Folder, numbers, removed.ModSeq, IsMove: true);
+        return IsAtLastCommit
+            ? new(
+                Done, [delete, new StoreOperation.EndCopy(_state.Mailbox)], removed,
+                () => _folders.Grow(Folder, -copy.Octets))
+            : new(Done, [delete, Hide(copy.UidEnd)]);
+    }
+
+    private StoreOperation.HideCopy Hide(Uid end) => new(_state.Mailbox, Folder, end);
+
+    private MailboxEvent.Elsewhere TakeModSeq()
+    {
+        var taken = new MailboxEvent.Elsewhere(_state.LastNumber, new ModSeq(_state.ModSeq.Value + 1));
+        _state.Apply(taken);
+        return taken;
+    }
+}
