@@ -1,4 +1,5 @@
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.Cluster;
 using MailCluster.Actors.Tests.Delivery;
@@ -76,7 +77,7 @@ public sealed class JunkTests
             Assert.Equal(1u, Assert.Single(run.Store.Rows(Alice)).Uid);
             Assert.Single((await run.OpenAsync(Alice))!.Messages);
             Assert.Single((await run.OpenAsync(Bob))!.Messages);
-            Assert.Equal(3, news.Count);
+            Assert.Equal(3, news.Count(modSeq => modSeq != MailboxNews.Committed));
             Assert.Empty(run.Store.Refusals);
         });
     }
