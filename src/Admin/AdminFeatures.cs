@@ -4,7 +4,7 @@ using MailCluster.Frontend.Commands;
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>The entry points of one feature folder.</summary>
-/// <param name="Services">The operations class and the other singletons of the feature.</param>
+/// <param name="Services">The feature's singletons: its operations, and any store that only it uses.</param>
 /// <param name="Json">A function, so that a node loads the context only when it serves an admin request.</param>
 /// <param name="AddCommands">Null if the feature has no commands in this project.</param>
 internal sealed record AdminFeature(

@@ -30,6 +30,7 @@ using MailCluster.Remote.Origin;
 using MailCluster.Shared;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using ActorSystem = Akka.Actor.ActorSystem;
 
@@ -121,7 +122,9 @@ internal static class Composition
         services.AddSingleton(store.Directory);
         services.AddSingleton(store.Passwords);
         services.AddSingleton(store.Spool).AddSingleton(store.Outbound);
-        services.AddSingleton(store.SigningKeys).AddSingleton(store.AutoReplies).AddSingleton(store.Bodies);
+        services.AddSingleton(store.SigningKeys).AddSingleton(store.Bodies);
+        services.AddSingleton(cluster?.Mail.Engine ?? ((SqliteMailStore)store).Engine);
+        services.AddSingleton<IAutoReplyStore, AutoReplyStore>();
         services.AddSingleton(store.Quotas);
         services.AddSingleton(store.Tenants).AddSingleton(store.Trace);
         services.AddSingleton(store.Removed);

@@ -80,6 +80,9 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 
     public IAutoReplyStore AutoReplies { get; private set; } = null!;
 
+    /// <summary>Lets a new store be registered as a service without becoming a member of this class.</summary>
+    internal ISqlEngine Engine { get; private set; } = null!;
+
     public string? Fault => _availability.Fault;
 
     public bool IsAway => _availability.IsAway;
@@ -273,6 +276,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         Outbound = new OutboundStore(engine);
         SigningKeys = new SigningKeyStore(engine);
         StsPolicies = new StsPolicyStore(engine);
+        Engine = engine;
         AutoReplies = new AutoReplyStore(engine);
         Trace = new TraceStore(engine, spool.ListOfAsync);
         await feed.StartAsync().ConfigureAwait(false);

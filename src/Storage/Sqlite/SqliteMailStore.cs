@@ -74,6 +74,7 @@ public sealed class SqliteMailStore : IMailStore
         Outbound = new OutboundStore(engine);
         SigningKeys = new SigningKeyStore(engine);
         StsPolicies = new StsPolicyStore(engine);
+        Engine = engine;
         AutoReplies = new AutoReplyStore(engine);
         Trace = new TraceStore(engine, spool.ListOfAsync);
         Removed = removed;
@@ -115,6 +116,9 @@ public sealed class SqliteMailStore : IMailStore
     public IStsPolicyStore StsPolicies { get; }
 
     public IAutoReplyStore AutoReplies { get; }
+
+    /// <summary>Lets a new store be registered as a service without becoming a member of this class.</summary>
+    internal ISqlEngine Engine { get; }
 
     public string? Fault => _writer.Fault;
 
