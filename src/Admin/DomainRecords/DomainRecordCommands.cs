@@ -91,7 +91,8 @@ internal static class DomainRecordCommands
     {
         var name = Name();
         var selector = new Argument<string>("selector") { Description = "The selector, from 'domain key list'" };
-        var command = new Command("remove", "Removes a DKIM key; keep its DNS record for a few days") { name, selector };
+        var command =
+            new Command("remove", "Removes a DKIM key; keep its DNS record for a few days") { name, selector };
         command.SetExamples("domain key remove example.test rsa20260101-000000");
         command.SetAction(async (arguments, cancellationToken) =>
         {

@@ -1,5 +1,6 @@
 using System.Text;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing.Patterns;
 using Microsoft.Net.Http.Headers;
 
@@ -28,7 +29,7 @@ internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler
     }
 
     /// <summary>Answers 401 with a challenge (RFC 6750 §3) unless the request has the admin token.</summary>
-    private static IResult? Authenticate(HttpContext context)
+    private static ProblemHttpResult? Authenticate(HttpContext context)
     {
         var header = context.Request.Headers.Authorization.ToString();
         if (header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
@@ -46,13 +47,13 @@ internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler
     }
 
     /// <summary>PostgreSQL rejects text with a NUL character, and no name contains one.</summary>
-    private static IResult? CheckQuery(HttpRequest request) =>
+    private static ProblemHttpResult? CheckQuery(HttpRequest request) =>
         request.QueryString.Value?.Contains("%00", StringComparison.Ordinal) == true
             ? Refusal.Invalid("The query", "A parameter contains a NUL character.").ToProblem()
             : null;
 
     /// <summary>ASP.NET Core's JSON reader throws if the charset is unknown, or is in quotes.</summary>
-    private static IResult? CheckCharset(HttpRequest request)
+    private static ProblemHttpResult? CheckCharset(HttpRequest request)
     {
         if (!request.HasJsonContentType() || !MediaTypeHeaderValue.TryParse(request.ContentType, out var type)
             || !type.Charset.HasValue)

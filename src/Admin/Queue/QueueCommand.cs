@@ -14,7 +14,8 @@ internal static class QueueCommand
     /// <summary>The id argument of a command that also has --all.</summary>
     public static Argument<string?> OptionalId()
     {
-        var id = new Argument<string?>("id") { Description = "The queue id, from 'queue list'", Arity = ArgumentArity.ZeroOrOne };
+        var id =
+            new Argument<string?>("id") { Description = "The queue id, from 'queue list'", Arity = ArgumentArity.ZeroOrOne };
         id.Validators.Add(static result =>
         {
             // A URL drops these path segments, which would leave the route that changes all messages.
@@ -114,7 +115,8 @@ internal static class QueueCommand
         var id = OptionalId();
         var all = new Option<bool>("--all") { Description = "Retries every message that is not held" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Counts the messages and changes nothing" };
-        var command = new Command("retry", "Retries delivery now, also for messages that were given up") { id, all, dryRun };
+        var command =
+            new Command("retry", "Retries delivery now, also for messages that were given up") { id, all, dryRun };
         command.Validators.Add(result =>
         {
             if (result.GetValue(id) is null != result.GetValue(all))

@@ -15,7 +15,8 @@ internal static class QuotaCommand
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private static readonly Option<string?> Tenant = new("--tenant") { Description = "Selects a tenant, not a mailbox" };
+    private static readonly Option<string?> Tenant =
+        new("--tenant") { Description = "Selects a tenant, not a mailbox" };
 
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "quota", "Manages storage quotas and retention times", Show, Set);
@@ -54,7 +55,8 @@ internal static class QuotaCommand
     {
         var storage = new Option<string?>("--storage") { Description = $"{LimitText.SizeForms}, {Values}" };
         var warning = new Option<string?>("--warning") { Description = $"Warns at this percentage; {Values}" };
-        var retention = new Option<string?>("--retention") { Description = $"Keeps mail this long (30, 30d, 4w, 1y); {Values}" };
+        var retention =
+            new Option<string?>("--retention") { Description = $"Keeps mail this long (30, 30d, 4w, 1y); {Values}" };
         var command = new Command("set", "Sets the given limits and leaves the others unchanged")
         {
             Name, Tenant, storage, warning, retention,

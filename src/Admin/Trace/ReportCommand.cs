@@ -10,7 +10,8 @@ internal static class ReportCommand
     public static Command Make(Terminal terminal, AdminTarget target)
     {
         var daily = new Option<bool>("--daily") { Description = "Selects the daily report, which is the default" };
-        var day = new Option<string?>("--day") { Description = "A date such as 2026-12-18 (UTC). Default: last 24 hours" };
+        var day =
+            new Option<string?>("--day") { Description = "A date such as 2026-12-18 (UTC). Default: last 24 hours" };
         day.Validators.Add(result =>
         {
             if (result.Tokens is [var token] && !IsDay(token.Value))

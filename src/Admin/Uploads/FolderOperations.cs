@@ -1,7 +1,6 @@
 using MailCluster.Actors;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
-using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 
