@@ -96,6 +96,7 @@ internal sealed class Node(
         }
 
         _ = app.Services.GetRequiredService<OutboundMail>();
+        app.Services.GetRequiredService<UnsentMailWatch>().Start();
         _ = app.Services.GetRequiredService<QuietCollection>();
         app.Services.GetRequiredService<RetentionSweep>().Start();
         app.Services.GetRequiredService<MailTrace>().Start();

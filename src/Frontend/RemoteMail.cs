@@ -12,6 +12,7 @@ using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Cluster;
+using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote;
 using MailCluster.Remote.Dns;
@@ -43,7 +44,7 @@ internal static class RemoteMail
         IReadOnlyDictionary<string, TenantId> tenants)
     {
         var mail = options.Outbound;
-        var hostName = DomainName.ToAscii(mail.HostName ?? options.Node.Name);
+        var hostName = HostNameOf(options);
         ImmutableArray<string> ownNames =
             [hostName, DomainName.ToAscii(options.Node.Name), .. mail.Exchangers.Select(DomainName.ToAscii)];
         var authorities = Authorities(mail.AuthorityFile);
@@ -100,14 +101,22 @@ internal static class RemoteMail
             provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<SourceLimits>(),
             provider.GetRequiredService<SenderStandings>()));
+        services.AddSingleton<UnsentMailWatch>();
         services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
-        services.AddSingleton(RecordsOf);
-        services.AddSingleton(new MailHosts(
-            mail.Exchangers.IsEmpty ? [hostName] : [.. mail.Exchangers.Select(DomainName.ToAscii)], [])
-        {
-            Services = [.. ServicesOf(options)],
-        });
+        services.AddSingleton(RecordsOf).AddSingleton(HostsOf(options));
     }
+
+    /// <summary>The name that the node gives in EHLO, with A-labels.</summary>
+    public static string HostNameOf(MailClusterOptions options) =>
+        DomainName.ToAscii(options.Outbound.HostName ?? options.Node.Name);
+
+    /// <summary>The hosts and services that the DNS records of hosted domains should name.</summary>
+    public static MailHosts HostsOf(MailClusterOptions options) => new(
+        options.Outbound.Exchangers.IsEmpty
+            ? [HostNameOf(options)] : [.. options.Outbound.Exchangers.Select(DomainName.ToAscii)], [])
+    {
+        Services = [.. ServicesOf(options)],
+    };
 
     /// <summary>Keeps no answer of DNS: an operator asks again as soon as a missing record is published.</summary>
     private static DomainRecords RecordsOf(IServiceProvider provider)

@@ -40,17 +40,17 @@ internal sealed class CertificateWatch : IDisposable
         get
         {
             var now = _time.GetUtcNow();
-            return [.. _inUse().Where(one => IsDue(one, now)).Select(one => Text(one, now))];
+            return [.. _inUse().Where(one => IsDue(one, now, _warning)).Select(one => Text(one, now))];
         }
     }
 
     public void Dispose() => _timer.Dispose();
 
     /// <summary>One that lives for days only is renewed in its last ones: a quarter of its life is enough.</summary>
-    private bool IsDue(CertificateInUse one, DateTimeOffset now)
+    public static bool IsDue(CertificateInUse one, DateTimeOffset now, TimeSpan warning)
     {
         var quarter = (one.Until - one.From) / 4;
-        return one.Until - now < (quarter < _warning ? quarter : _warning);
+        return one.Until - now < (quarter < warning ? quarter : warning);
     }
 
     private static string Text(CertificateInUse one, DateTimeOffset now) => string.Create(

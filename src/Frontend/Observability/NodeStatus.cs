@@ -9,7 +9,7 @@ namespace MailCluster.Frontend.Observability;
 /// </summary>
 internal sealed class NodeStatus(
     IMailStore store, ResourceWatch resources, OverloadGate overload, CertificateWatch certificates,
-    ClusterNode? cluster = null)
+    ClusterNode? cluster = null, UnsentMailWatch? unsent = null)
 {
     private volatile bool _isServing;
     private volatile bool _isDraining;
@@ -58,6 +58,9 @@ internal sealed class NodeStatus(
     /// certificates that end soon.
     /// </summary>
     public IReadOnlyList<string> Advice => [.. cluster?.Database.Advice ?? [], .. certificates.Advice];
+
+    /// <summary>Reported whether the node is ready or degraded: mail waits while outbound delivery is off.</summary>
+    public IReadOnlyList<string> Warnings => unsent?.Warning is { } warning ? [warning] : [];
 
     public void Serve() => _isServing = true;
 

@@ -43,13 +43,14 @@ internal static class ObservabilityEndpoints
                     + "\"degraded\" and the reason while disk or memory is short (new mail gets 452 4.3.1, POP3 is served), while "
                     + "more comes than the node can do (new connections are turned away, open ones go on), and while the "
                     + "database answers no node of the cluster. 200 with reasons says which settings of the database may "
-                    + "lose acknowledged mail, and which certificate ends soon.")
+                    + "lose acknowledged mail, which certificate expires soon, and whether mail is waiting while "
+                    + "Outbound.Enabled is false.")
             .Produces<HealthReport>()
             .Produces<HealthReport>(StatusCodes.Status503ServiceUnavailable);
     }
 
     private static (bool IsReady, HealthReport Report) Readiness(NodeStatus status) =>
         status.Reasons is { Count: > 0 } reasons ? (false, new("not ready", reasons))
-        : status.Shortages is { Count: > 0 } shortages ? (true, new("degraded", shortages))
-        : (true, new("ready", status.Advice));
+        : status.Shortages is { Count: > 0 } shortages ? (true, new("degraded", [.. shortages, .. status.Warnings]))
+        : (true, new("ready", [.. status.Warnings, .. status.Advice]));
 }

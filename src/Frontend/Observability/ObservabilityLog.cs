@@ -17,4 +17,9 @@ internal static partial class ObservabilityLog
 
     [LoggerMessage(2504, LogLevel.Warning, "Soon clients will be refused by their own programs: {Advice}")]
     public static partial void CertificateEnds(ILogger log, string advice);
+
+    [LoggerMessage(2505, LogLevel.Warning,
+        "Outbound delivery is off, and mail for other hosts is waiting in the queue. To send it, set Outbound.Enabled "
+            + "to true and restart the node.")]
+    public static partial void OutboundIsOff(ILogger log);
 }
