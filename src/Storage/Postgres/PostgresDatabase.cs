@@ -51,8 +51,14 @@ public sealed class PostgresDatabase
     public string ServerVersion { get; private set; } = "";
 
     /// <exception cref="StoreOpenException">Says what is wrong and where; never the password.</exception>
-    public static async Task<PostgresDatabase> OpenAsync(
-        string connectionString, TimeProvider time, ILoggerFactory log, CancellationToken cancellationToken)
+    public static Task<PostgresDatabase> OpenAsync(
+        string connectionString, TimeProvider time, ILoggerFactory log, CancellationToken cancellationToken) =>
+        OpenAsync(connectionString, migrates: true, time, log, cancellationToken);
+
+    /// <param name="migrates">False: checks the server and changes nothing; the schema may be of any version.</param>
+    internal static async Task<PostgresDatabase> OpenAsync(
+        string connectionString, bool migrates, TimeProvider time, ILoggerFactory log,
+        CancellationToken cancellationToken)
     {
         var connection = Parse(connectionString);
         var database = new PostgresDatabase(connection);
@@ -79,7 +85,7 @@ public sealed class PostgresDatabase
             {
                 try
                 {
-                    await database.InspectAsync(opened, time, cancellationToken).ConfigureAwait(false);
+                    await database.InspectAsync(opened, migrates, time, cancellationToken).ConfigureAwait(false);
                     break;
                 }
                 catch (OldNodesException) when (attempt < ConnectAttempts)
@@ -258,7 +264,7 @@ public sealed class PostgresDatabase
         };
 
     private async Task InspectAsync(
-        NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
+        NpgsqlConnection connection, bool migrates, TimeProvider time, CancellationToken cancellationToken)
     {
         await using (var command = new NpgsqlCommand(
             "SELECT current_setting('server_version_num')::int, current_setting('server_encoding'), "
@@ -283,6 +289,12 @@ public sealed class PostgresDatabase
             }
 
             Advice = AdviceOn(row.GetString(2), row.GetString(3), row.GetString(4), row.GetString(5));
+        }
+
+        if (!migrates)
+        {
+            await PostgresMigrator.RefuseForeignAsync(connection, Place, cancellationToken).ConfigureAwait(false);
+            return;
         }
 
         Migrations = await PostgresMigrator.RunAsync(connection, Place, time.GetUtcNow(), cancellationToken)

@@ -30,6 +30,8 @@ internal static class PostgresMigrator
     /// <summary>Then it is said what is in the way.</summary>
     private const int TriesMost = 300;
 
+    public static int NewestVersion => Scripts()[^1].Version;
+
     /// <returns>The number of scripts applied.</returns>
     /// <exception cref="OldNodesException">Nodes run that would not understand this one.</exception>
     /// <exception cref="StoreOpenException">
@@ -136,7 +138,7 @@ internal static class PostgresMigrator
     }
 
     // A database that another program made must not get our tables. What an extension brought is nobody's.
-    private static async Task RefuseForeignAsync(
+    public static async Task RefuseForeignAsync(
         NpgsqlConnection connection, string place, CancellationToken cancellationToken)
     {
         var state = (int)(await ScalarAsync(

@@ -6,6 +6,8 @@ namespace MailCluster.Storage.Sqlite;
 /// <summary>Numbered SQL scripts, each applied once, in order, all that are due in one transaction.</summary>
 internal static class Migrator
 {
+    public static int NewestVersion => Scripts()[^1].Version;
+
     /// <returns>The number of scripts applied.</returns>
     /// <exception cref="StoreOpenException">The schema is newer than this program.</exception>
     public static int Run(Database database, DateTimeOffset now)
@@ -54,7 +56,7 @@ internal static class Migrator
     }
 
     // A file that another program made must not get our tables.
-    private static void RefuseForeign(Database database)
+    public static void RefuseForeign(Database database)
     {
         if (database.Scalar("SELECT count(*) FROM sqlite_master") > 0
             && database.Scalar("SELECT count(*) FROM sqlite_master WHERE name = 'schema_version'") == 0)

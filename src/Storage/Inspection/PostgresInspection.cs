@@ -1,0 +1,86 @@
+using MailCluster.Storage.Postgres;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace MailCluster.Storage.Inspection;
+
+internal sealed class PostgresInspection : StoreInspection
+{
+    private const int ConnectionsMax = 2;
+    private const int CommandSeconds = 15;
+
+    private readonly PostgresDatabase _database;
+    private readonly DatabaseSource _source;
+    private readonly string _node;
+    private readonly string _dataDirectory;
+
+    private PostgresInspection(PostgresDatabase database, string node, string dataDirectory)
+    {
+        (_database, _node, _dataDirectory) = (database, node, dataDirectory);
+        _source = database.CreateSource("mailcluster/doctor", static settings =>
+        {
+            settings.MinPoolSize = 0;
+            settings.MaxPoolSize = ConnectionsMax;
+            settings.CommandTimeout = CommandSeconds;
+        });
+    }
+
+    /// <exception cref="StoreOpenException">A node could not use this server either.</exception>
+    public static async Task<PostgresInspection> OpenAsync(
+        string connectionString, string node, string dataDirectory, TimeProvider time,
+        CancellationToken cancellationToken)
+    {
+        var database = await PostgresDatabase.OpenAsync(
+            connectionString, migrates: false, time, NullLoggerFactory.Instance, cancellationToken)
+            .ConfigureAwait(false);
+        var inspection = new PostgresInspection(database, node, dataDirectory)
+        {
+            Description = $"PostgreSQL {database.ServerVersion} at {database.Place}",
+            NewestVersion = PostgresMigrator.NewestVersion,
+            Advice = database.Advice,
+        };
+        try
+        {
+            inspection.Version = await inspection.ReadAsync(ReadVersionAsync, cancellationToken).ConfigureAwait(false);
+            return inspection;
+        }
+        catch
+        {
+            await inspection.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    public override async Task<string?> FindRollbackAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            _ = await PostgresHistory.CheckAsync(
+                _database, _node, _dataDirectory, NullLoggerFactory.Instance, cancellationToken).ConfigureAwait(false);
+            return null;
+        }
+        catch (StoreOpenException refusal)
+        {
+            return refusal.InnerException is { } cause ? throw PostgresErrors.Unavailable(cause) : refusal.Message;
+        }
+    }
+
+    public override async ValueTask<T> ReadAsync<T>(
+        Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var connection = await _source.OpenAsync(cancellationToken).ConfigureAwait(false);
+            return await read(new PostgresQueries(connection, cancellationToken)).ConfigureAwait(false);
+        }
+        catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
+        {
+            throw PostgresErrors.Unavailable(thrown);
+        }
+    }
+
+    public override ValueTask DisposeAsync() => _source.DisposeAsync();
+
+    private static async ValueTask<long> ReadVersionAsync(ISqlSession session) =>
+        await session.NumberAsync("SELECT count(to_regclass('schema_version'))").ConfigureAwait(false) == 0 ? 0
+            : await session.NumberAsync("SELECT max(version)::bigint FROM schema_version").ConfigureAwait(false) ?? 0;
+}

@@ -1,0 +1,79 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Storage.Inspection;
+
+/// <summary>
+/// A read-only view of a store, for diagnosis. It takes no lock and runs no migration, so it can be opened whether or
+/// not a node is running. Every read throws <see cref="StoreUnavailableException"/> when the database fails.
+/// </summary>
+internal abstract class StoreInspection : ISqlEngine, IAsyncDisposable
+{
+    event Action<string> ISqlEngine.DirectoryChanged
+    {
+        add { }
+        remove { }
+    }
+
+    event Action ISqlEngine.LimitsChanged
+    {
+        add { }
+        remove { }
+    }
+
+    /// <summary>The engine and the location, for display.</summary>
+    public required string Description { get; init; }
+
+    /// <summary>The schema version that this program migrates to.</summary>
+    public required int NewestVersion { get; init; }
+
+    /// <summary>0 when no node has created the tables yet.</summary>
+    public long Version { get; protected set; }
+
+    /// <summary>Server settings that can lose mail, one sentence each.</summary>
+    public ImmutableArray<string> Advice { get; init; } = [];
+
+    /// <summary>Bytes inside the store's files that are reused before the files grow.</summary>
+    public long ReusableBytes { get; protected set; }
+
+    /// <summary>Null when a node would accept the store; otherwise why it looks restored from a backup.</summary>
+    public abstract Task<string?> FindRollbackAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns folded names. The query works on every released schema.</summary>
+    public ValueTask<ImmutableArray<string>> ListDomainsAsync(
+        string? after, int limit, CancellationToken cancellationToken) => ReadAsync(
+            session => session.ListAsync(
+                "SELECT folded FROM domain WHERE folded > $1 ORDER BY folded LIMIT $2", static row => row.Text(0),
+                after ?? "", (long)limit),
+            cancellationToken);
+
+    public ValueTask<ImmutableArray<SigningKey>> ListKeysAsync(string domain, CancellationToken cancellationToken) =>
+        new SigningKeyStore(this).ListAsync(domain, cancellationToken);
+
+    public async ValueTask<bool> HasDomainAsync(string domain, CancellationToken cancellationToken)
+    {
+        var folded = DomainName.Fold(domain);
+        var found = await ReadAsync(
+            session => session.ListAsync(
+                "SELECT name FROM domain WHERE folded IN ($1, $2)", static row => row.Text(0), folded,
+                DomainName.OtherForm(folded) ?? folded),
+            cancellationToken).ConfigureAwait(false);
+        return !found.IsEmpty;
+    }
+
+    public async ValueTask<bool> HasOutboundMailAsync(CancellationToken cancellationToken) =>
+        !(await new OutboundStore(this).ListQueuesAsync(null, 1, cancellationToken).ConfigureAwait(false)).IsEmpty;
+
+    public abstract ValueTask<T> ReadAsync<T>(
+        Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken);
+
+    public abstract ValueTask DisposeAsync();
+
+    Task<T> ISqlEngine.WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken) =>
+        throw new NotSupportedException("An inspection is read-only.");
+
+    Task<T> ISqlEngine.ChangeAsync<T>(
+        Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken) =>
+        throw new NotSupportedException("An inspection is read-only.");
+}
