@@ -1,4 +1,6 @@
 using System.CommandLine;
+using MailCluster.Frontend.Commands.Doctor;
+using MailCluster.Frontend.Commands.Init;
 using MailCluster.Actors;
 using MailCluster.Frontend.Options;
 
@@ -78,7 +80,9 @@ internal static class CommandLine
         docs.Hidden = true;
         root = new AdminRootCommand("MailCluster: an SMTP, POP3 and IMAP server for one node or many", LoadSettings)
         {
+            InitCommand.Make(terminal, TimeProvider.System),
             ServeCommand.Make(terminal),
+            DoctorCommand.Make(terminal, TimeProvider.System),
             new AdminCommands(terminal),
             ImportCommand.Make(terminal),
             BackupCommand.MakeBackup(terminal),

@@ -1,22 +1,29 @@
+using System.Net.Sockets;
 using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Says how to have another port, to who could not have the one that is configured.</summary>
+/// <summary>Explains what to do when the node cannot open one of its ports.</summary>
 internal static class PortHint
 {
-    /// <param name="failure">Names the address.</param>
+    /// <param name="failure">The error message, which names the address.</param>
     public static string Of(MailClusterOptions options, string failure)
     {
         foreach (var (key, name, endpoints) in options.Listeners)
         {
             if (endpoints.Any(endpoint => failure.Contains($"{endpoint}:", StringComparison.Ordinal)))
             {
-                return $"{Environment.NewLine}It is the port of \"{name}\", {key} in the configuration. Another program or "
-                    + $"node has it.{Environment.NewLine}--port-offset 1000 moves all ports of this node out of the way.";
+                return $"\nIt is the port of \"{name}\", {key} in the configuration. {AdviceOn(failure)}";
             }
         }
 
         return "";
     }
+
+    private static string AdviceOn(string failure) =>
+        failure.Contains("already in use", StringComparison.Ordinal)
+            ? "Another program or node is using it.\n--port-offset 1000 moves all ports of this node out of the way."
+        : failure.Contains(new SocketException((int)SocketError.AccessDenied).Message, StringComparison.Ordinal)
+            ? "Ports below 1024 need root or the capability CAP_NET_BIND_SERVICE, which mailcluster.service grants."
+        : "Set it to an address of this machine. Without IPv6, use 0.0.0.0 instead of [::].";
 }

@@ -71,6 +71,20 @@ internal sealed class CertificateShelf : IDisposable
     public IEnumerable<CertificateInUse> InUse => _files.Zip(_entries, static (file, entry) =>
         CertificateInUse.Of(file, entry.Value.Leaf));
 
+    /// <summary>Returns why a node could not load these files, or null if it could.</summary>
+    public static string? FaultOf(CertificateFiles files)
+    {
+        try
+        {
+            Load(files).Leaf.Dispose();
+            return null;
+        }
+        catch (CertificateException e)
+        {
+            return e.Message;
+        }
+    }
+
     public void Dispose() => Array.ForEach(_entries, static entry => entry.Dispose());
 
     private Entry Pick(string name)

@@ -1,0 +1,73 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using MailCluster.Frontend.Edge.Tls;
+
+namespace MailCluster.Frontend.Commands.Init;
+
+/// <summary>The configuration of a single production host, with comments for the operator who edits it later.</summary>
+internal static class ConfigurationTemplate
+{
+    private const string CertificateExample =
+        """// { "CertificateFile": "/etc/mailcluster/fullchain.pem", "KeyFile": "/etc/mailcluster/privkey.pem" }""";
+
+    /// <param name="hasIPv6">Without IPv6 a node cannot listen on [::].</param>
+    public static string Write(string host, string dataDirectory, CertificateFiles? certificate, bool hasIPv6)
+    {
+        var any = hasIPv6 ? "[::]" : "0.0.0.0";
+        var certificates = certificate is null ? CertificateExample
+            : $$"""{ "CertificateFile": {{Json(certificate.CertificateFile)}}, """
+                + $$""" "KeyFile": {{Json(certificate.KeyFile)}} }""".TrimStart();
+        return $$"""
+            // Written by "mailcluster init". Every setting is described in configuration.md.
+            // After a change, run "mailcluster doctor" and restart the node.
+            {
+              "MailCluster": {
+                "Node": {
+                  // The name in SMTP greetings and EHLO. The PTR record of this machine's address must match it.
+                  "Name": {{Json(host)}},
+                  "DataDirectory": {{Json(dataDirectory)}}
+                },
+                // Without a certificate the node creates a self-signed one, which mail clients warn about.
+                "Tls": {
+                  "Certificates": [
+                    {{certificates}}
+                  ]
+                },
+                // [::] accepts IPv4 and IPv6; 0.0.0.0 accepts IPv4 only.
+                "Smtp": {
+                  "Bindings": [
+                    // Mail from other servers. SenderChecks verifies SPF, DKIM, ARC and DMARC.
+                    {
+                      "Name": "gateway", "Role": "Gateway", "Endpoint": "{{any}}:25", "Tls": "StartTls",
+                      "SenderChecks": "Policy"
+                    },
+                    // Mail from authenticated users.
+                    { "Name": "submission", "Role": "Submission", "Endpoint": "{{any}}:587", "Tls": "StartTls" },
+                    { "Name": "submissions", "Role": "Submission", "Endpoint": "{{any}}:465", "Tls": "Implicit" }
+                  ]
+                },
+                // Delivery to other hosts. If outbound port 25 is blocked, add a smart host under "Routes".
+                "Outbound": { "Enabled": true },
+                "Imap": {
+                  "Bindings": [
+                    { "Name": "imap", "Endpoint": "{{any}}:143", "Tls": "StartTls" },
+                    { "Name": "imaps", "Endpoint": "{{any}}:993", "Tls": "Implicit" }
+                  ]
+                },
+                "Pop3": {
+                  "Bindings": [
+                    { "Name": "pop3", "Endpoint": "{{any}}:110", "Tls": "StartTls" },
+                    { "Name": "pop3s", "Endpoint": "{{any}}:995", "Tls": "Implicit" }
+                  ]
+                },
+                // The admin API, health checks and metrics. Keep them on loopback: they do not use TLS.
+                "Http": { "Endpoint": "127.0.0.1:8080" }
+              }
+            }
+
+            """.ReplaceLineEndings("\n");
+    }
+
+    private static string Json(string text) =>
+        $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
+}

@@ -1,0 +1,10 @@
+namespace MailCluster.Frontend.Commands.Init;
+
+/// <summary>The validated answers that init sets a host up from.</summary>
+/// <param name="Host">With A-labels.</param>
+/// <param name="User">The local part of the first user's address.</param>
+internal sealed record InitRequest(
+    string Host, string Domain, string Tenant, string User, string Password, bool IsPasswordGenerated)
+{
+    public string Address => $"{User}@{Domain}";
+}
