@@ -1,0 +1,157 @@
+using System.Diagnostics;
+using System.Net;
+using System.Text.RegularExpressions;
+using MailCluster.Testing.Dns;
+using MimeKit;
+using MimeKit.Cryptography;
+using Org.BouncyCastle.Crypto;
+using Xunit;
+
+namespace MailCluster.Integration.Support;
+
+/// <summary>
+/// Follows docs/getting-started.md: it types the page's commands into a shell and publishes the records that init
+/// prints. The resolver and the receiving server are on loopback, and so are the node's listeners.
+/// </summary>
+internal sealed partial class GettingStartedReader : IDisposable
+{
+    private const string EndOfBlock = "-- end of block --";
+
+    /// <summary>The caller defines start_node. Without a terminal, curl reads the password from stdin.</summary>
+    private const string Substitutes = """
+        exec 2>&1
+        set -eu
+        sudo() { "$@"; }
+        curl() { echo "$password" | setsid --wait curl --noproxy '*' --connect-to "localhost:465:$submissions" "$@"; }
+        systemctl() {
+          test "$*" = 'enable --now mailcluster'
+          start_node &
+          until [ -e "$ready" ]; do kill -0 $!; sleep 0.1; done
+        }
+        """;
+
+    private static readonly (string Binding, int Port)[] Listeners =
+    [
+        ("Smtp__Bindings__0", 25), ("Smtp__Bindings__1", 587), ("Smtp__Bindings__2", 465), ("Imap__Bindings__0", 143),
+        ("Imap__Bindings__1", 993), ("Pop3__Bindings__0", 110), ("Pop3__Bindings__1", 995),
+    ];
+
+    private readonly string _page = File.ReadAllText(Path.Combine(Programs.Root, "docs/getting-started.md"));
+    private readonly string _address = $"127.{Random.Shared.Next(1, 255)}.{Random.Shared.Next(0, 256)}.250";
+    private readonly OtherHosts _internet = new();
+    private readonly PublishedKeys _keys = new();
+    private readonly Receiver _receiver;
+    private readonly InteractiveProcess _shell;
+
+    /// <param name="portOffset">Added to the standard ports, for a node that may not open them.</param>
+    public GettingStartedReader(ProcessStartInfo shell, int portOffset)
+    {
+        IPEndPoint server = _internet.AddHost("example.net");
+        _internet.Dns.Add("mx.example.net", server.Address.ToString());
+        _receiver = _internet.Listen(server);
+        foreach ((string binding, int port) in Listeners)
+        {
+            shell.Environment[$"MailCluster__{binding}__Endpoint"] = $"{_address}:{port + portOffset}";
+        }
+
+        shell.Environment["submissions"] = $"{_address}:{465 + portOffset}";
+        shell.Environment["MailCluster__Http__Endpoint"] = $"{_address}:{FreePort.On(_address)}";
+        shell.Environment["MailCluster__Outbound__Resolvers__0"] = _internet.Dns.EndPoint.ToString();
+        shell.Environment["MailCluster__Outbound__AllowedNetworks__0"] = "127.0.0.0/8";
+        shell.Environment["MailCluster__Outbound__Port"] = $"{_internet.Port}";
+        shell.Environment["MailCluster__BackPressure__MinFreeDisk"] = "0";
+        _shell = new(shell);
+        _shell.Type(Substitutes + "\n");
+    }
+
+    /// <summary>Fails the test if a command fails.</summary>
+    public Task<string> RunAsync(string commands)
+    {
+        _shell.Type($"{{\n{commands}\n}} </dev/null\necho '{EndOfBlock}'\n");
+        return _shell.ExpectAsync(EndOfBlock);
+    }
+
+    /// <summary>Runs the shell blocks between this heading and the next one.</summary>
+    public Task<string> FollowAsync(string heading)
+    {
+        string section = Assert.Single(
+            Heading().Split(_page), text => text.StartsWith(heading + "\n", StringComparison.Ordinal));
+        string[] blocks = [.. ShellBlock().Matches(section).Select(block => block.Groups[1].Value)];
+        Assert.NotEmpty(blocks);
+        return RunAsync(string.Join('\n', blocks));
+    }
+
+    /// <summary>Steps 2 to 5, which end with a message whose two signatures the receiver can verify.</summary>
+    public async Task SetUpAndSendAsync()
+    {
+        string printed = await FollowAsync("2. Set up the host");
+        await RunAsync($"password={Password().Match(printed).Groups[1].Value}");
+        Publish(printed);
+
+        string report = await FollowAsync("4. Start and check");
+
+        // The certificate is self-signed, and this test keeps the gateway on loopback.
+        Assert.Contains("0 errors, 2 warnings.", report, StringComparison.Ordinal);
+        Assert.Contains("Connected: 220 ", report, StringComparison.Ordinal);
+
+        await FollowAsync("5. Send a message");
+        ReceivedMail mail = _receiver.Single();
+        Assert.Equal(("alice@example.org", "you@example.net"), (mail.Sender, Assert.Single(mail.Recipients)));
+        using MimeMessage message = await MimeMessage.LoadAsync(new MemoryStream(mail.Octets));
+        Header[] signatures = [.. message.Headers.Where(header => header.Id == HeaderId.DkimSignature)];
+        Assert.Equal(2, signatures.Length);
+        Assert.All(signatures, signature => Assert.True(new DkimVerifier(_keys).Verify(message, signature)));
+    }
+
+    public void Dispose()
+    {
+        _shell.Dispose();
+        _internet.Dispose();
+    }
+
+    /// <summary>Step 3.</summary>
+    private void Publish(string printed)
+    {
+        LoopbackDns dns = _internet.Dns;
+        dns.Add("mx.example.org", _address);
+        dns.AddPointer(_address, "mx.example.org");
+        foreach (Match record in ZoneLine().Matches(printed))
+        {
+            (string name, string value) = (record.Groups[1].Value, record.Groups[3].Value);
+            if (record.Groups[2].Value == "MX")
+            {
+                dns.AddExchanger(name, 10, value.Split(' ')[1].TrimEnd('.'));
+                continue;
+            }
+
+            string[] strings = value.Trim('"').Split("\" \"");
+            dns.AddText(name, strings);
+            _keys.Records[name] = string.Concat(strings);
+        }
+    }
+
+    [GeneratedRegex("^#+ ", RegexOptions.Multiline)]
+    private static partial Regex Heading();
+
+    [GeneratedRegex("^```sh\n(.*?)\n```", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex ShellBlock();
+
+    [GeneratedRegex(@"^(\S+)\. IN (MX|TXT) (.*)$", RegexOptions.Multiline)]
+    private static partial Regex ZoneLine();
+
+    [GeneratedRegex(@"Password +(\w+) +\(generated")]
+    private static partial Regex Password();
+
+    private sealed class PublishedKeys : DkimPublicKeyLocatorBase
+    {
+        public Dictionary<string, string> Records { get; } = [];
+
+        public override AsymmetricKeyParameter LocatePublicKey(
+            string methods, string domain, string selector, CancellationToken cancellationToken = default) =>
+            GetPublicKey(Records[$"{selector}._domainkey.{domain}"]);
+
+        public override Task<AsymmetricKeyParameter> LocatePublicKeyAsync(
+            string methods, string domain, string selector, CancellationToken cancellationToken = default) =>
+            Task.FromResult(LocatePublicKey(methods, domain, selector, cancellationToken));
+    }
+}
