@@ -10,9 +10,11 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
     /// <summary>If removed users are not kept, a removal erases this many at once. The sweeper does the rest.</summary>
     private const int ErasedAtOnceMax = 100;
 
+    // If the domain belongs to another tenant by now, its former users cannot be restored and must not be shown (I9).
     private const string ListAccounts =
-        "SELECT id, local_part || '@' || removed_from, removed FROM account WHERE removed >= 0 AND "
-        + "removed_from = $1 ORDER BY removed DESC, id DESC LIMIT $2";
+        "SELECT id, local_part || '@' || removed_from, removed FROM account a WHERE removed >= 0 AND removed_from = $1 "
+        + "AND NOT EXISTS (SELECT 1 FROM domain d WHERE d.folded = $1 AND d.tenant <> -a.tenant) "
+        + "ORDER BY removed DESC, id DESC LIMIT $2";
 
     private const string MarkErasing =
         "UPDATE account SET removed = $3 WHERE removed IS NOT NULL AND removed_from = $1 AND folded = $2 || '/' || id "

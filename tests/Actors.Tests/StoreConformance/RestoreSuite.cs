@@ -123,6 +123,7 @@ public abstract class RestoreSuite(IStoreEngine engine) : StoreSuite(engine)
         await RemoveFullDomainAsync();
         await Directory.AddDomainAsync("another", Domain, Token);
         Assert.Equal(DirectoryChange.NotFound, await RestoreAsync("postmaster"));
+        Assert.Empty(await Store.Removed.ListAccountsAsync(Domain, 10, Token));
         Assert.Empty(await AliasesAsync());
         Assert.Empty(await KeysAsync());
 
