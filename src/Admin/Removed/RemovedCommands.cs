@@ -52,7 +52,7 @@ internal static class RemovedCommands
         };
         var since = TimeText.Option("--since", "Restores only messages removed since this time");
         var command = new Command(
-            "restore", "Restores removed messages; mail clients download them again, and they count against the quota")
+            "restore", "Restores removed messages to their folders, with their flags, keywords and dates")
         {
             address, messages, since,
         };
@@ -75,7 +75,7 @@ internal static class RemovedCommands
     private static Command RestoreUser(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var command = new Command("restore", "Restores a removed user with the password and the mailbox") { address };
+        var command = new Command("restore", "Restores a removed user with the mailbox and all settings") { address };
         command.SetExamples("user restore ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {
