@@ -19,7 +19,11 @@ internal sealed record MailboxTable(string Name, string Key, string Owner = "mai
 /// <param name="Key">The text column that tells the domain's entries apart.</param>
 /// <param name="IsByName">The domain is named in ASCII form, not by its id.</param>
 /// <param name="IsAddress">The key is a local part, so a row is not restored if a user has that name by then.</param>
-internal sealed record DomainTable(string Name, string Key, bool IsByName = false, bool IsAddress = false);
+internal sealed record DomainTable(string Name, string Key, bool IsByName = false, bool IsAddress = false)
+{
+    /// <summary>Returns the value that the column "domain" has for this domain.</summary>
+    public object Domain(long id, string asciiName) => IsByName ? asciiName : id;
+}
 
 /// <summary>
 /// Lists the tables that belong to a mailbox or to a domain. Removal, restore and erasure work from these lists, so a

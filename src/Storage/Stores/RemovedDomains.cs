@@ -39,7 +39,7 @@ internal static class RemovedDomains
         foreach (var table in OwnedTables.OfDomain.Where(table => !(table.IsByName && sharesName)))
         {
             _ = await session.RunAsync(
-                $"UPDATE {table.Name} SET domain = $2 WHERE domain = $1", Visible(table, id, name),
+                $"UPDATE {table.Name} SET domain = $2 WHERE domain = $1", table.Domain(id, name),
                 Hidden(table, id, name)).ConfigureAwait(false);
         }
     }
@@ -58,7 +58,7 @@ internal static class RemovedDomains
         _ = await session.RunAsync(RetireKeys, HiddenName(removed, name), name).ConfigureAwait(false);
         foreach (var table in OwnedTables.OfDomain)
         {
-            var (hidden, visible) = (Hidden(table, removed, name), Visible(table, domain.Id.Value, name));
+            var (hidden, visible) = (Hidden(table, removed, name), table.Domain(domain.Id.Value, name));
             var free = await FreeKeysAsync(session, table, hidden, visible).ConfigureAwait(false);
             foreach (var keys in free.Chunk(DirectoryInserts.BatchRows))
             {
@@ -101,10 +101,7 @@ internal static class RemovedDomains
     private static ValueTask<string?> FindNameAsync(ISqlSession session, long removed) =>
         session.FindAsync("SELECT ascii_name FROM removed_domain WHERE id = $1", static row => row.Text(0), removed);
 
-    private static object Visible(DomainTable table, long id, string name) => table.IsByName ? name : id;
-
-    private static object Hidden(DomainTable table, long id, string name) =>
-        table.IsByName ? HiddenName(id, name) : -id;
+    private static object Hidden(DomainTable table, long id, string name) => table.Domain(-id, HiddenName(id, name));
 
     private static string HiddenName(long id, string name) => FormattableString.Invariant($"{name}/{id}");
 }
