@@ -4,7 +4,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Storage;
+namespace MailCluster.Storage.Stores;
 
 /// <summary>
 /// Folders for both engines. Counters are read before rows: a change that comes in between is read twice, never missed.

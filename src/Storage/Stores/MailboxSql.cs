@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage;
+namespace MailCluster.Storage.Stores;
 
 /// <summary>
 /// Statements of one mailbox ($1) that both engines understand. PostgreSQL runs some of the changes as a part of a

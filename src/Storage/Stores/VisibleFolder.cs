@@ -1,4 +1,4 @@
-namespace MailCluster.Storage;
+namespace MailCluster.Storage.Stores;
 
 /// <summary>
 /// SQL fragments for a folder's counters as clients see them. While a large COPY into the folder is unfinished, these
