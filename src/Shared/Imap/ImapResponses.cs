@@ -18,6 +18,19 @@ internal static class ImapResponses
             : $"{names}{(isFull ? "" : @" \*")})] Flags are kept\r\n");
     }
 
+    /// <summary>The response that ends a command (RFC 9051 §7.1).</summary>
+    public static void Tagged(IBufferWriter<byte> output, string tag, string status, string? code, string text)
+    {
+        output.Say($"{tag} {status} ");
+        if (code is not null)
+        {
+            output.Say($"[{code}] ");
+        }
+
+        output.Say(text);
+        output.Say("\r\n");
+    }
+
     /// <summary>What BYE says of a connection that is ended from outside.</summary>
     public static string Bye(ConnectionEndReason why) => why switch
     {

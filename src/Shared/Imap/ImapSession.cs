@@ -149,15 +149,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Begin(effects);
         _row = Commands.Fetch.Spec with { News = ImapNews.All };
         (CommandName, _errorsInARow) = (_row.Verb, 0);
-        if (HasNews)
-        {
-            this.RunAfterNews(run);
-        }
-        else
-        {
-            Commands.Fetch.Execute(this, run);
-        }
-
+        this.RunAfterNews(run);
         return (run.Tags.Length, run.FollowingOctets);
     }
 
@@ -383,14 +375,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         }
 
         Verdicts = Verdicts.Add(status);
-        Output.Say($"{Tag} {status} ");
-        if (code is not null)
-        {
-            Output.Say($"[{code}] ");
-        }
-
-        Output.Say(text);
-        Output.Say("\r\n");
+        ImapResponses.Tagged(Output, Tag, status, code, text);
     }
 
     private void Begin(List<ImapEffect> effects) => _effects = effects;

@@ -65,6 +65,12 @@ internal static class SessionNews
     /// <summary>The same for pipelined downloads. All of them have arrived, so one read serves them all.</summary>
     public static void RunAfterNews(this ImapSession session, FetchRun run)
     {
+        if (!session.HasNews)
+        {
+            Commands.Fetch.Execute(session, run);
+            return;
+        }
+
         session.HasNews = false;
         session.Ask(
             new ImapEffect.Refresh(default),

@@ -128,8 +128,9 @@ public sealed class OpenFolder
             }
 
             var read = ReadAsync();
-            await ((Task)read).ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+            // WhenAny does not throw: a failure goes to those who wait for the read.
+            await Task.WhenAny(read);
             lock (_gate)
             {
                 isRequested = _isReading = _nextRead is not null;
