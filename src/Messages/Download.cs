@@ -16,7 +16,7 @@ internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
     /// <summary>Octets of a run with its lines: what a client that does not read may hold (I8).</summary>
     private const int OctetsMost = 256 * 1024;
 
-    /// <summary>Leaves room for the longest line: 63 keywords of 100 characters, and the other items.</summary>
+    /// <summary>Leaves room for the response line. One with very many keywords makes its run a little larger.</summary>
     private const int MessageOctetsMost = OctetsMost - (8 * 1024);
 
     private const int MessagesMost = 64;

@@ -69,7 +69,7 @@ internal sealed class FetchItemWriter(ImapEffect.Fetch fetch)
         {
             SayItem(output, "FLAGS "u8);
             ImapFlags.Write(
-                output, message.Flags, message.Keywords, fetch.View.Keywords,
+                output, message.Flags, message.AllKeywords, fetch.View.Keywords,
                 fetch.Recent.Contains(message.Uid));
         }
 

@@ -13,7 +13,7 @@ public sealed class ImapRuleTests(ImapNode node) : IClassFixture<ImapNode>
         client.Append("Sent (k1)", "Subject: a\r\n\r\n"u8);
         client.Append("INBOX", "Subject: b\r\n\r\n"u8);
         client.Ask("SELECT INBOX");
-        string all = string.Join(' ', Enumerable.Range(1, 63).Select(number => $"k{number}"));
+        string all = Keywords(1023);
         Assert.Contains($"{all})]", client.Ask($"STORE 1 +FLAGS ({all})")[1], StringComparison.Ordinal);
         AssertRefused("new");
 
@@ -24,14 +24,43 @@ public sealed class ImapRuleTests(ImapNode node) : IClassFixture<ImapNode>
         Assert.Contains(" k1 k2 new k4 ", told[0], StringComparison.Ordinal);
         Assert.Contains(@"(\Recent k2 new k4 ", told[^1], StringComparison.Ordinal);
         AssertRefused("newer");
+        client.Ask("STORE 1 -FLAGS (k500)");
+        Assert.Contains(" k499 newer k501 ", client.Ask("STORE 1 +FLAGS (newer)")[^1], StringComparison.Ordinal);
+
+        // APPEND does not fail at the limit: the message keeps the keywords that the mailbox has.
+        client.Append("Sent (k1000 newest)", "Subject: c\r\n\r\n"u8);
         client.Ask("SELECT Sent");
         Assert.Equal(@"* 1 FETCH (FLAGS (\Recent k1))", Assert.Single(client.Ask("FETCH 1 FLAGS")));
+        Assert.Equal(@"* 2 FETCH (FLAGS (\Recent k1000))", Assert.Single(client.Ask("FETCH 2 FLAGS")));
 
         void AssertRefused(string keywords)
         {
             string tag = client.Send($"STORE 1 +FLAGS ({keywords})");
             Assert.StartsWith($"{tag} NO [LIMIT]", client.ReadLine(), StringComparison.Ordinal);
         }
+    }
+
+    [Fact]
+    public void Hundreds_of_keywords_are_stored_searched_copied_and_replaced()
+    {
+        using ImapDialogue client = new(node.Imaps, node.NextUser());
+        client.Append($"INBOX ({Keywords(300)})", "Subject: a\r\n\r\n"u8);
+        client.Append("INBOX (K64 $Forwarded)", "Subject: b\r\n\r\n"u8);
+        client.Ask("SELECT INBOX");
+
+        Assert.Equal("* SEARCH 1 2", Assert.Single(client.Ask("SEARCH KEYWORD k64")));
+        Assert.Equal("* SEARCH 2", Assert.Single(client.Ask("SEARCH UNKEYWORD k300")));
+        client.Ask("COPY 1:2 Sent");
+        Assert.Equal(@"* 1 FETCH (UID 1 FLAGS (\Recent k2 k200))", client.Ask("STORE 1 FLAGS (k2 k200)")[^1]);
+        Assert.Empty(client.Ask("STORE 2 -FLAGS.SILENT (k64)"));
+        client.Ask("MOVE 2 Sent");
+        client.Ask("SELECT Sent");
+        Assert.Equal(
+            [
+                $@"* 1 FETCH (FLAGS (\Recent {Keywords(300)}))", @"* 2 FETCH (FLAGS (\Recent k64 $Forwarded))",
+                @"* 3 FETCH (FLAGS (\Recent $Forwarded))",
+            ],
+            client.Ask("FETCH 1:* FLAGS"));
     }
 
     [Fact]
@@ -68,4 +97,7 @@ public sealed class ImapRuleTests(ImapNode node) : IClassFixture<ImapNode>
             Assert.Equal(Start + "))", Assert.Single(older.Ask("FETCH 1 BODY")));
         }
     }
+
+    private static string Keywords(int count) =>
+        string.Join(' ', Enumerable.Range(1, count).Select(number => $"k{number}"));
 }

@@ -43,7 +43,10 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
     public static FolderChanges Of(MailboxState state, MailboxImage image) => new(state, new FolderBook(
         [.. image.Folders.Select(static folder => new FolderPlace(
             folder.Folder, folder.UidValidity, folder.UidNext, folder.Octets, folder.SpecialUse))],
-        image.Keywords, image.NextFolder, image.NextUidValidity, image.UnusedKeywords),
+        image.Keywords, image.NextFolder, image.NextUidValidity, image.UnusedKeywords)
+        {
+            UnusedMoreKeywords = image.UnusedMoreKeywords,
+        },
         image.IsInboxListed ? null : image.Folders.First(static folder => folder.Folder == FolderId.Inbox).Octets);
 
     /// <summary>As <see cref="FolderBook.Junk"/>.</summary>
@@ -108,11 +111,17 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
         }
 
         var modSeq = NextModSeq;
-        var removed = set.Flags.RemovesKeywords ? long.MaxValue : set.Flags.KeywordsRemoved.Sum(book.Bit);
+        var (removed, added) = set.Flags.KeywordsIn(book.Keywords);
         var isCertain = operations.Count > 0;
         operations.Add(new StoreOperation.SetFlags(
-            state.Mailbox, set.Folder, set.Numbers, set.Flags.Removed, set.Flags.Added, removed,
-            Bits(set.Flags.KeywordsAdded), modSeq, set.UnchangedSince));
+            state.Mailbox, set.Folder, set.Numbers, set.Flags.Removed, set.Flags.Added, removed.First, added.First,
+            modSeq, set.UnchangedSince));
+        if (book.Keywords.Length > KeywordSet.FirstCount && (removed.More ?? added.More) is not null)
+        {
+            operations.Add(new StoreOperation.SetMoreKeywords(
+                state.Mailbox, set.Folder, set.Numbers, removed.More, added.More, modSeq, set.UnchangedSince));
+        }
+
         return new(
             new MailboxChanged(ChangeOutcome.Done, modSeq), operations.ToImmutable(),
             new MailboxEvent.Elsewhere(state.LastNumber, modSeq), IsCertain: isCertain);
@@ -209,21 +218,34 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
         ImmutableArray<StoreOperation>.Builder operations, ImmutableArray<MailboxEvent>.Builder events)
     {
         var number = state.LastNumber;
+        var more = new List<(string Keywords, MessageNumber Number)>();
         for (var i = 0; i < put.Messages.Length; i++)
         {
             var message = put.Messages[i];
             var uid = new Uid(first.Value + (uint)i);
             number = Next(number, now);
             var date = DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate);
+            var keywords = book.FindKeywords(message.Keywords);
+            if (keywords.More is not null)
+            {
+                more.Add((keywords.More, number));
+            }
+
             operations.Add(new StoreOperation.InsertMessage(
                 state.Mailbox, put.Folder, number, uid, modSeq, message.Body, message.Octets, message.WireOctets, date,
-                message.Traits, message.Flags, Keywords: Bits(message.Keywords)));
+                message.Traits, message.Flags, Keywords: keywords.First));
             if (put.Folder == FolderId.Inbox)
             {
                 events.Add(new MailboxEvent.MessageAdded(
                     put.Folder, number, uid, modSeq, message.Body, message.Octets, message.WireOctets, date,
                     message.Traits, message.Flags));
             }
+        }
+
+        foreach (var numbers in more.GroupBy(static each => each.Keywords, static each => each.Number))
+        {
+            operations.Add(
+                new StoreOperation.SetMoreKeywords(state.Mailbox, put.Folder, [.. numbers], null, numbers.Key, modSeq));
         }
 
         return number;
@@ -263,10 +285,17 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
         var (message, modSeq, number) = (import.Message, NextModSeq, Next(state.LastNumber, now));
         var date = DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate);
         var isCertain = operations.Count > 0;
+        var keywords = book.FindKeywords(message.Keywords);
         operations.Add(body);
         operations.Add(new StoreOperation.InsertMessage(
             state.Mailbox, import.Folder, number, uid, modSeq, message.Body, message.Octets, message.WireOctets, date,
-            message.Traits, message.Flags, import.UniqueId, Bits(message.Keywords)));
+            message.Traits, message.Flags, import.UniqueId, keywords.First));
+        if (keywords.More is { } more)
+        {
+            operations.Add(
+                new StoreOperation.SetMoreKeywords(state.Mailbox, import.Folder, [number], null, more, modSeq));
+        }
+
         operations.Add(new StoreOperation.RecordImport(state.Mailbox, import.Key));
         folder.UidNext = isInbox ? folder.UidNext : new Uid(uid.Value + 1);
         return new(
@@ -341,9 +370,10 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
     /// <summary>False: the mailbox has as many keywords as it can have.</summary>
     private bool TryName(ImmutableArray<string> keywords, ImmutableArray<StoreOperation>.Builder operations)
     {
-        string[] missing =
-            [.. keywords.Where(keyword => book.Bit(keyword) == 0).Distinct(StringComparer.OrdinalIgnoreCase)];
-        if (!book.TryUse(Bits(keywords), missing.Length))
+        var known = book.FindKeywords(keywords);
+        string[] missing = keywords.IsEmpty ? []
+            : [.. keywords.Except(known.NamesIn(book.Keywords), StringComparer.OrdinalIgnoreCase)];
+        if (!book.TryUse(known, missing.Length, missing.Sum(static name => (long)name.Length)))
         {
             return false;
         }
@@ -356,16 +386,5 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
         }
 
         return true;
-    }
-
-    private long Bits(ImmutableArray<string> keywords)
-    {
-        var bits = 0L;
-        foreach (var keyword in keywords)
-        {
-            bits |= book.Bit(keyword);
-        }
-
-        return bits;
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Storage;
 
@@ -32,6 +33,9 @@ public sealed record MailboxImage(
 
     /// <summary>Keyword bits that no message has; 0 while there are so few keywords that it does not matter.</summary>
     public long UnusedKeywords { get; init; }
+
+    /// <summary>The keywords beyond the first 63 that no message has, not even a removed one.</summary>
+    internal KeywordSet UnusedMoreKeywords { get; init; }
 
     public FolderId NextFolder { get; init; } = new(FolderId.Inbox.Value + 1);
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Storage;
 
@@ -90,6 +91,22 @@ public abstract record StoreOperation
         ModSeq? UnchangedSince) : StoreOperation, IFolderWrite
     {
         public override long Weight => 256 + (16L * Numbers.Length);
+    }
+
+    /// <summary>
+    /// Changes the keywords beyond the first 63. It follows the <see cref="SetFlags"/> or <see cref="InsertMessage"/>
+    /// of the same unit, which gives out the MODSEQ. The sets are as in <see cref="KeywordSet.More"/>.
+    /// </summary>
+    internal sealed record SetMoreKeywords(
+        MailboxId Mailbox,
+        FolderId Folder,
+        ImmutableArray<MessageNumber> Numbers,
+        string? Removed,
+        string? Added,
+        ModSeq ModSeq,
+        ModSeq? UnchangedSince = null) : StoreOperation, IFolderWrite
+    {
+        public override long Weight => 1024 + (16L * Numbers.Length);
     }
 
     public sealed record InsertFolder(

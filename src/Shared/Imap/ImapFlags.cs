@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
@@ -20,7 +21,11 @@ public static class ImapFlags
     /// <summary>"(\Seen $Forwarded)".</summary>
     public static void Write(
         IBufferWriter<byte> output, MessageAttributes flags, long keywords, ImmutableArray<string> names,
-        bool isRecent = false)
+        bool isRecent = false) => Write(output, flags, new KeywordSet(keywords, null), names, isRecent);
+
+    internal static void Write(
+        IBufferWriter<byte> output, MessageAttributes flags, KeywordSet keywords, ImmutableArray<string> names,
+        bool isRecent)
     {
         var isFirst = true;
         output.Say("(");
@@ -37,12 +42,9 @@ public static class ImapFlags
             }
         }
 
-        for (var bit = 0; bit < names.Length && keywords >> bit != 0; bit++)
+        foreach (var name in keywords.NamesIn(names))
         {
-            if ((keywords >> bit & 1) != 0)
-            {
-                Next("", names[bit]);
-            }
+            Next("", name);
         }
 
         output.Say(")");

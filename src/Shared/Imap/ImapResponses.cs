@@ -11,8 +11,8 @@ internal static class ImapResponses
     {
         var view = selection.View;
         var names = string.Join(' ', view.Keywords.Prepend(@"\Answered \Flagged \Deleted \Seen \Draft"));
-        var isFull = view.Keywords.Length == FolderBook.KeywordsMost
-            && view.Messages().Aggregate(0L, static (bits, message) => bits | message.Keywords) == long.MaxValue;
+        var isFull = view.Keywords.Length == KeywordSet.Capacity && KeywordSet.All
+            == view.Messages().Aggregate(default(KeywordSet), static (all, message) => all.Union(message.AllKeywords));
         output.Say($"* FLAGS ({names})\r\n* OK [PERMANENTFLAGS (");
         output.Say(selection.IsReadOnly ? ")] Nothing can be changed\r\n"
             : $"{names}{(isFull ? "" : @" \*")})] Flags are kept\r\n");
@@ -68,7 +68,7 @@ internal static class ImapResponses
         var message = selection.View[place];
         output.Say($"* {place + 1} FETCH (UID {message.Uid.Value} FLAGS ");
         ImapFlags.Write(
-            output, message.Flags, message.Keywords, selection.View.Keywords,
+            output, message.Flags, message.AllKeywords, selection.View.Keywords,
             selection.Recent.Contains(message.Uid));
         output.Say(withModSeq ? $" MODSEQ ({message.ModSeq.Value}))\r\n" : ")\r\n");
     }

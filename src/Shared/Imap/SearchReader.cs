@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -194,8 +193,11 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection, 
 
     private SearchKey.Of OfKeyword(string keyword, bool isSet)
     {
-        var bit = selection.View.Keywords.IndexOf(keyword, StringComparer.OrdinalIgnoreCase);
-        return new((_, _, message) => (bit >= 0 && (message.Keywords >> bit & 1) != 0) == isSet);
+        int[] indexes = [.. KeywordSet.Find(selection.View.Keywords, [keyword]).Indexes()];
+        return new((_, _, message) => HasAny(message.AllKeywords, indexes) == isSet);
+
+        static bool HasAny(KeywordSet keywords, ReadOnlySpan<int> indexes) =>
+            indexes is [var first, .. var rest] && (keywords.Contains(first) || HasAny(keywords, rest));
     }
 
     private SearchKey.Of OfNumber(string name, long number)

@@ -100,6 +100,7 @@ internal sealed class CommitBatch
                 StoreOperation.CountSent sent => _spool.Count(sent),
                 StoreOperation.NoteTrouble or StoreOperation.ClearTrouble => Add(operations[index]),
                 StoreOperation.SetFlags set => Add(set, set.Mailbox.Value),
+                StoreOperation.SetMoreKeywords set => Add(set, set.Mailbox.Value),
                 StoreOperation.InsertFolder insert => Add(insert, insert.Mailbox.Value),
                 StoreOperation.RenameFolder rename => Add(rename, rename.Mailbox.Value),
                 StoreOperation.DeleteFolder delete => Add(delete, delete.Mailbox.Value),

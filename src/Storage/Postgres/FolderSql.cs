@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Storage.Postgres;
 
@@ -43,9 +44,18 @@ internal static class FolderSql
         + "INSERT INTO unreferenced (body, since) SELECT body, $3 FROM g GROUP BY body ORDER BY body "
         + "ON CONFLICT (body) DO UPDATE SET since = EXCLUDED.since";
 
-    private const string InsertKeyword =
-        $"WITH k AS ({MailboxSql.InsertKeyword} RETURNING 1) "
-        + "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'a keyword whose place is taken') END FROM k";
+    private const string CheckKeyword =
+        "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'a keyword whose place is taken') END FROM k";
+
+    // A cast to bit(n) pads on the right. The binary form of a bit string is its length in four bytes, then its bits.
+    private static readonly string ChangedMoreKeywords =
+        $"nullif(rtrim(encode(substring(bit_send(({Bits("coalesce(more_keywords, '')")} & ~{Bits("$5")}) "
+        + $"| {Bits("$6")}) FROM 5), 'hex'), '0'), '')";
+
+    private static readonly string SetMoreKeywords =
+        $"UPDATE message SET more_keywords = {ChangedMoreKeywords}, modseq = $3, changed = $3 WHERE mailbox = $1 "
+        + "AND number = ANY ($4) AND folder = $2 AND (modseq <= $7 OR modseq = $3) "
+        + $"AND more_keywords IS DISTINCT FROM {ChangedMoreKeywords}";
 
     private const string RaiseRecent =
         "UPDATE folder SET recent_from = greatest(recent_from, $3) WHERE mailbox = $1 AND id = $2";
@@ -71,6 +81,14 @@ internal static class FolderSql
                     set.KeywordsRemoved, set.KeywordsAdded, set.UnchangedSince?.Value ?? long.MaxValue,
                 ]);
                 break;
+            case StoreOperation.SetMoreKeywords set:
+                yield return (SetMoreKeywords,
+                [
+                    set.Mailbox.Value, set.Folder.Value, set.ModSeq.Value,
+                    set.Numbers.Select(static number => number.Value).ToArray(), set.Removed ?? "", set.Added ?? "",
+                    set.UnchangedSince?.Value ?? long.MaxValue,
+                ]);
+                break;
             case StoreOperation.InsertFolder insert:
                 yield return (Insert,
                 [
@@ -90,7 +108,7 @@ internal static class FolderSql
                     [change.Mailbox.Value, change.Name]);
                 break;
             case StoreOperation.InsertKeyword keyword:
-                yield return (InsertKeyword,
+                yield return ($"WITH k AS ({KeywordSql.Insert(keyword)} RETURNING 1) {CheckKeyword}",
                     [keyword.Mailbox.Value, keyword.Bit, keyword.Name, keyword.Replaced ?? ""]);
                 break;
             case StoreOperation.RaiseRecent raise:
@@ -114,4 +132,6 @@ internal static class FolderSql
                 break;
         }
     }
+
+    private static string Bits(string hexDigits) => $"('x' || {hexDigits})::bit({KeywordSet.MoreCount})";
 }

@@ -9,12 +9,12 @@ namespace MailCluster.Storage.Postgres;
 
 internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
 {
-    private const string ListKeywords = "SELECT name, 0::bigint FROM keyword WHERE mailbox = $1 ORDER BY id";
+    private const string ListKeywords = $"SELECT name, 0::bigint FROM {KeywordSql.All} ORDER BY id";
 
     private static readonly string ListKeywordsAndUnused =
         $"SELECT name, CASE WHEN id + 1 = {FolderBook.KeywordsCheckedFrom} THEN "
         + "(SELECT ~coalesce(bit_or(keywords), 0) FROM message WHERE mailbox = $1) ELSE 0 END "
-        + "FROM keyword WHERE mailbox = $1 ORDER BY id";
+        + $"FROM {KeywordSql.All} ORDER BY id";
 
     public ValueTask<MailboxImage?> LoadAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
         pool.ReadAsync(LoadAsync, (mailbox, (int?)null), cancellationToken);
@@ -67,6 +67,7 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
                     + "FROM mailbox WHERE id = $1"),
                 Of(mailbox, MailboxSql.ListFolders),
                 Of(mailbox, isBrief ? ListKeywords : ListKeywordsAndUnused),
+                isBrief ? new("SELECT WHERE false") : Of(mailbox, KeywordSql.ListMoreInUse),
                 Of(mailbox, isBrief ? MailboxSql.ListTakenNumbersAhead : MailboxSql.ListTakenNumbers),
                 Of(mailbox, UnfinishedCopySql.Find),
                 Of(mailbox, MailboxSql.CountInbox),
@@ -103,13 +104,7 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
             lastNumber = Math.Max(lastNumber, rows.GetInt64(5));
         }
 
-        await NextAsync(rows, cancellationToken).ConfigureAwait(false);
-        var (keywords, unused) = (ImmutableArray<string>.Empty, 0L);
-        while (await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
-        {
-            (keywords, unused) = (keywords.Add(rows.GetString(0)), unused | rows.GetInt64(1));
-        }
-
+        var (keywords, unused) = await KeywordsAsync(rows, cancellationToken).ConfigureAwait(false);
         await NextAsync(rows, cancellationToken).ConfigureAwait(false);
         var taken = ImmutableArray.CreateBuilder<MessageNumber>();
         while (await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
@@ -130,9 +125,30 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
             mailbox, tenant, new MessageNumber(lastNumber), new ModSeq(modSeq), folders.DrainToImmutable(),
             inbox ?? [], foreign, taken.ToImmutable(), isWarned)
         {
-            Keywords = keywords, UnusedKeywords = unused, NextFolder = nextFolder, NextUidValidity = nextValidity,
+            Keywords = keywords, UnusedKeywords = unused.First, NextFolder = nextFolder, NextUidValidity = nextValidity,
+            UnusedMoreKeywords = inboxMax is null ? unused with { First = 0 } : default,
             IsBrief = inboxMax is not null, IsInboxListed = inbox is not null, UnfinishedCopy = copy.Build(),
         };
+    }
+
+    private static async ValueTask<(ImmutableArray<string> Names, KeywordSet Unused)> KeywordsAsync(
+        NpgsqlDataReader rows, CancellationToken cancellationToken)
+    {
+        await NextAsync(rows, cancellationToken).ConfigureAwait(false);
+        var (names, unused) = (ImmutableArray.CreateBuilder<string>(), KeywordSql.AllMore);
+        while (await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
+        {
+            names.Add(rows.GetString(0));
+            unused = unused with { First = unused.First | rows.GetInt64(1) };
+        }
+
+        await NextAsync(rows, cancellationToken).ConfigureAwait(false);
+        while (await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
+        {
+            unused = unused.Except(new(0, rows.GetString(0)));
+        }
+
+        return (names.ToImmutable(), unused);
     }
 
     /// <summary>The list is null if INBOX has more than <paramref name="inboxMax"/> messages.</summary>

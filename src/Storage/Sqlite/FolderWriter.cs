@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Storage.Sqlite;
 
@@ -40,6 +41,35 @@ internal sealed class FolderWriter(Database database, CounterBook counters, Remo
         mailbox.ModSeq = change.ModSeq.Value;
         folder.HighestModSeq = change.ModSeq.Value;
         counters.Dirty(folder);
+        return null;
+    }
+
+    /// <summary>SQLite has no operators for bit strings, so each message's keywords are read and written.</summary>
+    public string? Set(StoreOperation.SetMoreKeywords change)
+    {
+        var read = database.Get(
+            "SELECT coalesce(more_keywords, '') FROM message WHERE mailbox = ?1 AND number = ?2 AND folder = ?3 "
+            + "AND (modseq <= ?4 OR modseq = ?5)");
+        foreach (var number in change.Numbers)
+        {
+            read.Bind(1, change.Mailbox.Value);
+            read.Bind(2, number.Value);
+            read.Bind(3, change.Folder.Value);
+            read.Bind(4, change.UnchangedSince?.Value ?? long.MaxValue);
+            read.Bind(5, change.ModSeq.Value);
+            var stored = read.Step() ? read.Text(0) : null;
+            read.Reset();
+            var changed = new KeywordSet(0, stored is "" ? null : stored)
+                .Change(new(0, change.Removed), new(0, change.Added)).More ?? "";
+            if (stored is not null && changed != stored)
+            {
+                Run(
+                    "UPDATE message SET more_keywords = nullif(?3, ''), modseq = ?4, changed = ?4 "
+                    + "WHERE mailbox = ?1 AND number = ?2",
+                    change.Mailbox.Value, number.Value, changed, change.ModSeq.Value);
+            }
+        }
+
         return null;
     }
 
@@ -111,7 +141,7 @@ internal sealed class FolderWriter(Database database, CounterBook counters, Remo
 
     public string? Insert(StoreOperation.InsertKeyword keyword)
     {
-        Run(MailboxSql.InsertKeyword, keyword.Mailbox.Value, (long)keyword.Bit, keyword.Name, keyword.Replaced ?? "");
+        Run(KeywordSql.Insert(keyword), keyword.Mailbox.Value, (long)keyword.Bit, keyword.Name, keyword.Replaced ?? "");
         return database.Changes == 1 ? null : "a keyword whose place is taken";
     }
 

@@ -98,6 +98,9 @@ internal sealed class RememberedFolders(IFolderStore stored) : IFolderStore
     public ValueTask<FolderView?> LoadAsync(MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
         stored.LoadAsync(mailbox, folder, cancellationToken);
 
+    public ValueTask<bool> IsCurrentAsync(MailboxId mailbox, FolderView view, CancellationToken cancellationToken) =>
+        stored.IsCurrentAsync(mailbox, view, cancellationToken);
+
     public ValueTask<ImmutableArray<Uid>?> FindRemovedAsync(
         MailboxId mailbox, FolderId folder, ModSeq since, CancellationToken cancellationToken) =>
         stored.FindRemovedAsync(mailbox, folder, since, cancellationToken);

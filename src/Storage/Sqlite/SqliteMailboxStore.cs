@@ -71,6 +71,8 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
                 Keywords = keywords, NextFolder = nextFolder, NextUidValidity = nextValidity,
                 UnusedKeywords =
                     isBrief || keywords.Length < FolderBook.KeywordsCheckedFrom ? 0 : ~UsedKeywords(database, mailbox),
+                UnusedMoreKeywords =
+                    isBrief || keywords.Length <= KeywordSet.FirstCount ? default : UnusedMore(database, mailbox),
                 IsBrief = isBrief, IsInboxListed = inbox is not null, UnfinishedCopy = FindCopy(database, mailbox),
             };
         }
@@ -99,7 +101,7 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
 
     private static ImmutableArray<string> Keywords(Database database, MailboxId mailbox)
     {
-        var rows = database.Get("SELECT name FROM keyword WHERE mailbox = ? ORDER BY id");
+        var rows = database.GetShared(KeywordSql.ListNames);
         rows.Bind(1, mailbox.Value);
         var names = ImmutableArray<string>.Empty;
         while (rows.Step())
@@ -109,6 +111,20 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
 
         rows.Reset();
         return names;
+    }
+
+    private static KeywordSet UnusedMore(Database database, MailboxId mailbox)
+    {
+        var rows = database.GetShared(KeywordSql.ListMoreInUse);
+        rows.Bind(1, mailbox.Value);
+        var unused = KeywordSql.AllMore;
+        while (rows.Step())
+        {
+            unused = unused.Except(new(0, rows.Text(0)));
+        }
+
+        rows.Reset();
+        return unused;
     }
 
     private static long UsedKeywords(Database database, MailboxId mailbox)

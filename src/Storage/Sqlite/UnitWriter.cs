@@ -79,6 +79,7 @@ internal sealed class UnitWriter(
                 StoreOperation.DiscardStaged discard => Discard(discard.Body.Value),
                 StoreOperation.DeleteMessages delete => Delete(delete),
                 StoreOperation.SetFlags flags => _folders.SetFlags(flags),
+                StoreOperation.SetMoreKeywords keywords => _folders.Set(keywords),
                 StoreOperation.InsertFolder folder => _folders.Insert(folder),
                 StoreOperation.RenameFolder rename => _folders.Rename(rename),
                 StoreOperation.DeleteFolder delete => _folders.Delete(delete),

@@ -12,7 +12,8 @@ namespace MailCluster.Storage.Stores;
 internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
 {
     private const string Message =
-        "SELECT number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords FROM message ";
+        "SELECT number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords, "
+        + "more_keywords FROM message ";
 
     /// <summary>$4 is the folder's UIDNEXT, which leaves out the messages of an unfinished COPY.</summary>
     internal const string ListMessages =
@@ -182,9 +183,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
 
     /// <summary>Read behind the messages: each keyword is named before the first message has it.</summary>
     private static async ValueTask<ImmutableArray<string>> KeywordsAsync(ISqlSession session, MailboxId mailbox) =>
-        await session.ListAsync(
-            "SELECT name FROM keyword WHERE mailbox = $1 ORDER BY id", static row => row.Text(0), mailbox.Value)
-            .ConfigureAwait(false);
+        await session.ListAsync(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value).ConfigureAwait(false);
 
     private static FolderRow ReadFolder(ISqlRow row, bool withCounts) => new(
         new FolderId((int)row.Number(0)), row.Text(1), new UidValidity((uint)row.Number(2)),
@@ -200,7 +199,10 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
     private static FolderMessage Read(ISqlRow row) => new(
         new MessageNumber(row.Number(0)), new Uid((uint)row.Number(1)), new ModSeq(row.Number(2)),
         new BodyId(row.Number(3)), (uint)row.Number(4), (uint)row.Number(5), row.Number(6),
-        (MessageTraits)row.Number(7), (MessageAttributes)row.Number(8), row.Number(9));
+        (MessageTraits)row.Number(7), (MessageAttributes)row.Number(8), row.Number(9))
+    {
+        MoreKeywords = row.IsNull(10) ? null : row.Text(10),
+    };
 
     private readonly record struct Head(UidValidity Validity, Uid Next, ModSeq Highest, long Floor);
 }

@@ -45,6 +45,7 @@ internal static class OwnedTables
         new("foreign_unique_id", "unique_id"),
         new("subscription", "name"),
         new("keyword", "id"),
+        new("more_keyword", "id"),
         new("auto_replied", "sender"),
         new("auto_reply", "mailbox"),
         new("sent_recipients", "hour", Owner: "account"),

@@ -13,7 +13,7 @@ internal static class RemovedMessageReads
         "SELECT m.number, m.body, m.octets, m.wire_octets, m.traits, m.internal_date, m.removed, m.folder, "
         + "coalesce(f.name, r.name), coalesce(f.special_use, r.special_use), m.flags, m.keywords, m.former_keywords, "
         + "(SELECT i.since FROM import_mark i WHERE i.mailbox = $2 "
-        + $"AND i.source = '{RemovedMessage.MarkPrefix}' || m.number) "
+        + $"AND i.source = '{RemovedMessage.MarkPrefix}' || m.number), m.more_keywords "
         + "FROM (SELECT * FROM message WHERE mailbox = $1 AND number > $3 ORDER BY number LIMIT $4) m "
         + "LEFT JOIN folder f ON f.mailbox = $2 AND f.id = m.folder "
         + "LEFT JOIN removed_folder r ON r.mailbox = $2 AND r.id = m.folder ORDER BY m.number";
@@ -22,16 +22,17 @@ internal static class RemovedMessageReads
         ISqlSession session, MailboxId mailbox, MessageNumber after, int limit)
     {
         // The names are read first. If a bit changes its name after that, the messages no longer have the bit.
-        var keywords = await session.ListAsync(
-            "SELECT id, name FROM keyword WHERE mailbox = $1 ORDER BY id",
-            static row => (Bit: 1L << (int)row.Number(0), Name: row.Text(1)), mailbox.Value).ConfigureAwait(false);
+        var rows = await session.ListAsync(
+            $"SELECT id, name FROM {KeywordSql.All}", static row => (Index: (int)row.Number(0), Name: row.Text(1)),
+            mailbox.Value).ConfigureAwait(false);
+        var keywords = rows.ToDictionary();
         return await session.ListAsync(
             List, row => Read(row, keywords), -mailbox.Value, mailbox.Value, after.Value, limit).ConfigureAwait(false);
     }
 
-    private static RemovedMessage Read(ISqlRow row, ImmutableArray<(long Bit, string Name)> keywords)
+    private static RemovedMessage Read(ISqlRow row, Dictionary<int, string> keywords)
     {
-        var bits = row.Number(11);
+        var set = new KeywordSet(row.Number(11), row.IsNull(14) ? null : row.Text(14));
         return new(
             new(row.Number(0)), new(row.Number(1)), (uint)row.Number(2), (uint)row.Number(3),
             (MessageTraits)row.Number(4), row.Time(5), row.Time(6))
@@ -41,7 +42,7 @@ internal static class RemovedMessageReads
             Flags = (MessageAttributes)row.Number(10),
             Keywords =
             [
-                .. keywords.Where(keyword => (bits & keyword.Bit) != 0).Select(static keyword => keyword.Name),
+                .. set.Indexes().Select(keywords.GetValueOrDefault).OfType<string>(),
                 .. row.IsNull(12) ? [] : row.Text(12).Split(' ', StringSplitOptions.RemoveEmptyEntries),
             ],
             IsRestored = !row.IsNull(13),

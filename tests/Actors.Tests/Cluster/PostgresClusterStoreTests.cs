@@ -191,8 +191,8 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
         Assert.Equal(7, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         await _engine.ExecuteAsync("UPDATE node SET lease_until = clock_timestamp()");
-        Assert.Equal(16, (await OpenAsync()).Migrations);
-        Assert.Equal(23, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
+        Assert.Equal(17, (await OpenAsync()).Migrations);
+        Assert.Equal(24, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         // What the version before writes when it joins or joins again.
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(

@@ -90,6 +90,7 @@ public abstract class ErasureSuite(IStoreEngine engine) : StoreSuite(engine)
             StoreSteps.Removal(mailbox, 4, 1),
             new StoreOperation.Subscribe(mailbox, "Lists", true),
             new StoreOperation.InsertKeyword(mailbox, 0, "Work"),
+            new StoreOperation.InsertKeyword(mailbox, 63, "Private"),
             new StoreOperation.CountSent(new AccountId(mailbox.Value), now, 1, 10, 10),
         ];
         foreach (var operation in operations)

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
@@ -56,6 +57,63 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(keyword with { Replaced = "k1" }));
         var image = (await Store.Mailboxes.LoadAsync(alice, Token))!;
         Assert.Equal((~5L, "new"), (image.UnusedKeywords, image.Keywords[1]));
+    }
+
+    [Fact]
+    public async Task Keywords_beyond_the_first_63_are_added_removed_and_followed_like_other_flags()
+    {
+        var alice = await AddUserWithAllKeywordsAsync();
+        var view = (await Store.Folders.LoadAsync(alice, FolderId.Inbox, Token))!;
+
+        await CommitMoreAsync(alice, 5, [1, 2], added: [63, 70, 1022]);
+        await CommitMoreAsync(alice, 6, [2, 3], removed: [1022, 500]);
+        await CommitMoreAsync(alice, 7, [1, 2], removed: [63], added: [64], unchangedSince: 5);
+        await CrashAsync();
+
+        view = view.With((await Store.Folders.ReadChangesAsync(alice, view, Token))!);
+        Assert.Equal(
+            ["7: k64 k70 k1022", "6: k63 k70", "4: "],
+            view.Messages().Select(
+                message => $"{message.ModSeq.Value}: {string.Join(' ', message.AllKeywords.NamesIn(view.Keywords))}"));
+        await CommitMoreAsync(alice, 8, [2], removed: [63, 70]);
+        Assert.Null((await Store.Folders.LoadAsync(alice, FolderId.Inbox, Token))![1].MoreKeywords);
+    }
+
+    [Fact]
+    public async Task A_keyword_beyond_the_first_63_is_unused_only_if_no_message_has_it()
+    {
+        var alice = await AddUserWithAllKeywordsAsync();
+        await CommitMoreAsync(alice, 5, [1], added: [63]);
+        await CommitMoreAsync(alice, 6, [2], added: [1022]);
+        var keyword = new StoreOperation.InsertKeyword(alice, 64, "new");
+        Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(keyword));
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(keyword with { Replaced = "k64" }));
+
+        var image = (await Store.Mailboxes.LoadAsync(alice, Token))!;
+
+        Assert.Equal((KeywordSet.Capacity, "new"), (image.Keywords.Length, image.Keywords[64]));
+        Assert.Equal(Enumerable.Range(64, 958), image.UnusedMoreKeywords.Indexes());
+    }
+
+    [Fact]
+    public async Task A_view_is_current_until_its_folder_changes()
+    {
+        var alice = await Store.AddUserAsync();
+        await Store.DeliverAsync(alice, 1, "first");
+        StoreOperation[] changes =
+        [
+            Flags(alice, 5, MessageAttributes.Seen, 0, 1),
+            StoreSteps.Removal(alice, 6, 1),
+            new StoreOperation.SetUids(alice, FolderId.Inbox, new UidValidity(77), new Uid(2)),
+            new StoreOperation.SetUids(alice, FolderId.Inbox, new UidValidity(77), new Uid(500)),
+        ];
+        foreach (var change in changes)
+        {
+            var view = (await Store.Folders.LoadAsync(alice, FolderId.Inbox, Token))!;
+            Assert.True(await Store.Folders.IsCurrentAsync(alice, view, Token));
+            Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(change));
+            Assert.False(await Store.Folders.IsCurrentAsync(alice, view, Token));
+        }
     }
 
     [Fact]
@@ -232,6 +290,27 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
                 },
             ],
         };
+    }
+
+    private async Task<MailboxId> AddUserWithAllKeywordsAsync()
+    {
+        var alice = await Store.AddUserAsync();
+        await Store.DeliverAsync(alice, 1, "first");
+        await Store.DeliverAsync(alice, 2, "second");
+        await Store.DeliverAsync(alice, 3, "third");
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(
+            [.. KeywordSet.All.Indexes().Select(id => new StoreOperation.InsertKeyword(alice, id, $"k{id}"))]));
+        return alice;
+    }
+
+    private async Task CommitMoreAsync(
+        MailboxId mailbox, long modSeq, long[] numbers, int[]? removed = null, int[]? added = null,
+        long? unchangedSince = null)
+    {
+        var flags = Flags(mailbox, modSeq, default, 0, numbers);
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(flags, new StoreOperation.SetMoreKeywords(
+            mailbox, flags.Folder, flags.Numbers, KeywordSet.Of(removed ?? []).More, KeywordSet.Of(added ?? []).More,
+            flags.ModSeq, unchangedSince is { } since ? new ModSeq(since) : null)));
     }
 
     private static StoreOperation.SetFlags Flags(

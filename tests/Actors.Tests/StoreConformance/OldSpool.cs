@@ -53,6 +53,7 @@ internal static class OldSpool
 
     private const string UndoRestoreAndUsage =
         """
+        DROP TABLE more_keyword; ALTER TABLE message DROP COLUMN more_keywords;
         DROP TABLE usage_total; DROP TABLE removed_domain; DROP TABLE removed_folder;
         ALTER TABLE account DROP COLUMN removed_forwarding; ALTER TABLE message DROP COLUMN former_keywords;
         """;

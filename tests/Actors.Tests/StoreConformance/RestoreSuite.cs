@@ -28,6 +28,10 @@ public abstract class RestoreSuite(IStoreEngine engine) : StoreSuite(engine)
             {
                 Folder = sent, Flags = MessageAttributes.Seen, Keywords = 1 | (1L << 62),
             }],
+            [
+                new StoreOperation.InsertKeyword(alice, 63, "Late"),
+                new StoreOperation.SetMoreKeywords(alice, sent, [new(1)], null, KeywordSet.Of([63]).More, new(2)),
+            ],
             [new StoreOperation.DeleteFolder(alice, sent)],
             [new StoreOperation.InsertKeyword(alice, 62, "Other", "Paid")]);
         Time.Move(TimeSpan.FromDays(2));
@@ -37,7 +41,7 @@ public abstract class RestoreSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(
             (sent, new NewFolder("Old/Sent", "\\Sent"), MessageAttributes.Seen, false),
             (removed.FolderId, removed.Folder, removed.Flags, removed.IsRestored));
-        Assert.Equal(["Work", "Paid"], removed.Keywords);
+        Assert.Equal(["Work", "Late", "Paid"], removed.Keywords);
 
         await CommitEachAsync([new StoreOperation.RecordImport(alice, "removed 1")]);
         Assert.True(Assert.Single(await Store.Removed.ListMessagesAsync(alice, default, 10, Token)).IsRestored);

@@ -17,7 +17,7 @@ public sealed class OpenFolders : IDisposable
     /// <summary>How often a home elsewhere is told that changes are wanted.</summary>
     private static readonly TimeSpan WatchEvery = FolderAnswers.WatchFor / 3;
 
-    /// <summary>Messages in the views of closed folders, all together; 64 octets each.</summary>
+    /// <summary>Messages in the views of closed folders, all together; 72 bytes each.</summary>
     private const int ClosedMessagesMost = 128 * 1024;
 
     /// <summary>Counting a larger view costs more than reading the folder's counts from the store.</summary>

@@ -129,5 +129,5 @@ internal static class Copy
 
     private static PutMessage Of(FolderMessage message, FolderView view) => new(
         message.Body, message.Octets, message.WireOctets, message.Traits, message.InternalDate, message.Flags,
-        [.. view.Keywords.Where((_, bit) => (message.Keywords >> bit & 1) != 0)]);
+        message.AllKeywords.NamesIn(view.Keywords));
 }

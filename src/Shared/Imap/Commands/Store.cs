@@ -87,10 +87,13 @@ internal static class Store
         });
     }
 
-    private static bool ChangesNothing(FlagChange change, ImmutableArray<FolderMessage> messages, FolderView view) =>
-        change.KeywordsAdded.All(name => view.Keywords.Contains(name, StringComparer.OrdinalIgnoreCase))
-        && messages.All(message => view.IndexOf(message.Uid) is >= 0 and var place
-            && IsAsExpected(view[place], view[place], change, view));
+    private static bool ChangesNothing(FlagChange change, ImmutableArray<FolderMessage> messages, FolderView view)
+    {
+        var keywords = change.KeywordsIn(view.Keywords);
+        return change.KeywordsAdded.All(name => view.Keywords.Contains(name, StringComparer.OrdinalIgnoreCase))
+            && messages.All(message => view.IndexOf(message.Uid) is >= 0 and var place
+                && IsAsExpected(view[place], view[place], change, keywords));
+    }
 
     private static void Commit(
         ImapSession session, MailboxChange.SetFlags store, Action<OpenedFolder, HashSet<ModSeq>> then)
@@ -127,11 +130,12 @@ internal static class Store
         var refused = failed.Select(static message => message.Uid).ToHashSet();
         var selection = session.Selection!;
         var old = selection.View;
+        var keywords = store.Flags.KeywordsIn(after.Keywords);
         // Who asked for silence knows the result, unless somebody else changed the message as well (RFC 9051 §6.4.6).
         selection.Tell(
             session, after, isUid ? ImapNews.All : ImapNews.WithoutRemovals,
             message => asked.TryGetValue(message.Uid, out var known)
-                && (!isSilent || (IsAsExpected(known, message, store.Flags, after) && !session.IsCondStore)));
+                && (!isSilent || (IsAsExpected(known, message, store.Flags, keywords) && !session.IsCondStore)));
         if (!isSilent)
         {
             foreach (var message in before)
@@ -150,10 +154,11 @@ internal static class Store
                     message => isUid ? message.Uid.Value : (uint)old.IndexOf(message.Uid) + 1)));
     }
 
-    private static bool IsAsExpected(FolderMessage before, FolderMessage after, FlagChange change, FolderView view) =>
-        change.Of(before.Flags) == after.Flags && change.Of(before.Keywords, name =>
-            view.Keywords.IndexOf(name, StringComparer.OrdinalIgnoreCase) is >= 0 and var bit ? 1L << bit : 0)
-                == after.Keywords;
+    private static bool IsAsExpected(
+        FolderMessage before, FolderMessage after, FlagChange change,
+        (KeywordSet Removed, KeywordSet Added) keywords) =>
+        change.Of(before.Flags) == after.Flags
+        && before.AllKeywords.Change(keywords.Removed, keywords.Added) == after.AllKeywords;
 
     private static bool TryTakeModifier(ref ImapArguments arguments, out ModSeq? unchangedSince)
     {

@@ -19,6 +19,11 @@ public sealed record FlagChange(
 
     public MessageAttributes Of(MessageAttributes flags) => (flags & ~Removed) | Added;
 
+    /// <summary>Returns the keywords that are removed and those that are added, of the mailbox's names.</summary>
+    internal (KeywordSet Removed, KeywordSet Added) KeywordsIn(ImmutableArray<string> names) => (
+        RemovesKeywords ? KeywordSet.All : KeywordSet.Find(names, KeywordsRemoved),
+        KeywordSet.Find(names, KeywordsAdded));
+
     /// <param name="bits">Gives the bit of a keyword; 0: no message has it yet.</param>
     public long Of(long keywords, Func<string, long> bits)
     {

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Numerics;
 
 namespace MailCluster.Shared.Mailboxes.Folders;
 
@@ -13,7 +12,7 @@ public sealed class FolderBook(
     ImmutableArray<FolderPlace> folders, ImmutableArray<string> keywords, FolderId nextFolder,
     UidValidity nextUidValidity, long unusedKeywords = 0)
 {
-    /// <summary>Bits of a positive number.</summary>
+    /// <summary>Keywords that fit into the bits of a positive number. A mailbox can have more.</summary>
     public const int KeywordsMost = 63;
 
     /// <summary>From this many keywords on, loading a mailbox finds out which of them no message has.</summary>
@@ -24,12 +23,25 @@ public sealed class FolderBook(
 
     public const int FoldersMost = 10_000;
 
+    /// <summary>Characters of all keywords in use together, which bounds the flags in a FETCH response.</summary>
+    internal const int KeywordCharactersMax = 32 * 1024;
+
     private readonly Dictionary<FolderId, FolderPlace> _folders = folders.ToDictionary(static folder => folder.Id);
-    private long _unusedKeywords = unusedKeywords & ~(-1L << keywords.Length);
+    private KeywordSet _unusedKeywords = KeywordSet.Of(
+        new KeywordSet(unusedKeywords, null).Indexes().Where(index => index < keywords.Length));
+
+    private ILookup<string, int>? _keywordIndexes;
     private int _nextFolder = nextFolder.Value;
     private uint _nextUidValidity = nextUidValidity.Value;
 
     public ImmutableArray<string> Keywords { get; private set; } = keywords;
+
+    /// <summary>The keywords beyond the first 63 that no message has.</summary>
+    internal KeywordSet UnusedMoreKeywords
+    {
+        init => _unusedKeywords = _unusedKeywords.Union(
+            KeywordSet.Of(value.Indexes().Where(index => index < Keywords.Length)));
+    }
 
     public int Count => _folders.Count;
 
@@ -79,28 +91,22 @@ public sealed class FolderBook(
         }
     }
 
-    /// <summary>Its bit. 0: nobody has it yet.</summary>
-    public long Bit(string keyword) =>
-        Keywords.IndexOf(keyword, StringComparer.OrdinalIgnoreCase) is >= 0 and var at ? 1L << at : 0;
+    /// <summary>Returns the keyword's bit; 0 if it is not among the first 63.</summary>
+    public long Bit(string keyword) => FindKeywords([keyword]).First;
 
     /// <summary>Messages are to get these bits and so many new keywords. False: there is no room for those.</summary>
-    public bool TryUse(long bits, int newKeywords)
-    {
-        var unused = _unusedKeywords & ~bits;
-        var hasRoom = newKeywords <= KeywordsMost - Keywords.Length + BitOperations.PopCount((ulong)unused);
-        _unusedKeywords = hasRoom ? unused : _unusedKeywords;
-        return hasRoom;
-    }
+    public bool TryUse(long bits, int newKeywords) => TryUse(new KeywordSet(bits, null), newKeywords, 0);
 
-    /// <summary>Its place: a new one or, when there is none, that of a keyword that no message has.</summary>
+    /// <summary>Returns the keyword's index: a new one or, if there is none, that of an unused keyword.</summary>
     public int Name(string keyword)
     {
-        if (Keywords.Length == KeywordsMost)
+        _keywordIndexes = null;
+        if (Keywords.Length == KeywordSet.Capacity)
         {
-            var place = BitOperations.TrailingZeroCount(_unusedKeywords);
-            _unusedKeywords &= ~(1L << place);
-            Keywords = Keywords.SetItem(place, keyword);
-            return place;
+            var index = _unusedKeywords.Indexes().First();
+            _unusedKeywords = _unusedKeywords.Except(KeywordSet.Of([index]));
+            Keywords = Keywords.SetItem(index, keyword);
+            return index;
         }
 
         Keywords = Keywords.Add(keyword);
@@ -108,7 +114,33 @@ public sealed class FolderBook(
     }
 
     /// <summary>Back to what the mailbox had before names that were not written after all.</summary>
-    public void Unname(ImmutableArray<string> before) => Keywords = before;
+    public void Unname(ImmutableArray<string> before) => (Keywords, _keywordIndexes) = (before, null);
+
+    /// <summary>Returns those of the keywords that the mailbox has.</summary>
+    internal KeywordSet FindKeywords(ImmutableArray<string> names)
+    {
+        if (names.IsEmpty)
+        {
+            return default;
+        }
+
+        // A node that knows only the first 63 keywords can name one again, so a name may have two indexes.
+        var indexes = _keywordIndexes ??= Keywords.Index().ToLookup(
+            static each => each.Item, static each => each.Index, StringComparer.OrdinalIgnoreCase);
+        return KeywordSet.Of(names.SelectMany(name => indexes[name]));
+    }
+
+    /// <summary>Reserves known keywords and room for new ones. Returns false if there is no room.</summary>
+    internal bool TryUse(KeywordSet known, int newKeywords, long newCharacters)
+    {
+        var unused = _unusedKeywords.Except(known);
+        var hasRoom = (newKeywords == 0 && unused == _unusedKeywords)
+            || (newKeywords <= KeywordSet.Capacity - Keywords.Length + unused.Indexes().Count()
+                && newCharacters + Keywords.Where((_, index) => !unused.Contains(index)).Sum(static name => name.Length)
+                    <= KeywordCharactersMax);
+        _unusedKeywords = hasRoom ? unused : _unusedKeywords;
+        return hasRoom;
+    }
 
     private static FolderPlace? FindJunk(IEnumerable<FolderPlace> folders) =>
         folders.Where(static folder => folder.IsForJunk).MinBy(static folder => folder.Id.Value);
