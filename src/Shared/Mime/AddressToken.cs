@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace MailCluster.Shared.Mime;
 
 internal enum AddressTokenKind
@@ -14,6 +16,8 @@ internal enum AddressTokenKind
 /// <param name="Text">Without the quotes or parentheses around it.</param>
 internal readonly record struct AddressToken(AddressTokenKind Kind, string Text, bool FollowsSpace)
 {
+    private static readonly SearchValues<char> LiteralEnds = SearchValues.Create("[] <>,");
+
     /// <summary>An @ inside an encoded word is text (RFC 2047 §5).</summary>
     public bool HasAt =>
         Kind == AddressTokenKind.Word && Text.Contains('@') && Text is not ['=', '?', .., '?', '='];
@@ -81,7 +85,7 @@ internal readonly record struct AddressToken(AddressTokenKind Kind, string Text,
     private static int UnitLength(ReadOnlySpan<char> text) => text switch
     {
         ['=', '?', ..] => EncodedWordLength(text),
-        ['[', .. var rest] => rest.IndexOfAny("[] <>,") is > 0 and var end && rest[end] == ']' ? end + 2 : 0,
+        ['[', .. var rest] => rest.IndexOfAny(LiteralEnds) is > 0 and var end && rest[end] == ']' ? end + 2 : 0,
         _ => FieldText.ShiftedLength(text),
     };
 

@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace MailCluster.Shared.Mime;
 
 /// <summary>
@@ -8,6 +10,8 @@ namespace MailCluster.Shared.Mime;
 /// <param name="Parameters">In the order written and without quotes. The forms of RFC 2231 are not resolved.</param>
 internal sealed record ContentField(string Value, IReadOnlyList<(string Name, string Value)> Parameters)
 {
+    private static readonly SearchValues<char> NameEnds = SearchValues.Create(" \t;,=\"()/");
+
     /// <param name="field">The unfolded value.</param>
     public static ContentField Parse(string field)
     {
@@ -75,7 +79,7 @@ internal sealed record ContentField(string Value, IReadOnlyList<(string Name, st
 
     /// <summary>Returns the length of "name=" at the start, or 0.</summary>
     private static int StartLength(ReadOnlySpan<char> text) =>
-        text.IndexOfAny(" \t;,=\"()/") is > 0 and var name && text[name..].TrimStart(" \t") is ['=', .. var rest]
+        text.IndexOfAny(NameEnds) is > 0 and var name && text[name..].TrimStart(" \t") is ['=', .. var rest]
             ? text.Length - rest.Length : 0;
 
     /// <summary>Returns the length of a comment without nested ones at the start, or 0.</summary>
