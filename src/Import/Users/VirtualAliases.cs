@@ -38,6 +38,11 @@ internal static partial class VirtualAliases
             entries[^1].Text.Append(' ').Append(line);
         }
 
+        if (entries.Count == 0)
+        {
+            list.Warn(1, "the file has no aliases");
+        }
+
         foreach (var (line, entry) in entries)
         {
             Take(entry.ToString(), line, list);

@@ -18,6 +18,9 @@ internal static class AsciiHeader
     /// <summary>RFC 6858 §2.1: in the place of an address that such a client could not write to.</summary>
     public const string NoAddress = "invalid@internationalized-address.invalid";
 
+    private static readonly SearchValues<char> PhraseEnds = SearchValues.Create("<>,;:\"()");
+    private static readonly SearchValues<char> NeedQuotes = SearchValues.Create(" \t\"\\<>(),;:@[]");
+
     private static readonly FrozenSet<string> Addresses = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase,
         "From", "Sender", "Reply-To", "To", "Cc", "Bcc", "Resent-From", "Resent-Sender",
@@ -179,7 +182,7 @@ internal static class AsciiHeader
     }
 
     private static string Phrase(string raw, Func<string?> findHint) =>
-        Ascii.IsValid(raw) && raw.StartsWith("=?", StringComparison.Ordinal) && !raw.AsSpan().ContainsAny("<>,;:\"()")
+        Ascii.IsValid(raw) && raw.StartsWith("=?", StringComparison.Ordinal) && !raw.AsSpan().ContainsAny(PhraseEnds)
             ? raw
             : Encoding.ASCII.GetString(Rfc2047.EncodePhrase(Encoding.UTF8, EncodedWords.Decode(raw, findHint)));
 
@@ -192,7 +195,7 @@ internal static class AsciiHeader
         }
 
         var domain = Ascii.IsValid(host) ? host : DomainName.ToAscii(MailText.Decode(FieldText.Bytes(host), null));
-        var local = mailbox.AsSpan().ContainsAny(" \t\"\\<>(),;:@[]") ? MimeUtils.Quote(mailbox) : mailbox;
+        var local = mailbox.AsSpan().ContainsAny(NeedQuotes) ? MimeUtils.Quote(mailbox) : mailbox;
         return !Ascii.IsValid(local + domain) ? null : domain.Length == 0 ? local : $"{local}@{domain}";
     }
 }

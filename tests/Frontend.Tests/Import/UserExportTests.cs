@@ -162,6 +162,7 @@ public sealed class UserExportTests
     [InlineData("a@x b@x\n c@x d@x\n", "a@x>b@x,c@x,d@x warning:2")]
     [InlineData("x.test anything\njohn.doe john\n", "john.doe@d>john@d warning:1")]
     [InlineData("*: :fail: No Such User Here\n", "warning:1")]
+    [InlineData("", "warning:1")]
     [InlineData("a b\na b\na c\n", "a@d>b@d fault:3")]
     [InlineData("a: b, :include:/etc/list\n", "fault:1")]
     [InlineData("a :include:/etc/list\n", "fault:1")]
