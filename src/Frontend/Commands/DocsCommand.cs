@@ -3,8 +3,8 @@ using System.CommandLine;
 namespace MailCluster.Frontend.Commands;
 
 /// <summary>
-/// Prints docs/configuration.md, docs/metrics.md and the man page from the program itself; hidden, for those who change
-/// or package it.
+/// Prints the reference pages and the man page, which are generated from the program. The command is hidden, because
+/// only developers and packagers need it.
 /// </summary>
 internal static class DocsCommand
 {
@@ -14,11 +14,13 @@ internal static class DocsCommand
         configuration.SetAction(_ => terminal.Output.Write(ConfigurationDocument.Write()));
         var metrics = new Command("metrics", "docs/metrics.md");
         metrics.SetAction(async (_, _) => terminal.Output.Write(await MetricsDocument.WriteAsync()));
+        var commands = new Command("commands", "docs/commands.md");
+        commands.SetAction(_ => terminal.Output.Write(CommandReference.Write(root())));
         var manual = new Command("man", "mailcluster.1, for man(1)");
         manual.SetAction(_ => terminal.Output.Write(ManualPage.Write(root())));
         return new Command("docs", "Prints documentation that is made from the program")
         {
-            configuration, metrics, manual,
+            configuration, metrics, commands, manual,
         };
     }
 }

@@ -1,0 +1,31 @@
+using System.CommandLine;
+using MailCluster.Frontend.Commands;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Cli;
+
+public sealed class CommandReferenceTests
+{
+    [Fact]
+    public async Task The_page_is_what_the_program_prints() =>
+        GeneratedDocument.AssertIs("commands.md", (await CommandRun.AsPersonAsync(null, "docs", "commands")).Output);
+
+    [Fact]
+    public void Nested_commands_are_listed_with_their_usage_and_hidden_ones_are_not()
+    {
+        var add = new Command("add", "Adds an alias")
+        {
+            new Argument<string[]>("targets") { Arity = ArgumentArity.OneOrMore, Description = "a|b or *@<domain>" },
+            new Option<int>("--limit") { Description = "The limit.", Required = true },
+            new Option<bool>("--secret") { Hidden = true },
+        };
+
+        var lines = CommandReference.Write(new RootCommand { new Command("alias", "Manages aliases") { add } })
+            .Split('\n');
+
+        Assert.Contains("Usage: `mailcluster alias add TARGETS... [options]`", lines);
+        Assert.Contains(@"| `TARGETS` | a\|b or \*@\<domain> |", lines);
+        Assert.Contains("| `--limit LIMIT` | Required. The limit. |", lines);
+        Assert.DoesNotContain(lines, line => line.Contains("--secret", StringComparison.Ordinal));
+    }
+}
