@@ -15,13 +15,14 @@ public sealed class ActorsMetrics : IDisposable
     {
         _own = meters is null ? new Meter("MailCluster") : null;
         var meter = _own ?? meters!.Create("MailCluster");
-        _alive = meter.CreateUpDownCounter<int>("mailcluster.actors.alive", "{actor}", "Actors alive.");
+        _alive = meter.CreateUpDownCounter<int>("mailcluster.actors.alive", "{actor}", "Actors that are running.");
         _passivations = meter.CreateCounter<long>(
-            "mailcluster.actors.passivations", "{actor}", "Actors that ended because they were idle or made room.");
+            "mailcluster.actors.passivations", "{actor}",
+            "Actors that were stopped because they were idle or to make room for others.");
         _restarts = meter.CreateCounter<long>(
             "mailcluster.actors.restarts", "{restart}", "Restarts of actors after a failure.");
         _undelivered = meter.CreateCounter<long>(
-            "mailcluster.actors.dead_letters", "{message}", "Messages that no turn completed, by the reason.")
+            "mailcluster.actors.dead_letters", "{message}", "Actor messages that were dropped or failed, by reason.")
             .WithSeries(("why", Enum.GetValues<AskFailure>().Select(NameOf)));
     }
 

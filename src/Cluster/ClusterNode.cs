@@ -82,7 +82,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     /// as this node hears from them, so nobody would serve who is sent elsewhere. Null: it is not so.
     /// </summary>
     public string? Outage => (Mail.IsAway || !HasLease) && !Mail.IsSetBack && !IsLeftBehind
-        ? "the database answers none of the nodes: clients are told to come again (SMTP 421, POP3 [SYS/TEMP])"
+        ? "no node can reach the database: clients are told to try again later (SMTP 421, POP3 [SYS/TEMP])"
         : null;
 
     private bool HasLease => Member.LeaseLeft is { } left && left > TimeSpan.Zero;

@@ -21,6 +21,6 @@ internal static class ClusterServices
         services.AddSingleton<IShardResidents>(provider => new ShardResidents(
             provider.GetRequiredService<MailResidents>(),
             provider.GetRequiredService<SourceLimits>().Residents
-                ?? throw new InvalidOperationException("The limits of a cluster have residents.")));
+                ?? throw new InvalidOperationException("In a cluster, SourceLimits.Residents must not be null.")));
     }
 }

@@ -137,8 +137,8 @@ internal sealed class LinkCredentials : IDisposable
             if (JudgeOf(leaf, null, loaded) is { } fault)
             {
                 throw new CertificateException(
-                    $"Links cannot use the certificate {_files.CertificateFile} with the authority {_files.CaFile}, "
-                    + $"peers would refuse it: {LinkFaults.TextOf(fault)}.");
+                    $"Cannot use the certificate {_files.CertificateFile} with the CA {_files.CaFile} for cluster "
+                    + $"links. Other nodes would refuse this node: {LinkFaults.TextOf(fault)}.");
             }
 
             return loaded;
@@ -147,8 +147,8 @@ internal sealed class LinkCredentials : IDisposable
             e is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)
         {
             throw new CertificateException(
-                $"Links cannot use the certificate {_files.CertificateFile} with the key {_files.KeyFile} and the "
-                + $"authority {_files.CaFile}: {e.Message}", e);
+                $"Cannot use the certificate {_files.CertificateFile} with the key {_files.KeyFile} and the CA "
+                + $"{_files.CaFile} for cluster links: {e.Message}", e);
         }
     }
 }

@@ -40,13 +40,13 @@ internal static class LinkEnds
 
     public static string TextOf(LinkEnd end) => end switch
     {
-        LinkEnd.Lost => "the connection was lost: its process or host is gone, or the network is cut",
+        LinkEnd.Lost => "the connection was lost: the node's process or host is down, or the network failed",
         LinkEnd.PeerLeft => "the node left",
-        LinkEnd.Silent => "nothing was heard of it: its process stands still, or the network is cut",
-        LinkEnd.Replaced => "it began a new link",
-        LinkEnd.NotExpected => "it is not in the table of nodes any more",
+        LinkEnd.Silent => "the node stopped sending heartbeats: its process is paused, or the network failed",
+        LinkEnd.Replaced => "the node opened a new link",
+        LinkEnd.NotExpected => "the node is no longer in the table of nodes",
         LinkEnd.Leaving => "this node left",
-        _ => "a fault of this program; the log has it",
+        _ => "an internal error occurred; see the log",
     };
 
     public static bool IsPlanned(LinkEnd end) =>

@@ -51,18 +51,20 @@ internal static class LinkFaults
             "its address cannot be reached: check its Node.AdvertisedAddress, Cluster.Endpoint and the firewall; "
             + "Cluster.MutualTls has to be the same on all nodes",
         LinkFault.NotANode =>
-            "it does not speak as nodes do: Cluster.MutualTls has to be the same on all nodes, and no other program "
-            + "should reach this port",
+            "it does not use the cluster protocol: Cluster.MutualTls has to be the same on all nodes, and no other "
+            + "program should connect to this port",
         LinkFault.TlsFailed =>
             "the TLS handshake failed: see its log; Cluster.MutualTls has to be the same on all nodes",
-        LinkFault.CertificateMissing => "it showed no certificate: set its Cluster.CertificateFile and Cluster.KeyFile",
-        LinkFault.CertificateExpired => "its certificate is not valid at this time: renew it, or set the clock",
+        LinkFault.CertificateMissing =>
+            "it presented no certificate: set its Cluster.CertificateFile and Cluster.KeyFile",
+        LinkFault.CertificateExpired =>
+            "its certificate has expired or is not valid yet: renew it, or correct the clock",
         LinkFault.CertificateUntrusted =>
-            "its certificate does not lead to Cluster.CaFile: have it signed by that authority",
+            "its certificate was not issued by the CA in Cluster.CaFile: have it signed by that CA",
         LinkFault.Cluster => "it belongs to another cluster: check Store.ConnectionString of both nodes",
-        LinkFault.UnknownNode => "it is not in the table of nodes: too new to be known yet, or down",
-        LinkFault.Incarnation => "it is in the table of nodes under another incarnation: it has been started anew",
-        _ => "there is no wire version that both nodes speak: update through the version in between",
+        LinkFault.UnknownNode => "it is not in the table of nodes: it has only just joined, or it is down",
+        LinkFault.Incarnation => "it is in the table of nodes under another incarnation: it was restarted",
+        _ => "the nodes have no protocol version in common: upgrade through the intermediate release",
     };
 
     public static LinkFault Of(RefusalReason refusal) => refusal switch

@@ -35,7 +35,7 @@ internal sealed class LinkHub : UntypedActor
             from);
         around.Refused(LinkFaults.Of(reason), to.Path.Address.ToString(), string.Create(
             System.Globalization.CultureInfo.InvariantCulture,
-            $"it says it is node {hello.Node}, incarnation {hello.Incarnation}, for node {hello.ToNode}"));
+            $"it identifies as node {hello.Node}, incarnation {hello.Incarnation}, calling node {hello.ToNode}"));
     }
 
     protected override void PreStart()

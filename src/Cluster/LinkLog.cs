@@ -3,7 +3,8 @@ namespace MailCluster.Frontend.Cluster;
 internal static partial class LinkLog
 {
     [LoggerMessage(3100, LogLevel.Information,
-        "Link to node {Node} ({Name}, incarnation {Incarnation}) is up in wire version {WireVersion}; it runs {ProgramVersion}")]
+        "Link to node {Node} ({Name}, incarnation {Incarnation}) is up with protocol version {WireVersion}; the "
+        + "node runs {ProgramVersion}")]
     public static partial void Up(
         ILogger log, int node, string name, long incarnation, int wireVersion, string programVersion);
 
@@ -13,20 +14,20 @@ internal static partial class LinkLog
         ILogger log, LogLevel level, int node, long incarnation, LinkEnd reason);
 
     [LoggerMessage(EventId = 3102, Message =
-        "Node {Node} ({Name}) at {Address} cannot be linked: {Problem}")]
+        "Cannot link to node {Node} ({Name}) at {Address}: {Problem}")]
     public static partial void DialFailed(
         ILogger log, LogLevel level, int node, string name, string address, string problem);
 
     [LoggerMessage(EventId = 3103, Message =
-        "{Source} at the port of links was refused: {Problem}")]
+        "Refused a connection from {Source} on the cluster port: {Problem}")]
     public static partial void HandshakeRefused(ILogger log, LogLevel level, string source, string problem);
 
-    [LoggerMessage(3104, LogLevel.Error, "A frame from node {Node} met a fault of ours; the link is closed")]
+    [LoggerMessage(3104, LogLevel.Error, "Internal error while handling a frame from node {Node}; the link is closed")]
     public static partial void ListenerFault(ILogger log, int node, Exception fault);
 
-    [LoggerMessage(3106, LogLevel.Information, "Certificate {File} of the links was read anew")]
+    [LoggerMessage(3106, LogLevel.Information, "Reloaded the cluster link certificate {File}")]
     public static partial void CertificateReloaded(ILogger log, string file);
 
-    [LoggerMessage(3107, LogLevel.Error, "{Problem} The certificate in use for links stays in use")]
+    [LoggerMessage(3107, LogLevel.Error, "{Problem} Cluster links keep using the previous certificate")]
     public static partial void CertificateBroken(ILogger log, string problem);
 }

@@ -35,13 +35,13 @@ internal sealed class LinkMetrics
             "mailcluster.links.ended", "{link}", "Links that were up and ended, by reason.")
             .WithSeries(("reason", Enum.GetValues<LinkEnd>().Select(LinkEnds.NameOf)));
         _reconnected = meter.CreateCounter<long>(
-            "mailcluster.links.reconnects", "{link}", "Links up again to a peer they were up to before.");
+            "mailcluster.links.reconnects", "{link}", "Links that were re-established after an interruption.");
         _dialFailures = meter.CreateCounter<long>(
-            "mailcluster.links.dial.failures", "{attempt}", "Attempts to link a peer that failed, by reason.")
+            "mailcluster.links.dial.failures", "{attempt}", "Failed attempts to link to another node, by reason.")
             .WithSeries(("reason", faults));
         _refusedPeers = meter.CreateCounter<long>(
             "mailcluster.links.handshakes.refused", "{connection}",
-            "Strangers at the port of links that were refused, by reason.")
+            "Connections to the cluster port that were refused, by reason.")
             .WithSeries(("reason", faults));
         _framesSent = meter.CreateCounter<long>("mailcluster.links.frames.sent", "{frame}", "Frames sent, by lane.")
             .WithSeries(("lane", lanes));
@@ -49,20 +49,21 @@ internal sealed class LinkMetrics
             "mailcluster.links.frames.received", "{frame}", "Frames received, by lane.")
             .WithSeries(("lane", lanes));
         _octetsSent = meter.CreateCounter<long>(
-            "mailcluster.links.octets.sent", "By", "Octets of frames sent, by lane.")
+            "mailcluster.links.octets.sent", "By", "Bytes sent in frames, by lane.")
             .WithSeries(("lane", lanes));
         _octetsReceived = meter.CreateCounter<long>(
-            "mailcluster.links.octets.received", "By", "Octets of frames received, by lane.")
+            "mailcluster.links.octets.received", "By", "Bytes received in frames, by lane.")
             .WithSeries(("lane", lanes));
         _refusedFrames = meter.CreateCounter<long>(
             "mailcluster.links.frames.refused", "{frame}",
-            "Frames not taken for sending, by reason (no_link, full, too_long).")
+            "Frames that could not be queued for sending, by reason (no_link, full, too_long).")
             .WithSeries(("reason", ["no_link", "full", "too_long"]));
         _flushes = meter.CreateCounter<long>(
-            "mailcluster.links.flushes", "{flush}", "Packs of frames given to Akka.Remote; frames per pack is the batching.");
+            "mailcluster.links.flushes", "{flush}",
+            "Batches of frames passed to Akka.Remote. Frames sent divided by this is the batch size.");
         _addresses = meter.CreateCounter<long>(
             "mailcluster.links.address.failures", "{attempt}",
-            "Attempts to reach the advertised address of a peer that reaches this node, and that nobody answered.");
+            "Failed attempts to connect to the advertised address of a node that can itself reach this node.");
     }
 
     public void Up(bool isAgain)

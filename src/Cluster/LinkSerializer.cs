@@ -20,7 +20,7 @@ public sealed class LinkSerializer(ExtendedActorSystem system) : SerializerWithS
         Hello => "h",
         Refusal => "r",
         Goodbye => "g",
-        _ => throw new SerializationException($"{o.GetType()} has no place on the wire."),
+        _ => throw new SerializationException($"{o.GetType()} cannot be sent between nodes."),
     };
 
     public override byte[] ToBinary(object obj) => ((IMessage)obj).ToByteArray();
@@ -31,7 +31,7 @@ public sealed class LinkSerializer(ExtendedActorSystem system) : SerializerWithS
         "h" => Hello.Parser.ParseFrom(bytes),
         "r" => Refusal.Parser.ParseFrom(bytes),
         "g" => Goodbye.Parser.ParseFrom(bytes),
-        _ => throw new SerializationException($"There is no message \"{manifest}\" between nodes."),
+        _ => throw new SerializationException($"Unknown message manifest \"{manifest}\" from another node."),
     };
 }
 
@@ -52,5 +52,6 @@ public sealed class RefusingSerializer(ExtendedActorSystem system) : Serializer(
 
     public override object FromBinary(byte[] bytes, Type type) => throw Refusal(type);
 
-    private static SerializationException Refusal(Type? type) => new($"{type} is not sent between nodes.");
+    private static SerializationException Refusal(Type? type) => new(
+        $"{type} is not allowed in messages between nodes.");
 }

@@ -256,7 +256,7 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
         _hasDropped = refusal.Reason is RefusalReason.UnknownNode or RefusalReason.Incarnation;
         _trouble.Say(_row, LinkFaults.Of(refusal.Reason), string.Create(
             CultureInfo.InvariantCulture,
-            $"it speaks versions {refusal.OldestWireVersion} to {refusal.NewestWireVersion} of the links"));
+            $"it supports protocol versions {refusal.OldestWireVersion} to {refusal.NewestWireVersion}"));
         PublishStatus();
     }
 

@@ -25,25 +25,28 @@ public sealed class AskMetrics
         var meter = meters.Create("MailCluster");
         // Its series begin when they are used: every kind with every result would be a hundred histograms.
         _remote = meter.CreateHistogram<double>(
-            "mailcluster.cluster.asks.remote", "s", "Asks of other nodes, by kind and result.",
+            "mailcluster.cluster.asks.remote", "s", "Duration of requests to other nodes, by kind and result.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries =
                     [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10],
             });
         _local = meter.CreateCounter<long>(
-            "mailcluster.cluster.asks.local", "{ask}", "Asks that found their home on this node; not of a lone node.");
+            "mailcluster.cluster.asks.local", "{ask}",
+            "Requests for shards that this node owns. Counted only in a cluster.");
         _handled = meter.CreateCounter<long>(
-            "mailcluster.cluster.asks.handled", "{ask}", "Asks and tells of other nodes, by kind.")
+            "mailcluster.cluster.asks.handled", "{ask}",
+            "Requests and notifications received from other nodes, by kind.")
             .WithSeries(("kind", Envelope.Descriptor.Oneofs[0].Fields.Select(field => field.Name)));
         _waits = meter.CreateCounter<long>(
             "mailcluster.cluster.asks.waits", "{wait}",
-            "Times an ask waited because its shard moved or its home was out of reach.");
+            "Times a request waited because its shard was moving or the owning node was unreachable.");
         _wrong = meter.CreateCounter<long>(
-            "mailcluster.cluster.asks.wrong_home", "{ask}", "Asks of other nodes whose home is not here (any more).");
+            "mailcluster.cluster.asks.wrong_home", "{ask}",
+            "Requests from other nodes for shards that this node does not own.");
         _unanswered = meter.CreateCounter<long>(
             "mailcluster.cluster.asks.answers_lost", "{answer}",
-            "Answers that could not be sent: the link was gone or its queue full.");
+            "Replies that could not be sent because the link was down or its queue was full.");
     }
 
     internal void Local() => _local.Add(1);

@@ -7,12 +7,13 @@ internal static partial class ClusterAskLog
 {
     [LoggerMessage(
         3200, LogLevel.Warning,
-        "Node {Peer} sent a frame that cannot be read; is it a version that this one does not understand?")]
+        "Node {Peer} sent a frame that cannot be parsed, so it was dropped. Check that the nodes run compatible "
+        + "versions.")]
     public static partial void Unreadable(ILogger log, NodePeer peer, Exception failure);
 
-    [LoggerMessage(3201, LogLevel.Error, "What node {Peer} asked could not be handled.")]
+    [LoggerMessage(3201, LogLevel.Error, "Could not handle a request from node {Peer}.")]
     public static partial void HandlerFailed(ILogger log, NodePeer peer, Exception failure);
 
-    [LoggerMessage(3202, LogLevel.Debug, "An ask of shard {Shard} goes on: {Why}.")]
+    [LoggerMessage(3202, LogLevel.Debug, "Retrying a request for shard {Shard}: {Why}.")]
     public static partial void GoesOn(ILogger log, ShardId shard, AskFailure why);
 }

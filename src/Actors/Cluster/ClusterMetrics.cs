@@ -25,7 +25,7 @@ public sealed class ClusterMetrics
             .WithSeries(("outcome", ["renewed", "failed", "lost"]));
         _left = meter.CreateHistogram<double>(
             "mailcluster.cluster.lease.left", "s",
-            "What was left until this node stops serving when a renewal ended; 0 and below: it had stopped.",
+            "Time left on this node's lease when a renewal finished. At 0 or below, the node had stopped serving.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0, 0.1, 0.25, 0.5, 0.75, 1, 1.25, 1.5, 1.75, 2, 2.5, 5],
@@ -36,25 +36,25 @@ public sealed class ClusterMetrics
             .WithSeries(("kind", ["handed_over", "claimed", "assigned", "lost"]));
         _claimsLost = meter.CreateCounter<long>(
             "mailcluster.cluster.claims.lost", "{claim}",
-            "Claims of a dead node's shards that came to nothing: it was alive, or another node was first.");
+            "Failed claims of a dead node's shards: the node was alive after all, or another node claimed them first.");
         _readsFailed = meter.CreateCounter<long>(
             "mailcluster.cluster.table.reads_failed", "{read}", "Reads of the table of nodes and shards that failed.");
         _handOvers = meter.CreateHistogram<double>(
             "mailcluster.cluster.hand_over.duration", "s",
-            "From when a batch of shards is served no more to when the next home has it.",
+            "Time from when this node stops serving a group of shards until it has released them to the next owner.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5],
             });
         meter.CreateObservableUpDownCounter(
             "mailcluster.cluster.shards.owned", () => Volatile.Read(ref _shards), "{shard}",
-            "Shards whose home this node is.");
+            "Shards that this node owns.");
         meter.CreateObservableUpDownCounter(
             "mailcluster.cluster.shards.moving", () => Volatile.Read(ref _moving), "{shard}",
-            "Shards without a home at this moment, as this node knows it.");
+            "Shards that currently have no owner, as seen by this node.");
         meter.CreateObservableGauge(
             "mailcluster.cluster.node.state", () => Volatile.Read(ref _state), "{state}",
-            "0 joining, 1 up, 2 draining, 3 down, -1 not joined yet.");
+            "State of this node: 0 joining, 1 up, 2 draining, 3 down, -1 not joined yet.");
     }
 
     internal void Renewed(string outcome, TimeSpan left)

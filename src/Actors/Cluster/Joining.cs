@@ -30,7 +30,8 @@ internal sealed class Joining(MemberParts parts, NodeRegistration registration)
                 if (parts.Time.GetElapsedTime(since) > _patience)
                 {
                     throw new NodeNameTakenException(
-                        $"{refusal} Its lease is renewed, so it runs: give this node another Node.Name, or end that one.");
+                        $"{refusal} That node is running and renews its lease. Give this node another Node.Name, "
+                        + "or stop the other node.");
                 }
 
                 if (refusals++ == 0)

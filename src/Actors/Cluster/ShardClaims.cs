@@ -105,7 +105,7 @@ internal sealed class ShardClaims
         {
             ClusterLog.Contradicted(_parts.Log, tenure.Group.Number);
             _lost[tenure.Group.Number]?.Invoke(
-                new InvalidOperationException("The database says that it is another's."));
+                new InvalidOperationException("The database does not list this node as the owner of the shard group."));
         }
 
         lock (_gate)

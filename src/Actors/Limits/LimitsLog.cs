@@ -7,11 +7,12 @@ internal static partial class LimitsLog
 {
     [LoggerMessage(
         2100, LogLevel.Warning,
-        "Homes of sources did not answer within {Deadline}, which is said at most once a minute.")]
+        "The owner of a client's limits did not reply within {Deadline}. This is logged at most once a minute.")]
     public static partial void Late(ILogger log, TimeSpan deadline);
 
     [LoggerMessage(
         2101, LogLevel.Warning,
-        "The limits of {Shard} were restarted: message rates begin anew, and {Permits} permits are still held.")]
+        "The limits actor of {Shard} was restarted. Its message rate counters were reset; this node's {Permits} "
+        + "counted connections are kept.")]
     public static partial void BeginsAnew(ILogger log, string shard, int permits);
 }

@@ -26,33 +26,35 @@ public sealed class LimitsMetrics
         _meter = meters.Create("MailCluster");
         _asks = _meter.CreateCounter<long>(
             "mailcluster.limits.asks", "{ask}",
-            "Asks to the homes of sources, users and bindings, by kind (a connection, a message) and verdict.")
+            "Checks of connection and message rate limits, by kind (admission, message) and verdict.")
             .WithSeries(("kind", ["admission"]), ("verdict", ["admitted", "admitted_owing", "too_many", "unreachable"]))
             .WithSeries(("kind", ["message"]), ("verdict", ["taken", "exceeded", "unreachable"]));
         _cached = _meter.CreateCounter<long>(
             "mailcluster.limits.cached_refusals", "{connection}",
-            "Connections refused without an ask, as their source was refused within the last second.");
+            "Connections refused from the cache because their client address was refused within the last second.");
         _logons = _meter.CreateCounter<long>(
             "mailcluster.limits.logons", "{logon}",
-            "Attempts to log in, by what earlier failures of their source and name made of them (free, held, refused).")
+            "Login attempts, by how earlier failures affected them: free (no delay), held (delayed) or refused.")
             .WithSeries(("verdict", ["free", "held", "refused"]));
         _unasked = _meter.CreateCounter<long>(
             "mailcluster.limits.admitted_unasked", "{connection}",
-            "Connections let in because the home of their source could not be asked (WhenLimitHomeUnreachable).");
+            "Connections admitted although their limit could not be checked (WhenLimitHomeUnreachable).");
         _reports = _meter.CreateCounter<long>(
             "mailcluster.limits.reports", "{frame}",
-            "Frames in which nodes tell homes of the permits they hold, by direction (sent, received).")
+            "Frames in which nodes report their open connections to shard owners, by direction (sent, received).")
             .WithSeries(("direction", ["sent", "received"]));
         _gathering = _meter.CreateHistogram<double>(
             "mailcluster.limits.gathering.duration", "s",
-            "From a shard's arrival to its first answer, by whether all nodes were heard (whole, partial).",
+            "Time that a new shard owner waited for other nodes' connection counts, by whether all were received "
+            + "(whole, partial).",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1],
             })
             .WithSeries(("result", ["whole", "partial"]));
         _duration = _meter.CreateHistogram<double>(
-            "mailcluster.limits.admission.duration", "s", "From a connection's ask to its verdict.",
+            "mailcluster.limits.admission.duration", "s",
+            "Time taken to check a new connection against its connection limit.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries =
@@ -107,14 +109,17 @@ public sealed class LimitsMetrics
     public void Observe(Func<int> homes, Func<int> permits, Func<int> debts, Func<int> failing)
     {
         _meter.CreateObservableGauge(
-            "mailcluster.limits.homes", homes, "{home}", "Sources, users and bindings that something is known about.");
+            "mailcluster.limits.homes", homes, "{home}",
+            "Client addresses, users and listeners that have counted connections or recent messages.");
         _meter.CreateObservableGauge(
-            "mailcluster.limits.permits", permits, "{permit}", "Permits that connections of this node hold.");
+            "mailcluster.limits.permits", permits, "{permit}",
+            "Connections of this node that count against a connection limit.");
         _meter.CreateObservableGauge(
-            "mailcluster.limits.debts", debts, "{source}", "Sources whose next connection waits (OXSMTP-EV-19).");
+            "mailcluster.limits.debts", debts, "{source}",
+            "Client addresses whose next connection is delayed by the tarpit (OXSMTP-EV-19).");
         _meter.CreateObservableGauge(
             "mailcluster.limits.failing", failing, "{name}",
-            "Sources and names with failed logins that are remembered.");
+            "Client addresses and login names with recent failed logins.");
     }
 
     /// <summary>Registers the gauges that only a node in a cluster has.</summary>
@@ -122,9 +127,9 @@ public sealed class LimitsMetrics
     {
         _meter.CreateObservableGauge(
             "mailcluster.limits.permits.known", known, "{permit}",
-            "Permits of other nodes' connections whose homes are here.");
+            "Connections at other nodes that count against limits in this node's shards.");
         _meter.CreateObservableGauge(
             "mailcluster.limits.permits.silent", silent, "{permit}",
-            "Those of nodes that have not yet told this home themselves.");
+            "Counted connections at other nodes that have not yet reported them to this node.");
     }
 }

@@ -76,7 +76,7 @@ public sealed class NodeSetup(TimeProvider time, ILoggerFactory loggers, ActorsM
     [System.Diagnostics.CodeAnalysis.AllowNull]
     internal static NodeSetup Starting
     {
-        get => t_starting ?? throw new InvalidOperationException("Actor systems are made by NodeActors.Create.");
+        get => t_starting ?? throw new InvalidOperationException("Actor systems must be created by NodeActors.Create.");
         set => t_starting = value;
     }
 

@@ -106,7 +106,7 @@ internal sealed class Question<TReply> : MinimalActorRef, IValueTaskSource<TRepl
                 _answer.SetException(failure.Cause);
                 break;
             default:
-                _answer.SetException(new InvalidCastException($"Asked for {typeof(TReply)}, got {outcome.GetType()}."));
+                _answer.SetException(new InvalidCastException($"Expected {typeof(TReply)}, got {outcome.GetType()}."));
                 break;
         }
     }

@@ -134,7 +134,7 @@ internal sealed class LinkConnection(
                 var length = BinaryPrimitives.ReadInt32LittleEndian(room.AsSpan(taken));
                 if (length is < 0 or > FrameMax)
                 {
-                    throw new InvalidDataException($"A frame of {(uint)length} octets; {FrameMax} are allowed.");
+                    throw new InvalidDataException($"A frame of {(uint)length} bytes exceeds the limit of {FrameMax}.");
                 }
 
                 wanted = LengthOctets + length;

@@ -104,7 +104,7 @@ public sealed class PermitTests : IDisposable
         _run.Admit(3, 1, Source, Submission);
         Assert.Equal(RateVerdict.Unreachable, _run.Break(Source));
         Assert.Equal(1, _run.Restarts);
-        Assert.Single(_run.Log.Lines, line => line is (2101, LogLevel.Warning, _) && line.Text.Contains("3 permits"));
+        Assert.Single(_run.Log.Lines, line => line is (2101, LogLevel.Warning, _) && line.Text.Contains("3 counted"));
         Assert.Equal(Admission.Admitted, _run.Admit(4, 3));
         Assert.Equal(Admission.TooMany, _run.Admit(5, 3));
         Assert.Equal(Admission.TooMany, _run.Admit(6, 1, Source, Submission));

@@ -30,7 +30,7 @@ public sealed class LinkHandshakeTests
     {
         await using var one = await LinkHost.StartAsync(1, options: Eager);
         await using var two = await LinkHost.StartAsync(2, options: Eager, oldest: 1, newest: 1);
-        await FailsAsync(one, two, "version", "no wire version that both nodes speak");
+        await FailsAsync(one, two, "version", "no protocol version in common");
     }
 
     [Fact]

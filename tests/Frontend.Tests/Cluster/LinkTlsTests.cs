@@ -35,7 +35,7 @@ public sealed class LinkTlsTests : IDisposable
         _authority.Issue("one");
         Assert.Equal(files.CertificateFile, _authority.Issue("one").CertificateFile);
         await LinkHost.UntilAsync(
-            () => one.Log.Any(line => line.Text.Contains("read anew", StringComparison.Ordinal)));
+            () => one.Log.Any(line => line.Text.Contains("Reloaded", StringComparison.Ordinal)));
         await one.JoinAsync(2);
         await LinkHost.LinkAsync(one, two);
     }
@@ -163,12 +163,12 @@ public sealed class LinkTlsTests : IDisposable
         File.WriteAllText(files.CertificateFile, "broken");
         time.Advance(LoadedFiles.CheckInterval);
         Assert.Equal(first, credentials.Own.SerialNumber);
-        Assert.Contains("stays in use", Assert.Single(log.Lines), StringComparison.Ordinal);
+        Assert.Contains("keep using the previous certificate", Assert.Single(log.Lines), StringComparison.Ordinal);
 
         _authority.Issue("one");
         time.Advance(LoadedFiles.CheckInterval);
         Assert.NotEqual(first, credentials.Own.SerialNumber);
-        Assert.Contains("was read anew", log.Lines[^1], StringComparison.Ordinal);
+        Assert.Contains("Reloaded the cluster link certificate", log.Lines[^1], StringComparison.Ordinal);
     }
 
     private static LinkOptions Tls(LinkTlsFiles files) => new()
