@@ -12,7 +12,8 @@ namespace MailCluster.Remote.Signing;
 /// comes before the long line. A first pass therefore finds those parts, and a second pass encodes them.
 /// </remarks>
 /// <param name="entitiesToEncode"><see cref="EntitiesWithLongLines"/> of the first pass.</param>
-internal sealed class LineNormalizer(IReadOnlySet<int> entitiesToEncode)
+/// <param name="isBinary">The body has no lines (RFC 3030 §3), so only the header is rewritten.</param>
+internal sealed class LineNormalizer(IReadOnlySet<int> entitiesToEncode, bool isBinary = false)
 {
     public const int LineOctetsMax = 998;
 
@@ -26,6 +27,7 @@ internal sealed class LineNormalizer(IReadOnlySet<int> entitiesToEncode)
     /// <summary>The current line is too long, and its start has been written.</summary>
     private bool _isContinued;
     private bool _isAfterCr;
+    private bool _isInBinaryBody;
     private int _encodedColumn;
 
     /// <summary>Bytes of the buffered header line that <see cref="_mime"/> has read.</summary>
@@ -50,6 +52,12 @@ internal sealed class LineNormalizer(IReadOnlySet<int> entitiesToEncode)
             if (_isAfterCr && input[0] != (byte)'\n')
             {
                 TakeBareCr(output);
+            }
+
+            if (_isInBinaryBody)
+            {
+                output.Write(input);
+                return;
             }
 
             var length = input.IndexOfAny((byte)'\r', (byte)'\n');
@@ -153,6 +161,7 @@ internal sealed class LineNormalizer(IReadOnlySet<int> entitiesToEncode)
         }
         else if (!_isContinued && _length == 0 && _mime.Region == MimeRegion.Header)
         {
+            _isInBinaryBody = isBinary && _mime.Entity == 0;
             EndHeader(output);
             output.Write(end);
         }

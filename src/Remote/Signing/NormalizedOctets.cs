@@ -6,7 +6,10 @@ namespace MailCluster.Remote.Signing;
 
 /// <summary>What <see cref="LineNormalizer"/> makes of one message that needs it.</summary>
 /// <param name="Length">Bytes of the normalized message.</param>
-internal sealed record Normalization(IReadOnlySet<int> EntitiesToEncode, long Length);
+internal sealed record Normalization(IReadOnlySet<int> EntitiesToEncode, bool IsBinary, long Length)
+{
+    public LineNormalizer NewNormalizer() => new(EntitiesToEncode, IsBinary);
+}
 
 /// <summary>
 /// A message as it is sent: see <see cref="LineNormalizer"/>. It is computed while it is read, so the stored message
@@ -18,37 +21,38 @@ internal sealed class NormalizedOctets(IOctets source, Normalization normalizati
 
     private readonly ArrayBufferWriter<byte> _output = new();
     private readonly byte[] _input = new byte[Math.Min(source.Length, PieceOctets)];
-    private LineNormalizer _normalizer = new(normalization.EntitiesToEncode);
+    private LineNormalizer _normalizer = normalization.NewNormalizer();
     private long _sourceOffset;
     private long _outputOffset;
 
     public long Length => normalization.Length;
 
     /// <summary>Reads the whole message. Returns null if it can be sent as it is.</summary>
-    public static async ValueTask<Normalization?> PlanAsync(IOctets message, CancellationToken cancellationToken)
+    public static async ValueTask<Normalization?> PlanAsync(
+        IOctets message, bool isBinary, CancellationToken cancellationToken)
     {
-        var first = new LineNormalizer(FrozenSet<int>.Empty);
+        var first = new LineNormalizer(FrozenSet<int>.Empty, isBinary);
         var length = await MeasureAsync(message, first, cancellationToken).ConfigureAwait(false);
         var entities = first.EntitiesWithLongLines;
         if (entities.Count > 0)
         {
-            length = await MeasureAsync(message, new LineNormalizer(entities), cancellationToken).ConfigureAwait(false);
+            length = await MeasureAsync(message, new(entities, isBinary), cancellationToken).ConfigureAwait(false);
         }
 
-        return first.HasChanged ? new(entities, length) : null;
+        return first.HasChanged ? new(entities, isBinary, length) : null;
     }
 
     public static IOctets Apply(IOctets message, Normalization? normalization) =>
         normalization is null ? message : new NormalizedOctets(message, normalization);
 
-    public static async ValueTask<IOctets> OfAsync(IOctets message, CancellationToken cancellationToken) =>
-        Apply(message, await PlanAsync(message, cancellationToken).ConfigureAwait(false));
+    public static async ValueTask<IOctets> OfAsync(IOctets message, bool isBinary, CancellationToken cancellationToken) =>
+        Apply(message, await PlanAsync(message, isBinary, cancellationToken).ConfigureAwait(false));
 
     public async ValueTask<int> ReadAsync(long offset, Memory<byte> destination, CancellationToken cancellationToken)
     {
         if (offset < _outputOffset)
         {
-            (_normalizer, _sourceOffset, _outputOffset) = (new(normalization.EntitiesToEncode), 0, 0);
+            (_normalizer, _sourceOffset, _outputOffset) = (normalization.NewNormalizer(), 0, 0);
             _output.ResetWrittenCount();
         }
 

@@ -84,9 +84,10 @@ public sealed class OutgoingMail : IOutgoingMail
         }
 
         var octets = converted.Octets ?? stored;
-        if (lacks.Binary || (!isBinary && converted.Octets is not null))
+        if (lacks.Binary || converted.Octets is not null)
         {
-            octets = await NormalizedOctets.OfAsync(octets, cancellationToken).ConfigureAwait(false);
+            octets = await NormalizedOctets.OfAsync(octets, isBinary && !lacks.Binary, cancellationToken)
+                .ConfigureAwait(false);
         }
 
         if (octets != stored)
@@ -124,11 +125,10 @@ public sealed class OutgoingMail : IOutgoingMail
             IsTlsOptional: at >= 0 && System.Text.Ascii.EqualsIgnoreCase(header.ValueOf(at).Trim(" \t\r\n"u8), "No"u8));
     }
 
-    /// <summary>A binary message has no lines (RFC 3030 §3), so it is normalized only after a conversion.</summary>
     private async Task<Prepared> SignAsync(IOctets stored, Form form)
     {
-        var normalization = form.IsBinary ? null
-            : await NormalizedOctets.PlanAsync(stored, CancellationToken.None).ConfigureAwait(false);
+        var normalization = await NormalizedOctets.PlanAsync(stored, form.IsBinary, CancellationToken.None)
+            .ConfigureAwait(false);
         return new(normalization, await _signer.SignAsync(
             NormalizedOctets.Apply(stored, normalization), form.Source, form.ReadsBody, CancellationToken.None)
             .ConfigureAwait(false));

@@ -18,7 +18,7 @@ public sealed class LineNormalizerTests
     {
         var message = Held($"{From}X-Long: {new string('x', 990)}\r\n\r\n{new string('y', 998)}\r\n\u00E4\0 \r\nend");
 
-        Assert.Same(message, await NormalizedOctets.OfAsync(message, Stop));
+        Assert.Same(message, await NormalizedOctets.OfAsync(message, isBinary: false, Stop));
     }
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class LineNormalizerTests
                 piece.Length == 1 && random.Next(3) == 0 ? new string(piece[0], random.Next(990, 1010)) : piece));
             var whole = await NormalizeAsync(message);
 
-            var plan = await NormalizedOctets.PlanAsync(Held(message), Stop);
+            var plan = await NormalizedOctets.PlanAsync(Held(message), isBinary: false, Stop);
             var normalizer = new LineNormalizer(plan?.EntitiesToEncode ?? new HashSet<int>());
             var output = new ArrayBufferWriter<byte>();
             foreach (var chunk in Encoding.Latin1.GetBytes(message).Chunk(random.Next(1, 9)))
@@ -108,6 +108,19 @@ public sealed class LineNormalizerTests
         Assert.Equal(2, Verifier.CheckByMimeKit(sent, run.Keys).Length);
         using var parsed = Parse(Encoding.Latin1.GetString(sent));
         Assert.Equal(words, Assert.Single(Contents(parsed)).TrimEnd('\r', '\n'));
+    }
+
+    [Fact]
+    public async Task Only_the_header_of_a_binary_message_is_repaired()
+    {
+        var run = new SigningRun();
+        var body = $"\r\n\r\n{new string('x', 2000)}\n\r\0";
+        var stored = run.Store($"{From}Subject: {new string('s', 2000)}{body}", kind: SmtpBodyKind.BinaryMime);
+
+        var sent = Encoding.Latin1.GetString(await run.SendAsync(stored, SigningRun.All));
+
+        Assert.EndsWith(body, sent, StringComparison.Ordinal);
+        AssertValidLines(sent[..^body.Length]);
     }
 
     private static string Entity(Random random, int depth)
@@ -151,7 +164,7 @@ public sealed class LineNormalizerTests
     /// <summary>Also checks the lines, the length and that the result can be read a second time.</summary>
     private static async Task<string> NormalizeAsync(string message)
     {
-        var octets = await NormalizedOctets.OfAsync(Held(message), Stop);
+        var octets = await NormalizedOctets.OfAsync(Held(message), isBinary: false, Stop);
         var buffer = new byte[octets.Length + 1];
         Assert.Equal(0, await octets.ReadAsync(octets.Length, buffer, Stop));
         Assert.Equal(octets.Length, await octets.ReadAsync(0, buffer, Stop));

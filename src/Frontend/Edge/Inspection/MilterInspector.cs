@@ -78,10 +78,10 @@ internal sealed class MilterInspector(
     private static async ValueTask<ArrivedMessage> AsSentAsync(
         ArrivedMessage message, CancellationToken cancellationToken)
     {
-        var isRepaired = message.Envelope.Body != SmtpBodyKind.BinaryMime
-            && message.Envelope.Recipients.Any(static recipient => !recipient.Elsewhere.IsEmpty);
-        var octets = isRepaired
-            ? await NormalizedOctets.OfAsync(message.Octets, cancellationToken).ConfigureAwait(false) : message.Octets;
+        var isBinary = message.Envelope.Body == SmtpBodyKind.BinaryMime;
+        var octets = message.Envelope.Recipients.Any(static recipient => !recipient.Elsewhere.IsEmpty)
+            ? await NormalizedOctets.OfAsync(message.Octets, isBinary, cancellationToken).ConfigureAwait(false)
+            : message.Octets;
         message.NewBody.Shown = octets == message.Octets ? null : octets;
         return message with { Octets = octets };
     }
