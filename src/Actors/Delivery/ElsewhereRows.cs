@@ -65,6 +65,20 @@ public sealed class ElsewhereRows(
         return rows.DrainToImmutable();
     }
 
+    /// <summary>
+    /// Addresses that lead to the same target share one row. For the trace, returns it once under each of them.
+    /// </summary>
+    internal static ImmutableArray<SpoolRow> ForEachAlias(AcceptedMessage message, ImmutableArray<SpoolRow> rows)
+    {
+        var aliases = message.Envelope.Recipients.SelectMany(static recipient => recipient.Elsewhere)
+            .ToLookup(static target => target.Address, static target => target.ForwardedBy);
+        return
+        [
+            .. rows.SelectMany(row => aliases[row.Envelope.Recipient].Distinct()
+                .Select(alias => row with { Remote = row.Remote! with { ForwardedBy = alias } })),
+        ];
+    }
+
     /// <summary>Null: nobody has logged in to send it, or there is no limit.</summary>
     internal StoreOperation.CountSent? Count(AcceptedMessage message, ImmutableArray<SpoolRow> rows) =>
         message.Envelope.User is { } user && !rows.IsEmpty

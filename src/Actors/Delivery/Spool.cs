@@ -105,7 +105,7 @@ public sealed class Spool
 
         DeliveryLog.Spooled(_log, message.Body.Value, rows.Length + elsewhere.Length);
         Trace(message, rows, "accepted, not in the mailbox yet");
-        Trace(message, elsewhere, "accepted, not at its host yet");
+        Trace(message, ElsewhereRows.ForEachAlias(message, elsewhere), "accepted, not at its host yet");
         _elsewhere?.Committed(elsewhere);
         if (rows.IsEmpty)
         {

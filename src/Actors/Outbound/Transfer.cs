@@ -95,7 +95,7 @@ public abstract record TransferEnd
     /// <summary>
     /// No host of the domain could be spoken to, or none takes any mail now: whatever waits for the domain rests.
     /// </summary>
-    /// <param name="Host">The host that was tried last; empty: none was found.</param>
+    /// <param name="Host">The host that the reply is about; empty: none was found.</param>
     public sealed record Unreachable(string Host, RemoteReply Reply) : TransferEnd;
 
     /// <summary>

@@ -7,7 +7,7 @@ namespace MailCluster.Actors.Storage;
 /// <param name="Domain">As in <see cref="QueueKey.Domain"/>.</param>
 /// <param name="Failures">Failed attempts in a row.</param>
 /// <param name="Since">Time of the first of them.</param>
-/// <param name="Host">The host that was tried last; empty: none was found.</param>
+/// <param name="Host">The host that the reason is about; empty: none was found.</param>
 /// <param name="Answer">What it said, or why it could not be asked.</param>
 public sealed record DomainTrouble(
     string Domain, int Failures, DateTimeOffset Since, DateTimeOffset NextAttempt, string Host, string Answer);

@@ -118,6 +118,19 @@ public sealed class RemoteReplyTests : IDisposable
         Assert.Equal("forwarded to <bob@a.test>: mx.a.test: No answer", found[1].Reason);
     }
 
+    [Fact]
+    public async Task The_trace_names_each_alias_that_leads_to_the_same_target()
+    {
+        _run.Directory.Alias("info", "example.test", "bob@a.test");
+        _run.Directory.Alias("sales", "example.test", "bob@a.test");
+        Send("info@example.test", "sales@example.test");
+        await _run.Trace!.FlushAsync(TestContext.Current.CancellationToken);
+
+        Assert.Equal(
+            ["info@example.test", "sales@example.test"],
+            _trace.Events.Where(what => what.Kind == TraceKind.Waiting).Select(what => what.Recipient));
+    }
+
     private void Send(params string[] addresses) =>
         Assert.Equal(AcceptVerdict.Committed, _run.Scheduler.Run(() => _run.SendAsync(addresses)));
 }
