@@ -45,7 +45,7 @@ public sealed class ScenarioTests
     [InlineData("\"rate\": 5", "\"ratee\": 5", "clients[0].arrivals.ratee: there is no such key; here may stand")]
     [InlineData("\"rate\": 5", "\"rate\": -5", "clients[0].arrivals.rate: must be a number from 0.001 to")]
     [InlineData("\"rate\": 5", "\"rate\": 5, \"steps\": []", "needs either \"rate\" (a second) or \"steps\"")]
-    [InlineData("\"10s\"", "\"10 seconds\"", "duration: must be a duration")]
+    [InlineData("\"10s\"", "\"ten seconds\"", "duration: must be a duration")]
     [InlineData("\"inbound\"", "\"outbound\"", "clients[0].kind: must be one of inbound, submission, pop3")]
     [InlineData("127.0.0.1:2525", "localhost", "targets[0].smtp: must be address:port")]
     [InlineData("\"kind\": \"inbound\",", "\"kind\": \"inbound\", \"delete\": 1,", "clients[0].delete: there is no such")]

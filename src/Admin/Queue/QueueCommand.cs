@@ -14,8 +14,10 @@ internal static class QueueCommand
     /// <summary>The id argument of a command that also has --all.</summary>
     public static Argument<string?> OptionalId()
     {
-        var id =
-            new Argument<string?>("id") { Description = "The queue id, from 'queue list'", Arity = ArgumentArity.ZeroOrOne };
+        var id = new Argument<string?>("id")
+        {
+            Description = "The queue id, from 'queue list'", Arity = ArgumentArity.ZeroOrOne,
+        };
         id.Validators.Add(static result =>
         {
             // A URL drops these path segments, which would leave the route that changes all messages.
