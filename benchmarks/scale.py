@@ -42,6 +42,7 @@ WARM_UP_MAILBOXES = 300
 RCPT_SECONDS = 11  # includes one refresh of the tenant's total, which is due every ten seconds
 SAMPLES, COMMANDS_PER_SAMPLE = 50, 20
 FOLDERS = 5000
+USERS_PER_IMPORT = 20_000  # the most that "import users" accepts
 FIRST_BODY = 10 ** 12  # above the ids that the node gives out
 MESSAGE = "From: sender@example.org\r\nSubject: A message\r\n\r\nThis is the text of the message.\r\n"
 # By default a mailbox keeps 1 GiB of removed mail, which is about 14,000 messages of the usual size.
@@ -69,14 +70,17 @@ class Node:
         return int(self.listeners[listener][0].rsplit(":", 1)[1])
 
     def admin(self, *arguments: str) -> None:
-        subprocess.run(
+        run = subprocess.run(
             [imap.PROGRAM, *arguments, "--url", f"http://127.0.0.1:{self.port('http')}",
-             "--token-file", f"{self.state}/data/admin.token"], check=True, stdout=subprocess.DEVNULL)
+             "--token-file", f"{self.state}/data/admin.token"], capture_output=True, text=True)
+        if run.returncode:
+            raise SystemExit(f"mailcluster {' '.join(arguments)} failed: {run.stderr}")
 
     def add_users(self, tenant: str, addresses: list[str]) -> None:
         file = Path(self.state, "users.csv")
-        file.write_text("address\n" + "".join(each + "\n" for each in addresses))
-        self.admin("import", "users", str(file), "--tenant", tenant)
+        for first in range(0, len(addresses), USERS_PER_IMPORT):
+            file.write_text("address\n" + "".join(each + "\n" for each in addresses[first:first + USERS_PER_IMPORT]))
+            self.admin("import", "users", str(file), "--tenant", tenant)
         self.admin("tenant", "set", tenant, "--total-storage", "1000G")
 
     def smtp(self) -> smtplib.SMTP:

@@ -135,8 +135,8 @@ internal sealed class CommitStatements : IDisposable
             }
         }
 
-        foreach (var (sql, values) in _columns.Others.SelectMany(
-            other => FolderSql.Of(other, _isKept, () => now).Concat(TroubleSql.Of(other))))
+        foreach (var (sql, values) in FolderSql.Of(_columns.Others, _isKept, () => now)
+            .Concat(_columns.Others.SelectMany(TroubleSql.Of)))
         {
             commands.Add(Command(sql, [.. values.Select(static value => new NpgsqlParameter { Value = value })]));
         }

@@ -25,8 +25,10 @@ internal static class FolderSql
         + "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'a folder that is there already') END FROM f";
 
     private const string Rename =
-        $"WITH f AS ({MailboxSql.RenameFolder} RETURNING 1) "
-        + "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'a folder that is not there') END FROM f";
+        "WITH r AS (UPDATE folder f SET name = u.name FROM (SELECT unnest($1::bigint[]) AS mailbox, "
+        + "unnest($2::int[]) AS id, unnest($3::text[]) AS name) u WHERE f.mailbox = u.mailbox AND f.id = u.id "
+        + "RETURNING 1) SELECT CASE WHEN count(*) <> cardinality($1) "
+        + "THEN refuse('MC003', 'a folder that is not there') END FROM r";
 
     // Its last number and MODSEQ live on in the mailbox's own row (I4).
     private const string Delete =
@@ -68,7 +70,38 @@ internal static class FolderSql
     // What was moved is in another folder: it is not to be brought back.
     private const string ForgetMoved = "DELETE FROM message WHERE mailbox = -$1 AND number = ANY ($2)";
 
+    /// <summary>Consecutive renames share one statement, because a RENAME may move thousands of folders.</summary>
     public static IEnumerable<(string Sql, object[] Values)> Of(
+        IReadOnlyList<StoreOperation> operations, bool isKept, Func<long> now)
+    {
+        var renames = new List<StoreOperation.RenameFolder>();
+        for (var index = 0; index < operations.Count; index++)
+        {
+            if (operations[index] is not StoreOperation.RenameFolder rename)
+            {
+                foreach (var statement in Of(operations[index], isKept, now))
+                {
+                    yield return statement;
+                }
+
+                continue;
+            }
+
+            renames.Add(rename);
+            if (operations.ElementAtOrDefault(index + 1) is not StoreOperation.RenameFolder)
+            {
+                yield return (Rename,
+                [
+                    renames.Select(static each => each.Mailbox.Value).ToArray(),
+                    renames.Select(static each => each.Folder.Value).ToArray(),
+                    renames.Select(static each => each.Name).ToArray(),
+                ]);
+                renames.Clear();
+            }
+        }
+    }
+
+    private static IEnumerable<(string Sql, object[] Values)> Of(
         StoreOperation operation, bool isKept, Func<long> now)
     {
         switch (operation)
@@ -95,9 +128,6 @@ internal static class FolderSql
                     insert.Mailbox.Value, insert.Folder.Value, insert.Name, (long)insert.UidValidity.Value,
                     insert.SpecialUse ?? "",
                 ]);
-                break;
-            case StoreOperation.RenameFolder rename:
-                yield return (Rename, [rename.Mailbox.Value, rename.Folder.Value, rename.Name]);
                 break;
             case StoreOperation.DeleteFolder delete:
                 yield return (isKept ? HideAll : DeleteAll, [delete.Mailbox.Value, delete.Folder.Value, now()]);

@@ -22,7 +22,10 @@ internal static class RetentionReads
         + "SELECT min(retention_days) FROM domain WHERE retention_days > 0 UNION ALL "
         + "SELECT min(retention_days) FROM account WHERE retention_days > 0 AND removed IS NULL) levels";
 
-    private const string OfInbox = " FROM message WHERE mailbox = $1 AND folder = 1 AND ";
+    /// <summary>Uses the index of folders, so that no batch reads past the older mail of other folders again.</summary>
+    internal const string ListExpired = $"SELECT number{OfInbox}internal_date < $2 ORDER BY uid LIMIT $3";
+
+    private const string OfInbox = " FROM message WHERE mailbox = $1 AND folder = 1 AND removed IS NULL AND ";
 
     public static async ValueTask<RetentionPage> ListAsync(
         ISqlSession session, MailboxId after, int? presetDays, DateTimeOffset now, int limit)
@@ -50,9 +53,8 @@ internal static class RetentionReads
         var lastNumber = await session.NumberAsync(
             "SELECT last_number FROM folder WHERE mailbox = $1 AND id = 1", mailbox.Value).ConfigureAwait(false);
         var numbers = await session.ListAsync(
-            $"SELECT number{OfInbox}internal_date < $2 ORDER BY number LIMIT $3",
-            static row => new MessageNumber(row.Number(0)), mailbox.Value, before.ToUnixTimeMilliseconds(), limit + 1L)
-            .ConfigureAwait(false);
+            ListExpired, static row => new MessageNumber(row.Number(0)), mailbox.Value,
+            before.ToUnixTimeMilliseconds(), limit + 1L).ConfigureAwait(false);
         var isAll = numbers.Length <= limit;
         var oldest = !isAll ? null : await session.NumberAsync(
             $"SELECT min(internal_date){OfInbox}internal_date >= $2", mailbox.Value, before.ToUnixTimeMilliseconds())

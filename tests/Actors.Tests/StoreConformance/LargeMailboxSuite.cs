@@ -3,6 +3,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage;
+using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
@@ -98,6 +99,39 @@ public abstract class LargeMailboxSuite(IStoreEngine engine) : StoreSuite(engine
             var limit = 2 * await Engine.CostAsync(sql, [small.Value, .. values]);
             Assert.True(await Engine.CostAsync(sql, [large.Value, .. values]) <= limit, sql);
         }
+    }
+
+    [Fact]
+    public async Task A_batch_of_retention_does_not_read_the_mail_of_other_folders()
+    {
+        var (alice, body) = (await FillAsync("alice", 0, folders: 1), Store.Body("text"));
+        await Store.CommitAsync(
+        [
+            body,
+            .. Enumerable.Range(1, Messages)
+                .Select(number => StoreSteps.Message(alice, number, body) with { Folder = Second }),
+            StoreSteps.Message(alice, Messages + 1, body),
+        ]);
+        Assert.InRange(await Engine.CostAsync(RetentionReads.ListExpired, alice.Value, long.MaxValue, 10L), 1, 100);
+    }
+
+    [Fact]
+    public async Task Many_folders_are_renamed_together_or_not_at_all()
+    {
+        var alice = await FillAsync("alice", 0, folders: 300);
+        StoreOperation[] renames =
+        [
+            .. Enumerable.Range(2, 300).Select(
+                id => new StoreOperation.RenameFolder(alice, new(id), FormattableString.Invariant($"new/{id}"))),
+        ];
+        var missing = new StoreOperation.RenameFolder(alice, new(999), "none");
+        Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync([.. renames, missing]));
+        Assert.NotNull((await Store.Folders.ListAsync(alice, withCounts: false, Token))!.Find("f2"));
+
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(renames));
+        Assert.All(
+            (await Store.Folders.ListAsync(alice, withCounts: false, Token))!.Folders.Skip(1),
+            folder => Assert.Equal(FormattableString.Invariant($"new/{folder.Id.Value}"), folder.Name));
     }
 
     private static StoreOperation.InsertFolder Folder(MailboxId mailbox, int id, string name) =>
