@@ -127,8 +127,9 @@ def fill_statements(accounts: str, messages: int, head: str) -> str:
     return f"""
         {numbers} INSERT INTO body (id, octets, chunks, head)
             SELECT {FIRST_BODY} + i, {size}, 0, {head} FROM n WHERE true ON CONFLICT DO NOTHING;
-        {numbers} INSERT INTO message (mailbox, number, folder, uid, modseq, body, octets, wire_octets, internal_date)
-            SELECT id, i, 1, i, 2, {FIRST_BODY} + i, {size}, {size}, {now} FROM n, account WHERE {accounts} ORDER BY i;
+        {numbers}, chosen AS MATERIALIZED (SELECT id FROM account WHERE {accounts})
+        INSERT INTO message (mailbox, number, folder, uid, modseq, body, octets, wire_octets, internal_date)
+            SELECT id, i, 1, i, 2, {FIRST_BODY} + i, {size}, {size}, {now} FROM n, chosen ORDER BY i;
         UPDATE folder SET uid_next = {messages + 1}, highest_modseq = 2, last_number = {messages},
             octets = {messages * size}, oldest = {now}
             WHERE id = 1 AND mailbox IN (SELECT id FROM account WHERE {accounts});"""

@@ -28,15 +28,18 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
 
     /// <summary>
     /// Folder $2 and the first folder below it, each with its number of subscriptions. Names compare as bytes, and "0"
-    /// follows the separator "/".
+    /// follows the separator "/". The row comparisons force the index of names: with "mailbox = $1", PostgreSQL scans
+    /// all of the mailbox's folders if most mailboxes have only one.
     /// </summary>
     internal const string FindFolder =
-        $"{WithSubscription} f.name = $2 UNION ALL {WithSubscription} f.name = "
-        + "(SELECT min(name) FROM folder WHERE mailbox = $1 AND name > $2 || '/' AND name < $2 || '0')";
+        $"{FirstFrom}$2{WithName} f.name = $2 UNION ALL {FirstFrom}$2 || '/'{WithName} f.name < $2 || '0'";
 
-    private const string WithSubscription =
+    private const string FirstFrom =
         $"SELECT {FolderColumns}, (SELECT count(*) FROM subscription s WHERE s.mailbox = $1 AND s.name = f.name) "
-        + $"FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND";
+        + "FROM (SELECT * FROM folder WHERE (mailbox, name) >= ($1, ";
+
+    private const string WithName =
+        $") ORDER BY mailbox, name LIMIT 1) f {VisibleFolder.JoinCopy} WHERE f.mailbox = $1 AND";
 
     private static readonly FolderCounts None = new(0, 0, 0, 0, 0);
 

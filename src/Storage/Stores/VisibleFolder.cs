@@ -7,8 +7,10 @@ namespace MailCluster.Storage.Stores;
 internal static class VisibleFolder
 {
     /// <summary>The folder is "f".</summary>
-    public const string Tables =
-        "folder f LEFT JOIN unfinished_copy c ON c.mailbox = f.mailbox AND c.folder = f.id AND c.uid_end = f.uid_next";
+    public const string Tables = "folder f " + JoinCopy;
+
+    public const string JoinCopy =
+        "LEFT JOIN unfinished_copy c ON c.mailbox = f.mailbox AND c.folder = f.id AND c.uid_end = f.uid_next";
 
     public const string UidNext = "coalesce(c.uid_next, f.uid_next)";
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage;
@@ -87,6 +88,17 @@ public abstract class LargeMailboxSuite(IStoreEngine engine) : StoreSuite(engine
     [Fact]
     public async Task The_statements_of_delivery_STATUS_and_SELECT_do_not_grow_with_the_mailbox()
     {
+        // The planner's statistics say that every mailbox has one folder, as at a host with mostly POP3 users.
+        await Store.AddUserAsync("first");
+        await Store.Directory.AddAccountsAsync(
+            "example.test",
+            [.. Enumerable.Range(0, 2000).Select(n => (FormattableString.Invariant($"user{n}"), (ScramKeys?)null))],
+            Token);
+        if (Engine is PostgresEngine postgres)
+        {
+            await postgres.ExecuteAsync("ANALYZE folder");
+        }
+
         var large = await FillAsync("alice", Messages, folders: 1000);
         var small = await FillAsync("bob", 4, folders: 1);
         (string Sql, object[] Values)[] statements =
