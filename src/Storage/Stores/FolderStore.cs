@@ -36,7 +36,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
 
     private const string FirstFrom =
         $"SELECT {FolderColumns}, (SELECT count(*) FROM subscription s WHERE s.mailbox = $1 AND s.name = f.name) "
-        + "FROM (SELECT * FROM folder WHERE (mailbox, name) >= ($1, ";
+        + "FROM (SELECT * FROM folder WHERE name <> '' AND (mailbox, name) >= ($1, ";
 
     private const string WithName =
         $") ORDER BY mailbox, name LIMIT 1) f {VisibleFolder.JoinCopy} WHERE f.mailbox = $1 AND";

@@ -15,6 +15,11 @@ ALTER TABLE folder
     ADD COLUMN recent bigint NOT NULL DEFAULT 0,
     ADD COLUMN wire_octets bigint NOT NULL DEFAULT 0;
 
+-- No name is empty. The condition keeps lookups by id away from this index: where most mailboxes have one folder, the
+-- planner rates it as good as the primary key, and then reads all folders of a mailbox that has thousands.
+DROP INDEX folder_name;
+CREATE UNIQUE INDEX folder_name ON folder (mailbox, name) WHERE name <> '';
+
 UPDATE folder f
 SET messages = c.messages, unseen = c.unseen, deleted = c.deleted, recent = c.recent, wire_octets = c.wire_octets
 FROM (
