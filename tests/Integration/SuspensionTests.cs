@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using MailCluster.Integration.Support;
 using Xunit;
 
@@ -76,11 +77,29 @@ public sealed class SuspensionTests(SendingNode fixture) : IClassFixture<Sending
         }
     }
 
+    [Fact]
+    public void Mail_that_fails_during_a_suspension_is_bounced_into_the_mailbox_of_its_sender()
+    {
+        fixture.Hosts.Add("far-bounced.test", command => ValueTask.FromResult(
+            command.StartsWith("RCPT", StringComparison.Ordinal) ? "450 4.2.0 later" : null));
+        Submission.Send(Node, 2, "Subject: never sent\r\n\r\ntext\r\n", "friend@far-bounced.test");
+        Node.Admin("user", "suspend", Node.User(2));
+        Until.True(() => Waiting("bounced", "is suspended") == 1, "the message is stopped");
+
+        string id = Rows("bounced").Single().GetProperty("id").ToString();
+        Node.Admin("queue", "remove", id, "--return", "--yes");
+
+        Node.Admin("user", "suspend", Node.User(2), "--undo");
+        Until.True(() => Node.Mailbox(2).Count == 1, "the bounce is delivered");
+        Assert.Contains("Subject: never sent", Node.Mailbox(2)[0].Text, StringComparison.Ordinal);
+    }
+
     private int Waiting(string name, string reason) =>
-        System.Text.Json.JsonDocument.Parse(Node.Admin("queue", "list", "--json")).RootElement.EnumerateArray()
-            .Select(row => row.GetRawText())
-            .Count(row => row.Contains($"@far-{name}.test", StringComparison.Ordinal)
-                && row.Contains(reason, StringComparison.Ordinal));
+        Rows(name).Count(row => row.GetRawText().Contains(reason, StringComparison.Ordinal));
+
+    private IEnumerable<JsonElement> Rows(string name) =>
+        JsonElement.Parse(Node.Admin("queue", "list", "--json")).EnumerateArray()
+            .Where(row => row.GetRawText().Contains($"@far-{name}.test", StringComparison.Ordinal));
 
     private void Submit(string user, string recipient)
     {

@@ -56,9 +56,13 @@ public sealed class AutomaticReplyTests(RunningNode node) : IClassFixture<Runnin
             Inspectors = [new Judge(isJunk)],
         });
         await client.ReadAsync();
-        await client.AskAsync("HELO client");
+        await client.SendAsync("EHLO client\r\n");
+        await client.ReadRepliesAsync(1);
         await client.AskAsync($"MAIL FROM:<{sender}@away.test>");
-        Assert.StartsWith("250", await client.AskAsync("RCPT TO:<ann@away.test>"), StringComparison.Ordinal);
+
+        // Junk gets no success DSN either.
+        var recipient = $"RCPT TO:<ann@away.test>{(isJunk ? " NOTIFY=SUCCESS" : "")}";
+        Assert.StartsWith("250", await client.AskAsync(recipient), StringComparison.Ordinal);
         await client.AskAsync("DATA");
         Assert.StartsWith(
             "250", await client.AskAsync($"From: {sender}@away.test\r\nTo: ann@away.test\r\nSubject: x\r\n\r\ntext\r\n."),
