@@ -169,9 +169,9 @@ public sealed class AccountDirectory : IDisposable
     private async ValueTask<RecipientVerdict> ResolveAsync(AddressName name, CancellationToken cancellationToken)
     {
         var entry = await FindRecipientAsync(name, cancellationToken);
-        var verdict = await IsSuspendedAsync(name, entry, cancellationToken) ? Disabled
-            : entry.Alias is null ? entry.Mailbox ?? Unknown
-            : await ExpandAsync(name, entry, cancellationToken);
+        var verdict = entry.Alias is not null ? await ExpandActiveAsync(name, entry, cancellationToken)
+            : await IsSuspendedAsync(name, entry, cancellationToken) ? Disabled
+            : entry.Mailbox ?? Unknown;
         if (!name.IsPostmaster || verdict is RecipientVerdict.Local or RecipientVerdict.Unavailable)
         {
             return verdict;
@@ -183,6 +183,20 @@ public sealed class AccountDirectory : IDisposable
     private async ValueTask<bool> IsSuspendedAsync(
         AddressName name, NameEntry entry, CancellationToken cancellationToken) => entry.Account?.Suspended
         ?? await FindDomainAsync(name.Domain, cancellationToken) is { IsTenantSuspended: true };
+
+    /// <summary>A suspended postmaster's alias still leads to our own mailboxes, where somebody reads it.</summary>
+    private async ValueTask<RecipientVerdict> ExpandActiveAsync(
+        AddressName name, NameEntry entry, CancellationToken cancellationToken)
+    {
+        if (!await IsSuspendedAsync(name, entry, cancellationToken))
+        {
+            return await ExpandAsync(name, entry, cancellationToken);
+        }
+
+        var verdict = name.IsPostmaster ? await ExpandAsync(name, entry, cancellationToken) : Disabled;
+        return verdict is RecipientVerdict.Local { Mailboxes.IsEmpty: false } local
+            ? local with { Elsewhere = [] } : Disabled;
+    }
 
     /// <summary>Breadth first; every name once, so a loop ends by itself.</summary>
     private async ValueTask<AliasExpansion> FollowAsync(
@@ -273,8 +287,7 @@ public sealed class AccountDirectory : IDisposable
         }
 
         var entry = await FindNameAsync(name, cancellationToken);
-        var verdict = entry.Alias is null || await IsSuspendedAsync(name, entry, cancellationToken)
-            ? Unknown : await ExpandAsync(name, entry, cancellationToken);
+        var verdict = entry.Alias is null ? Unknown : await ExpandActiveAsync(name, entry, cancellationToken);
         return verdict is RecipientVerdict.Local ? verdict : entry.Mailbox ?? Unknown;
     }
 

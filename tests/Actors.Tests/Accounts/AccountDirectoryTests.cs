@@ -67,13 +67,16 @@ public sealed class AccountDirectoryTests : IDisposable
         _store.Put("bob", Domain, suspended: true);
         _store.Put("postmaster", Domain, suspended: true);
         _store.Alias("bob", Domain, "alice@example.test");
-        _store.Alias("postmaster", Domain, "alice@example.test");
+        _store.Alias("postmaster", Domain, "alice@example.test", "friend@far.test");
         _store.Alias("team", Domain, "bob@example.test");
 
         Assert.IsType<RecipientVerdict.Disabled>(await ResolveAsync("bob+tag"));
         Assert.IsType<RecipientVerdict.Disabled>(await ResolveAsync("team"));
-        await LeadsToAsync("postmaster", Domain, _postmaster);
-        await LeadsToAsync("postmaster", null, _postmaster);
+        using var forwarding = new AccountDirectory(
+            _store, new AccountOptions { ForwardsElsewhere = true }, _scheduler.Time, new AccountMetrics(_meters));
+        var postmaster = Assert.IsType<RecipientVerdict.Local>(
+            await forwarding.ResolveAsync("postmaster", Domain, TestContext.Current.CancellationToken));
+        Assert.Equal((_alice.Id.Mailbox, 0), (Assert.Single(postmaster.Mailboxes), postmaster.Elsewhere.Length));
     }
 
     [Fact]

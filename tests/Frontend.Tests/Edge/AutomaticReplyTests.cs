@@ -51,10 +51,8 @@ public sealed class AutomaticReplyTests(RunningNode node) : IClassFixture<Runnin
             MessageRateLimit = null, TarpitInterval = TimeSpan.Zero,
         };
         var sasl = node.Node.Services.GetRequiredService<SaslOffer>();
-        var client = new PipeClient(node, EdgeEndpoints.Smtp(options, "mx.example.test", sasl, canTls: false) with
-        {
-            Inspectors = [new Judge(isJunk)],
-        });
+        var binding = EdgeEndpoints.Smtp(options, "mx.example.test", sasl, canTls: false, canSend: true);
+        var client = new PipeClient(node, binding with { Inspectors = [new Judge(isJunk)] });
         await client.ReadAsync();
         await client.SendAsync("EHLO client\r\n");
         await client.ReadRepliesAsync(1);
