@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace MailCluster.Actors;
 
-/// <summary>Counts of actors and of messages that reached none.</summary>
+/// <summary>Metrics for running actors and for actor messages that were not handled.</summary>
 public sealed class ActorsMetrics : IDisposable
 {
     private readonly Meter? _own;

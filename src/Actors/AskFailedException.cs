@@ -2,8 +2,8 @@ using MailCluster.Actors.Cluster;
 
 namespace MailCluster.Actors;
 
-/// <summary>An ask that got no reply.</summary>
-/// <param name="home">Where to ask instead, of a home that was asked in vain; null: not known.</param>
+/// <summary>Thrown when a request to an actor or to another node gets no reply.</summary>
+/// <param name="home">The shard's actual owner, if the node that was asked named one; otherwise null.</param>
 public sealed class AskFailedException(AskFailure why, ShardHome? home = null)
     : Exception($"The request got no reply: {why}.")
 {

@@ -1,27 +1,31 @@
 namespace MailCluster.Actors;
 
-/// <summary>Why a message was dropped or an ask got no reply.</summary>
+/// <summary>Why an actor message was dropped or a request got no reply.</summary>
 public enum AskFailure
 {
     /// <summary>
-    /// A bound was reached: mailbox, stash, entities of a region, outstanding asks. Trying later may help.
+    /// A capacity limit was reached: an actor's mailbox or stash, the number of actors, or the number of pending
+    /// requests. A later retry may succeed.
     /// </summary>
     MailboxFull,
 
-    /// <summary>No reply in time; whether the message was handled is not known.</summary>
+    /// <summary>The request timed out. It may or may not have been handled.</summary>
     DeadlinePassed,
 
-    /// <summary>The actor or its system has ended.</summary>
+    /// <summary>The actor or its actor system has stopped.</summary>
     Stopped,
 
-    /// <summary>The turn threw, or the actor gave up on it.</summary>
+    /// <summary>The actor threw an exception while handling the message, or abandoned it.</summary>
     Failed,
 
     /// <summary>
-    /// Nothing was done: the home is elsewhere, on its way or out of reach. Asking there, or later, may help.
+    /// The request was not handled because the shard is on another node, is moving, or its owner is unreachable. A
+    /// retry at the owner, or later, may succeed.
     /// </summary>
     NotHere,
 
-    /// <summary>A link or a home was lost in the middle; whether the message was handled is not known.</summary>
+    /// <summary>
+    /// The link or the shard's owner was lost during the request. It may or may not have been handled.
+    /// </summary>
     Interrupted,
 }

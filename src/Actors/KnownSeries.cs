@@ -4,15 +4,15 @@ using System.Runtime.CompilerServices;
 namespace MailCluster.Actors;
 
 /// <summary>
-/// Series that an instrument will have. They are exported with 0 before the first measurement: a rate sees the first
-/// event only when there was a value before it.
+/// Declares an instrument's series in advance, so that they are exported as 0 before the first measurement. Otherwise a
+/// rate query would miss the first event.
 /// </summary>
 public static class KnownSeries
 {
     private static readonly ConditionalWeakTable<Instrument, List<KeyValuePair<string, object?>[]>> Known = [];
 
     /// <summary>
-    /// Every combination of the values; a tag whose values depend on another's needs a call for each of those.
+    /// Declares every combination of the tag values. If one tag's values depend on another's, call it once for each.
     /// </summary>
     public static T WithSeries<T>(this T instrument, params (string Tag, IEnumerable<string> Values)[] tags)
         where T : Instrument
@@ -33,7 +33,7 @@ public static class KnownSeries
         return instrument;
     }
 
-    /// <param name="from">How many of them the caller has already.</param>
+    /// <param name="from">The number of series to skip because the caller already has them.</param>
     public static IReadOnlyList<KeyValuePair<string, object?>[]> Of(Instrument instrument, int from)
     {
         if (!Known.TryGetValue(instrument, out var known))

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace MailCluster.Actors;
 
 /// <summary>
-/// The way of a message as spans of OpenTelemetry. Sessions and actors do not keep to a thread, so a span's parent is
-/// handed on with the message and never taken from what the thread did last. While nobody listens nothing is made.
+/// Creates OpenTelemetry spans for a message. Sessions and actors change threads, so a span's parent is passed with the
+/// message instead of being taken from Activity.Current. No spans are created without a listener.
 /// </summary>
 public static class MailSpans
 {
@@ -12,8 +12,8 @@ public static class MailSpans
 
     private static readonly ActivitySource Source = new(SourceName);
 
-    /// <summary>Null: nobody listens, or this message is not among those that are sampled.</summary>
-    /// <param name="parent">Default: the span is the first of its trace.</param>
+    /// <summary>Starts a span. Returns null if there is no listener or the message is not sampled.</summary>
+    /// <param name="parent">The parent span, or default to start a new trace.</param>
     public static Activity? Begin(string name, ActivityContext parent, ActivityKind kind = ActivityKind.Internal)
     {
         if (!Source.HasListeners())
@@ -28,7 +28,7 @@ public static class MailSpans
         return span;
     }
 
-    /// <summary>Ends it on whatever thread, whose own span stays as it is.</summary>
+    /// <summary>Ends the span, on any thread, without changing Activity.Current.</summary>
     public static void End(this Activity? span, string? fault = null)
     {
         if (span is null)

@@ -12,12 +12,13 @@ using MailCluster.Storage.Postgres.Cluster;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// This node's part in a cluster: its place in the database, its links to the others, and what it knows of them.
+/// Combines this node's cluster components: its membership, database stores and links to the other nodes.
 /// </summary>
 internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
 {
     /// <summary>
-    /// How long a first start may wait for homes before it serves all the same: clients then hear 4yz.
+    /// How long startup waits for all shards to have owners. After that the node serves anyway, and clients may get
+    /// temporary failures.
     /// </summary>
     private static readonly TimeSpan HomesPatience = TimeSpan.FromSeconds(10);
 
@@ -51,12 +52,14 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
 
     public ClusterMember Member { get; }
 
-    /// <summary>Names of all nodes, this one first: what stands in "by" of Received: (OXSMTP-EV-06).</summary>
+    /// <summary>
+    /// Names of all nodes, this one first, as they appear after "by" in Received fields (OXSMTP-EV-06).
+    /// </summary>
     public ImmutableArray<string> Names
     {
         get
         {
-            // Asked for with every message; the nodes' part of the table is another object only when it was read anew.
+            // This is read for every message, so the list is cached until the table is read again.
             var nodes = Member.Homes.Table?.Nodes ?? [];
             var known = Volatile.Read(ref _names);
             if (known is null || known.Of != nodes)
@@ -70,16 +73,16 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         }
     }
 
-    /// <summary>Null: it is not in the table (any more).</summary>
+    /// <summary>Returns the node's name, or null if it is not in the table or is down.</summary>
     public string? NameOf(NodePeer peer) => Others.FirstOrDefault(node => node.Peer == peer)?.Name;
 
-    /// <summary>Why no new connections should come here; empty when they should.</summary>
+    /// <summary>Why this node is not ready for new connections; empty if it is ready.</summary>
     public IReadOnlyList<string> Reasons => HasLease || Outage is not null ? []
         : ["this node has no lease: the database does not answer, or another node has taken its shards"];
 
     /// <summary>
-    /// Why clients are told to come again although the node is ready: the database is away for the others too, as far
-    /// as this node hears from them, so nobody would serve who is sent elsewhere. Null: it is not so.
+    /// Describes a database outage that affects all nodes, as far as this node can tell; null if there is none. The
+    /// node then stays ready and returns temporary failures, because no other node could serve its clients.
     /// </summary>
     public string? Outage => (Mail.IsAway || !HasLease) && !Mail.IsSetBack && !IsLeftBehind
         ? "no node can reach the database: clients are told to try again later (SMTP 421, POP3 [SYS/TEMP])"
@@ -87,14 +90,16 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
 
     private bool HasLease => Member.LeaseLeft is { } left && left > TimeSpan.Zero;
 
-    /// <summary>Somebody reaches the database, and has seen there that this node does not.</summary>
+    /// <summary>True if another node can reach the database and has dropped this node from the cluster.</summary>
     private bool IsLeftBehind => Member.IsGivenUp || Links.Status.Any(static link => link.HasDropped);
 
     private IEnumerable<NodeRow> Others =>
         Member.Homes.Table?.Nodes.Where(node => node.State != NodeState.Down) ?? [];
 
-    /// <summary>Finds the database, gets a place in it and keeps that; no shards and no clients yet.</summary>
-    /// <exception cref="Storage.StoreOpenException">Its message tells the administrator why.</exception>
+    /// <summary>
+    /// Opens the database, registers the node and starts its lease. It serves no shards or clients yet.
+    /// </summary>
+    /// <exception cref="Storage.StoreOpenException">The database cannot be used; the message says why.</exception>
     public static async Task<ClusterNode> JoinAsync(
         ClusterNodeOptions options, ILoggerFactory loggers, IMeterFactory meters, TimeProvider time,
         CancellationToken cancellationToken)
@@ -136,9 +141,9 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     }
 
     /// <summary>
-    /// The ports for clients are open: links come up, shards come, and clients are served when their homes are known.
+    /// Starts the links and waits for the shards to have owners. Call after the client ports are open.
     /// </summary>
-    /// <exception cref="IOException">The port of links cannot be opened.</exception>
+    /// <exception cref="IOException">The cluster port cannot be opened.</exception>
     public async Task StartAsync(
         ShardAsks asks, IShardResidents residents, ILoggerFactory loggers, IMeterFactory meters, Action drain,
         CancellationToken cancellationToken)
@@ -170,7 +175,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     public async Task HandOverAsync(CancellationToken cancellationToken) =>
         _ = await Member.DrainAsync(cancellationToken);
 
-    /// <summary>False: there is no such node alive.</summary>
+    /// <summary>Requests that the named node drain. Returns false if no live node has this name.</summary>
     public Task<bool> RequestDrainAsync(string name, CancellationToken cancellationToken) =>
         _store.RequestDrainAsync(name, cancellationToken);
 

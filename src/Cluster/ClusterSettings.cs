@@ -7,9 +7,9 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>Where the cluster's ActorSystem listens and is reached.</summary>
-/// <param name="Listens">The first of Cluster.Endpoint.</param>
-/// <param name="Advertised">host:port, as the table of nodes has it.</param>
+/// <summary>The listening and advertised addresses of the cluster's ActorSystem.</summary>
+/// <param name="Listens">The first address of Cluster.Endpoint.</param>
+/// <param name="Advertised">The host:port recorded in the table of nodes.</param>
 internal sealed record ClusterAddress(IPEndPoint Listens, string Advertised, bool IsTls)
 {
     public const string System = "mailcluster";
@@ -17,21 +17,23 @@ internal sealed record ClusterAddress(IPEndPoint Listens, string Advertised, boo
     /// <summary>Scheme of the node's address; Akka puts "akka." before it.</summary>
     public string Scheme => SchemeOf(IsTls);
 
-    /// <summary>Null: it is not host:port.</summary>
+    /// <summary>Converts host:port to an Akka address. Returns null if it cannot be parsed.</summary>
     public static Address? Of(string advertised, bool isTls) =>
         HostAndPort.TryParse(advertised, out var host, out var port)
             ? new Address("akka." + SchemeOf(isTls), System, HostOf(host), port)
             : null;
 
     /// <summary>Address of this node, before Akka adds its part to the scheme.</summary>
-    /// <param name="port">What the socket got, for who left the choice to the kernel.</param>
+    /// <param name="port">The bound port, used if the advertised port is 0.</param>
     public Address Self(int port)
     {
         var self = Of(Advertised, IsTls) ?? throw new InvalidOperationException($"{Advertised} is not host:port.");
         return new Address(Scheme, System, self.Host, self.Port is > 0 ? self.Port : port);
     }
 
-    /// <summary>Address of who has dialled this node; nobody listens at the caller's port.</summary>
+    /// <summary>
+    /// The Akka address of an inbound connection's peer. Its port is ephemeral and cannot be dialled.
+    /// </summary>
     public Address Caller(IPEndPoint from) => new(
         Scheme, System, HostOf((from.Address.IsIPv4MappedToIPv6 ? from.Address.MapToIPv4() : from.Address).ToString()),
         from.Port);
@@ -44,7 +46,9 @@ internal sealed record ClusterAddress(IPEndPoint Listens, string Advertised, boo
         : host;
 }
 
-/// <summary>Akka's time-outs follow from the lease: what has to be known when it ends is known by then.</summary>
+/// <summary>
+/// Derives Akka's timeouts from the lease duration, so that Akka detects a failure before a lease expires.
+/// </summary>
 internal static class ClusterSettings
 {
     private static readonly Config Common = ConfigurationFactory.FromResource(
@@ -52,7 +56,7 @@ internal static class ClusterSettings
 
     public static Config Of(NodePeer self, TimeSpan lease)
     {
-        // Parts of the lease; Akka's own default of a second is the longest that is of any use.
+        // A fraction of the lease. Small fractions are capped at Akka's default of one second.
         string Part(double part) => string.Create(
             CultureInfo.InvariantCulture, $"{Math.Min(lease.TotalMilliseconds * part, 1000 * Math.Max(1, part * 10)):0}ms");
         return ConfigurationFactory.ParseString(

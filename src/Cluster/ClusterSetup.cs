@@ -4,7 +4,7 @@ using MailCluster.Actors.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>What plug-ins that Akka makes by their type name need of the node's part in the cluster.</summary>
+/// <summary>Passes this node's shard claims to the plug-ins that Akka creates by type name.</summary>
 internal sealed class ClusterSetup(ShardClaims claims) : Setup
 {
     public ShardClaims Claims => claims;

@@ -9,8 +9,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// The ActorSystem that is a member of the Akka cluster under one lease of the node. When others have taken the node
-/// for dead it is of no use any more, and the next one is made; clients are connected elsewhere and do not see it.
+/// The ActorSystem that is a member of the Akka cluster under one lease. It is replaced if other nodes declare this
+/// node dead. Client sessions run in another actor system and stay connected.
 /// </summary>
 internal sealed class ClusterSystem : IClusterSystem
 {
@@ -49,7 +49,7 @@ internal sealed class ClusterSystem : IClusterSystem
     public static async Task<ClusterSystem> StartAsync(
         MemberParts parts, NodeLease lease, ShardHomes homes, ClusterPlace place, NodeLinks links)
     {
-        // Akka waits for its port on the thread that it is made on.
+        // Akka blocks the creating thread until its port is open.
         var made = await Task.Run(() => new ClusterSystem(parts, lease, homes, place, links)).ConfigureAwait(false);
         made._region = await ClusterSharding.Get(made._system).StartAsync(
             ShardRegions.Name, entity => place.Entity(made._claims, homes, entity),
@@ -61,8 +61,8 @@ internal sealed class ClusterSystem : IClusterSystem
     }
 
     /// <summary>
-    /// Joins through whoever the table shows as a member, and only once there is a link with every one that lives: a
-    /// node that some of them do not reach would be thrown out again. With nobody there one node founds the cluster.
+    /// Joins through the members listed in the table. It first waits for links to all live members, because a node that
+    /// some cannot reach would be removed again. If there are no members, one node founds the cluster.
     /// </summary>
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
@@ -77,7 +77,7 @@ internal sealed class ClusterSystem : IClusterSystem
             _parts.Options.RetryAfter, _parts.Options.RetryAfter, WakeAfterRemoval);
     }
 
-    /// <summary>What Akka has to know of a table that was read just now.</summary>
+    /// <summary>Passes a freshly read cluster table to Akka's shard placement and downing.</summary>
     public void WasRead(ClusterTable table, ImmutableArray<ShardTenure> contradicted)
     {
         _draining =
@@ -93,11 +93,15 @@ internal sealed class ClusterSystem : IClusterSystem
         }
     }
 
-    /// <summary>Ended by others or by itself, for what reason ever.</summary>
+    /// <summary>Completes when the actor system has terminated, for any reason.</summary>
     public Task EndedAsync() => _system.WhenTerminated;
 
-    /// <summary>Leaves the cluster in good order if anybody is left to notice; bounded.</summary>
-    /// <param name="isPlanned">False: others have given it up already, and nobody listens.</param>
+    /// <summary>
+    /// Terminates the actor system within a time limit, leaving the cluster gracefully if others remain.
+    /// </summary>
+    /// <param name="isPlanned">
+    /// False skips the graceful leave, as when the other nodes have already dropped this one.
+    /// </param>
     public async Task EndAsync(bool isPlanned)
     {
         try
@@ -135,7 +139,7 @@ internal sealed class ClusterSystem : IClusterSystem
             return await TryFoundAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        // Who was killed a moment ago has a lease, but has not renewed it lately.
+        // Do not wait for a node that was just killed: it still has a lease, but has stopped renewing it.
         var missing = members.Where(
             node => node.LeaseLeft > _parts.Options.LeaseDuration / 2 && !_links.IsUp(node.Peer)).ToList();
         if (missing.Count > 0)
@@ -156,7 +160,7 @@ internal sealed class ClusterSystem : IClusterSystem
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested && !_cluster.IsTerminated
             && failure is ClusterJoinFailedException or OperationCanceledException)
         {
-            // Whom it asked may be gone by now; Akka would ask on for ever.
+            // The seed nodes may be gone by now, and Akka would retry them forever.
             return false;
         }
     }
@@ -182,7 +186,7 @@ internal sealed class ClusterSystem : IClusterSystem
         return true;
     }
 
-    /// <summary>Now and then: its own log says why each of them is not linked.</summary>
+    /// <summary>Periodically logs the nodes that have no link yet. The links log their own reasons.</summary>
     private void Missing(List<NodeRow> missing, long since)
     {
         var from = _saidMissing == 0 ? since : _saidMissing;
@@ -194,7 +198,9 @@ internal sealed class ClusterSystem : IClusterSystem
         }
     }
 
-    /// <summary>Until Akka has removed a dead node, the region sends wishes for its shards there: ask again.</summary>
+    /// <summary>
+    /// Requests the unowned shards again after Akka removes a node: earlier requests went to the dead node.
+    /// </summary>
     private void WakeAfterRemoval()
     {
         var members = _cluster.State.Members.Count;
@@ -206,8 +212,7 @@ internal sealed class ClusterSystem : IClusterSystem
     }
 
     /// <summary>
-    /// Every shard is wanted somewhere, whether anybody asks for it or not: one that nobody has taken for a while is
-    /// asked for.
+    /// Asks Akka to start every shard group that has no owner. All groups must run, even those without traffic.
     /// </summary>
     private void Wake()
     {

@@ -8,16 +8,16 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>What one node's systems of the cluster have in common, one after the other.</summary>
-/// <param name="Identity">Under the first lease; each next one has its own start of the node.</param>
-/// <param name="Links">How the systems are connected: <see cref="NodeLinks.At"/>.</param>
+/// <summary>The settings shared by the successive actor systems with which a node joins the cluster.</summary>
+/// <param name="Identity">The node's identity under its first lease. Each later lease has a new incarnation.</param>
+/// <param name="Links">The transport setup from <see cref="NodeLinks.At"/>.</param>
 internal sealed record ClusterPlace(ClusterAddress Address, LinkIdentity Identity, NodeSetup Node, Setup Links)
 {
-    /// <summary>What a shard's one entity is: by default it speaks for the node's residents.</summary>
+    /// <summary>Creates the single Akka entity of a shard group. The default is ShardEntity.</summary>
     public Func<ShardClaims, ShardHomes, string, Props> Entity { get; init; } = ShardEntity.Props;
 }
 
-/// <summary>A node's ActorSystems in the cluster, one after the other, and its links in the present one.</summary>
+/// <summary>Creates the node's cluster ActorSystem for each lease, and gives access to its links.</summary>
 internal sealed class ClusterSystems(ClusterPlace place, NodeLinks links) : IClusterSystems
 {
     public ImmutableArray<NodePeer> Silent => links.Silent;

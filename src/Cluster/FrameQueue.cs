@@ -6,13 +6,13 @@ using MailCluster.Actors.Cluster.Wire;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// Frames for one peer, serialised already, that Akka has not got yet: its own buffer has no bound. Any thread appends,
-/// the link's actor takes.
+/// A bounded queue of serialised frames for one peer, needed because Akka's own buffer is unbounded. Any thread may
+/// append; the link's actor takes.
 /// </summary>
-/// <param name="octetsMax">Most octets that may wait in each lane.</param>
+/// <param name="octetsMax">Maximum bytes queued in each lane.</param>
 internal sealed class FrameQueue(int octetsMax, int framesMax)
 {
-    /// <summary>A pack goes when it has so much; its last frame may make it twice as large.</summary>
+    /// <summary>Target size of a pack. Its last frame may make it twice as large.</summary>
     private const int PackOctets = 64 * 1024;
 
     private readonly Lock _gate = new();
@@ -20,8 +20,8 @@ internal sealed class FrameQueue(int octetsMax, int framesMax)
     private readonly Lane _bulk = new();
     private bool _isAwake;
 
-    /// <summary>False: the lane is at its bound.</summary>
-    /// <param name="wakes">The actor sleeps and is to be told.</param>
+    /// <summary>Queues a frame. Returns false if the lane is full.</summary>
+    /// <param name="wakes">True if the link's actor is idle and the caller must wake it.</param>
     public bool TryAppend(ByteString frame, LinkLane lane, out bool wakes)
     {
         lock (_gate)
@@ -42,7 +42,8 @@ internal sealed class FrameQueue(int octetsMax, int framesMax)
     }
 
     /// <summary>
-    /// Asks as long as there are any, then bulk. Null: nothing can go; the next frame wakes the actor.
+    /// Takes the next pack, requests before bulk frames. Returns null if nothing can be sent; the next appended frame
+    /// then wakes the actor.
     /// </summary>
     /// <param name="room">Whether the link has room; bulk frames are taken only then.</param>
     public Pack? Take(bool room, out int octets)
@@ -61,7 +62,7 @@ internal sealed class FrameQueue(int octetsMax, int framesMax)
                 return pack;
             }
 
-            // Also when bulk frames wait for room: a new ask must not wait with them.
+            // Go idle even if bulk frames are waiting for room, so that a new request wakes the actor.
             _isAwake = false;
             return null;
         }

@@ -7,10 +7,10 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// A member is down when its lease in the table of nodes has ended, and for no other reason. Nothing is waited for
-/// beyond that: what it still might write, the database refuses.
+/// Downs an Akka member only when its lease in the table of nodes has ended. No safety margin is needed, because the
+/// database rejects any late writes from that member.
 /// </summary>
-/// <remarks>Made by Akka by its type name with exactly these two.</remarks>
+/// <remarks>Akka creates this class by type name and requires exactly these two constructor parameters.</remarks>
 public sealed class LeaseDowningProvider(ActorSystem system, Akka.Cluster.Cluster cluster) : IDowningProvider
 {
     public TimeSpan DownRemovalMargin => TimeSpan.Zero;
@@ -18,7 +18,9 @@ public sealed class LeaseDowningProvider(ActorSystem system, Akka.Cluster.Cluste
     public Props DowningActorProps => Props.Create(() => new LeaseDowning(cluster, NodeSetup.Of(system)));
 }
 
-/// <summary>Hears every table that this node reads while its own lease is good.</summary>
+/// <summary>
+/// Downs dead members. It receives every cluster table that this node reads while its lease is valid.
+/// </summary>
 internal sealed class LeaseDowning : ReceiveActor
 {
     public LeaseDowning(Akka.Cluster.Cluster cluster, NodeSetup node)
@@ -37,7 +39,7 @@ internal sealed class LeaseDowning : ReceiveActor
                     continue;
                 }
 
-                // It says good-bye, and has given back its lease.
+                // The member is leaving gracefully and has released its lease.
                 if (member.Status is MemberStatus.Leaving or MemberStatus.Exiting
                     && !state.Unreachable.Contains(member))
                 {
@@ -56,7 +58,9 @@ internal sealed class LeaseDowning : ReceiveActor
 
     protected override void PreStart() => Context.System.EventStream.Subscribe(Self, typeof(ClusterTable));
 
-    /// <summary>A table that was read before the member joined has an earlier start of its node.</summary>
+    /// <summary>
+    /// Whether the member is down or replaced. An older incarnation in the table only means a stale read.
+    /// </summary>
     private static bool IsGone(ClusterTable table, NodePeer peer) => table.Nodes.Any(row => row.Id == peer.Id
         && (row.Incarnation.Value > peer.Incarnation.Value || (row.Peer == peer && row.State == NodeState.Down)));
 }

@@ -7,9 +7,9 @@ using MailCluster.Remote.Certificates;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// The certificate of this node and the authority that its peers' must lead to, both ways; names are not compared, the
-/// Hello says who is who. Files are looked at again every <see cref="LoadedFiles.CheckInterval"/>; new ones serve
-/// new links, broken ones are reported and the old ones stay.
+/// This node's certificate and the CA for mutual TLS on links. Host names are not verified; the Hello identifies the
+/// peer. The files are checked every <see cref="LoadedFiles.CheckInterval"/>. Changed files apply to new links;
+/// invalid ones are logged and the previous ones stay in use.
 /// </summary>
 internal sealed class LinkCredentials : IDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class LinkCredentials : IDisposable
     private readonly TimeProvider _time;
     private readonly LoadedFiles<Loaded> _loaded;
 
-    /// <param name="Shown">Own, and what stands between it and the authority.</param>
+    /// <param name="Shown">This node's certificate with its intermediates, as presented to peers.</param>
     private sealed record Loaded(
         X509Certificate2 Own, SslStreamCertificateContext Shown, X509Certificate2Collection Between,
         X509Certificate2Collection Authorities);
@@ -39,8 +39,8 @@ internal sealed class LinkCredentials : IDisposable
 
     public void Dispose() => _loaded.Dispose();
 
-    /// <summary>A connection to a peer, under TLS with what the files have now.</summary>
-    /// <exception cref="LinkFaultException">Its certificate is not taken, or it does not speak TLS.</exception>
+    /// <summary>Performs the TLS handshake on an outbound connection, with the current certificates.</summary>
+    /// <exception cref="LinkFaultException">The peer's certificate is rejected, or the handshake fails.</exception>
     public Task<Stream> DialAsync(Stream plain, string host, CancellationToken cancellationToken)
     {
         var now = _loaded.Value;
@@ -54,7 +54,7 @@ internal sealed class LinkCredentials : IDisposable
             cancellationToken));
     }
 
-    /// <summary>The same for a connection that came.</summary>
+    /// <summary>Performs the TLS handshake on an inbound connection.</summary>
     /// <exception cref="LinkFaultException">As for <see cref="DialAsync"/>.</exception>
     public Task<Stream> AnswerAsync(Stream plain, CancellationToken cancellationToken)
     {
@@ -89,7 +89,7 @@ internal sealed class LinkCredentials : IDisposable
         }
     }
 
-    /// <summary>Null: it leads to one of the authorities and is valid now.</summary>
+    /// <summary>Returns why a certificate is rejected, or null if it chains to a trusted CA and is valid now.</summary>
     private LinkFault? JudgeOf(X509Certificate2? certificate, X509Chain? sent, Loaded known)
     {
         if (certificate is not { } leaf)
@@ -101,7 +101,7 @@ internal sealed class LinkCredentials : IDisposable
         chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
         chain.ChainPolicy.CustomTrustStore.AddRange(known.Authorities);
 
-        // A peer may show its leaf alone: what stands between is known from this node's own file, or from the CA's.
+        // A peer may present only its leaf. The intermediates then come from this node's certificate or CA file.
         chain.ChainPolicy.ExtraStore.AddRange(known.Between);
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
@@ -130,7 +130,7 @@ internal sealed class LinkCredentials : IDisposable
             sent.ImportFromPemFile(_files.CertificateFile);
             var authorities = new X509Certificate2Collection();
             authorities.ImportFromPemFile(_files.CaFile);
-            // A copy with its key in memory: what CreateFromPemFile gives cannot be used by every TLS back end.
+            // Re-import the certificate: not every TLS back end can use the key that CreateFromPemFile returns.
             var leaf = X509CertificateLoader.LoadPkcs12(pair.Export(X509ContentType.Pkcs12), null);
             var loaded = new Loaded(
                 leaf, SslStreamCertificateContext.Create(leaf, sent, offline: true), sent, authorities);

@@ -1,27 +1,27 @@
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>Why a link that was made is no more.</summary>
+/// <summary>Why an established link ended.</summary>
 internal enum LinkEnd
 {
     /// <summary>The peer's process or host is gone, or frames are missing.</summary>
     Lost,
 
-    /// <summary>The peer said Goodbye.</summary>
+    /// <summary>The peer sent a Goodbye.</summary>
     PeerLeft,
 
-    /// <summary>Akka has missed the heartbeats of the peer, and has closed the connection.</summary>
+    /// <summary>Akka missed the peer's heartbeats and closed the connection.</summary>
     Silent,
 
-    /// <summary>The peer has begun a new link: the old one is over and only this side did not know.</summary>
+    /// <summary>The peer opened a new link before this node noticed that the old one had ended.</summary>
     Replaced,
 
-    /// <summary>This node closed it: the peer is not expected any more.</summary>
+    /// <summary>This node closed the link because the peer is no longer in the table of nodes.</summary>
     NotExpected,
 
-    /// <summary>This node closed it: it ends, or has a new incarnation.</summary>
+    /// <summary>This node closed the link because it is stopping or has a new incarnation.</summary>
     Leaving,
 
-    /// <summary>A fault of ours in what the link's frames are handed to.</summary>
+    /// <summary>The handler of received frames threw an exception.</summary>
     ListenerFault,
 }
 

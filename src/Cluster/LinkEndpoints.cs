@@ -7,12 +7,12 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// Akka.Remote listens at one address: the first of Cluster.Endpoint. What comes to the others is passed on to it,
-/// octet by octet, under TLS or not.
+/// Akka.Remote listens only on the first address of Cluster.Endpoint. This class proxies connections from the other
+/// addresses to it, byte for byte, with or without TLS.
 /// </summary>
 internal static class LinkEndpoints
 {
-    /// <param name="opened">Hears of each address but the first.</param>
+    /// <param name="opened">Called for each address except the first.</param>
     public static void Listen(
         KestrelServerOptions kestrel, IReadOnlyList<IPEndPoint> endpoints, Action<ListenOptions> opened)
     {
@@ -39,12 +39,12 @@ internal static class LinkEndpoints
             var there = connection.Transport.Input.CopyToAsync(stream);
             var back = stream.CopyToAsync(connection.Transport.Output);
 
-            // Akka says nothing more on a connection once either side has closed it.
+            // Akka sends nothing more on a connection once either side has closed it.
             await (await Task.WhenAny(there, back).ConfigureAwait(false)).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is SocketException or IOException or ConnectionAbortedException)
         {
-            // The node has no system at this moment, or the peer is gone: who dialled dials again.
+            // Akka is not listening at the moment, or the peer is gone. The peer will reconnect.
         }
         finally
         {

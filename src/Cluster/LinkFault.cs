@@ -2,13 +2,13 @@ using MailCluster.Actors.Cluster.Wire;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>Why there is no link, as metrics and logs name it.</summary>
+/// <summary>Why a link could not be established, for metrics and logs.</summary>
 internal enum LinkFault
 {
     /// <summary>Connection refused, no route, no such host, or no answer in time.</summary>
     Unreachable,
 
-    /// <summary>The peer does not speak the protocol of nodes.</summary>
+    /// <summary>The peer does not use the cluster protocol.</summary>
     NotANode,
 
     TlsFailed,
@@ -44,7 +44,7 @@ internal static class LinkFaults
         _ => "version",
     };
 
-    /// <summary>Cause and remedy.</summary>
+    /// <summary>Describes the cause and the remedy.</summary>
     public static string TextOf(LinkFault fault) => fault switch
     {
         LinkFault.Unreachable =>
@@ -75,11 +75,13 @@ internal static class LinkFaults
         _ => LinkFault.Version,
     };
 
-    /// <summary>Mends itself while the tables of both nodes are read again: nothing to warn of at once.</summary>
+    /// <summary>
+    /// True for faults that clear when both nodes next read the table, so they need no immediate warning.
+    /// </summary>
     public static bool IsPassing(LinkFault fault) => fault is LinkFault.UnknownNode or LinkFault.Incarnation;
 }
 
-/// <summary>A connection of Akka.Remote that came to nothing, with the reason that the administrator is told.</summary>
+/// <summary>Thrown when an Akka.Remote connection fails, with the reason to show to the administrator.</summary>
 internal sealed class LinkFaultException(LinkFault fault, string detail) : Exception(detail)
 {
     public LinkFault Fault => fault;

@@ -7,8 +7,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// The one actor of a node that others know by its path: has a child for each node that is expected, and hands it what
-/// comes for it until the two know each other.
+/// The only link actor that other nodes address by path. It has one PeerLink child per expected node and forwards that
+/// node's Hello to it. After the handshake the two PeerLink actors communicate directly.
 /// </summary>
 internal sealed class LinkHub : UntypedActor
 {
@@ -21,7 +21,7 @@ internal sealed class LinkHub : UntypedActor
 
     public LinkHub(LinkIdentity self, LinkSurroundings around) => (_self, _around) = (self, around);
 
-    /// <summary>Says no, and why, to who asked; strangers get no more than that.</summary>
+    /// <summary>Refuses a Hello and logs it. The sender learns only the reason and the supported versions.</summary>
     public static void Refuse(
         IActorRef to, IActorRef from, Hello hello, RefusalReason reason, LinkIdentity self, LinkSurroundings around)
     {
@@ -44,9 +44,7 @@ internal sealed class LinkHub : UntypedActor
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
     }
 
-    /// <summary>
-    /// A fault of ours in one link must not cost the others theirs: it is made anew, as its peer is now.
-    /// </summary>
+    /// <summary>Stops only the link that failed. It is then recreated from the peer's current row.</summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Stop);
 
     protected override void OnReceive(object message)
@@ -79,7 +77,7 @@ internal sealed class LinkHub : UntypedActor
         }
     }
 
-    /// <summary>One that ended without having been asked.</summary>
+    /// <summary>Recreates a link actor that stopped unexpectedly.</summary>
     private void Again(IActorRef peer)
     {
         if (_rows.FirstOrDefault(row => peer.Equals(_peers.GetValueOrDefault(row.Id))) is { } row)
@@ -113,7 +111,7 @@ internal sealed class LinkHub : UntypedActor
         }
     }
 
-    /// <summary>Says goodbye to everyone and ends.</summary>
+    /// <summary>Stops the hub and all links, each of which sends a Goodbye.</summary>
     public sealed class Leave
     {
         public static readonly Leave Instance = new();

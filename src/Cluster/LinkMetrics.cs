@@ -6,7 +6,7 @@ using MailCluster.Actors.Cluster.Wire;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>Instruments of the links between nodes; tags come from closed sets only.</summary>
+/// <summary>Metrics of the links between nodes. All tag values come from fixed sets.</summary>
 internal sealed class LinkMetrics
 {
     private static readonly KeyValuePair<string, object?> AsksTag = new("lane", "asks");

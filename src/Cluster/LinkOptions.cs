@@ -2,46 +2,52 @@ using MailCluster.Actors.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>Bounds and intervals of the links between nodes.</summary>
+/// <summary>Limits and intervals of the links between nodes.</summary>
 internal sealed record LinkOptions
 {
-    /// <summary>Null: links are not under TLS.</summary>
+    /// <summary>The files for mutual TLS, or null if links do not use TLS.</summary>
     public LinkTlsFiles? Tls { get; init; }
 
-    /// <summary>Interval of Hello while there is no link.</summary>
+    /// <summary>How often a Hello is sent while the link is down.</summary>
     public TimeSpan HelloInterval { get; init; } = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Time limit for dialling a connection, and for a handshake of TLS on either side.</summary>
+    /// <summary>Timeout for connecting, and for the TLS handshake on either side.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2.5);
 
-    /// <summary>Inbound connections at once, far more than a cluster has nodes; one more is closed at once.</summary>
+    /// <summary>
+    /// Maximum inbound connections, far more than a cluster has nodes. Further ones are closed at once.
+    /// </summary>
     public int InboundMax { get; init; } = 1024;
 
     /// <summary>
-    /// Octets that wait per peer and lane; at the bound <see cref="INodeLinks.TrySend"/> is false. 4 MiB: a second's
-    /// worth of asks at 50,000 a second.
+    /// Maximum bytes queued per peer and lane; beyond it <see cref="INodeLinks.TrySend"/> returns false. 4 MiB holds
+    /// one second of requests at 50,000 a second.
     /// </summary>
     public int WaitingOctetsMax { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>Frames that wait per peer and lane.</summary>
+    /// <summary>Maximum frames queued per peer and lane.</summary>
     public int WaitingFramesMax { get; init; } = 65_536;
 
-    /// <summary>Octets that Akka and the network have and the peer has not said that it took.</summary>
+    /// <summary>Maximum bytes sent to a peer and not yet acknowledged.</summary>
     public int SentOctetsMax { get; init; } = 1024 * 1024;
 
-    /// <summary>The same, beyond which no bulk is sent: asks stand behind so much at most.</summary>
+    /// <summary>Unacknowledged bytes above which no bulk frames are sent. This bounds the delay for requests.</summary>
     public int SentBulkMax { get; init; } = 256 * 1024;
 
-    /// <summary>A refusal or failure of one kind is a warning at most so often; in between it is at Debug.</summary>
+    /// <summary>
+    /// Each kind of failure is logged as a warning at most once in this interval, otherwise at Debug.
+    /// </summary>
     public TimeSpan WarningInterval { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>What mends itself while a node starts is no warning for so long.</summary>
+    /// <summary>
+    /// How long failures that are normal while a node starts are logged at Debug instead of as warnings.
+    /// </summary>
     public TimeSpan Settling { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long links that are closed on purpose may take to say so.</summary>
+    /// <summary>How long a graceful close may take to send its Goodbye.</summary>
     public TimeSpan GoodbyeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Options whose intervals and time limits fit the lease of nodes.</summary>
+    /// <summary>Returns options whose intervals and timeouts suit the given lease duration.</summary>
     public static LinkOptions For(TimeSpan lease) => new()
     {
         HelloInterval = Least(lease / 10, TimeSpan.FromSeconds(1)),
@@ -51,7 +57,9 @@ internal sealed record LinkOptions
     private static TimeSpan Least(TimeSpan one, TimeSpan other) => one < other ? one : other;
 }
 
-/// <param name="CertificateFile">PEM, leaf first, then its chain; shown to peers on both sides.</param>
-/// <param name="KeyFile">PEM, not encrypted.</param>
-/// <param name="CaFile">PEM; what peers' certificates have to lead to, and nothing else does.</param>
+/// <param name="CertificateFile">
+/// PEM file with the leaf certificate and then its chain; used as client and server.
+/// </param>
+/// <param name="KeyFile">PEM file with the unencrypted private key.</param>
+/// <param name="CaFile">PEM file with the only CAs that are trusted for peers' certificates.</param>
 internal sealed record LinkTlsFiles(string CertificateFile, string KeyFile, string CaFile);

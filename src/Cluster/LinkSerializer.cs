@@ -7,7 +7,9 @@ using MailCluster.Actors.Cluster.Wire;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>link.proto as it is: a manifest of one letter, no type names on the wire, nothing by reflection.</summary>
+/// <summary>
+/// Serialises the messages of link.proto with one-letter manifests, without type names or reflection.
+/// </summary>
 public sealed class LinkSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     public const int Number = 7001;
@@ -35,10 +37,8 @@ public sealed class LinkSerializer(ExtendedActorSystem system) : SerializerWithS
     };
 }
 
-/// <summary>
-/// Replaces the serializers that make whatever type a peer names: neither writes nor reads anything.
-/// </summary>
-/// <remarks>Made by Akka by its type name, with the settings of what it replaces if there are any.</remarks>
+/// <summary>Replaces Akka's serializers that would instantiate any type a peer names. It throws on every use.</summary>
+/// <remarks>Akka creates this class by type name and passes the replaced serializer's settings, if any.</remarks>
 public sealed class RefusingSerializer(ExtendedActorSystem system) : Serializer(system)
 {
     public RefusingSerializer(ExtendedActorSystem system, Config settings)

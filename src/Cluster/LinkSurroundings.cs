@@ -13,7 +13,8 @@ internal sealed record LinkSurroundings(
     public ILinkListener Listener { get; set; } = NoListener.Instance;
 
     /// <summary>
-    /// Somebody at the port of links is no peer: one warning of each kind now and then, however many come.
+    /// Counts and logs a refused connection to the cluster port. Each kind of fault is a warning only once per
+    /// interval.
     /// </summary>
     public void Refused(LinkFault fault, string source, string detail)
     {

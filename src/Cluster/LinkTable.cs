@@ -5,10 +5,10 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>A link that is up, for whoever sends.</summary>
+/// <summary>The send queue and the actor of a link that is up.</summary>
 internal sealed record OpenLink(FrameQueue Frames, IActorRef Actor);
 
-/// <summary>What the links' actors say of themselves to others, who look it up without a lock.</summary>
+/// <summary>The open links and their status. Link actors write to it, and readers need no lock.</summary>
 internal sealed class LinkTable
 {
     private readonly ConcurrentDictionary<NodePeer, OpenLink> _open = new();
@@ -26,7 +26,9 @@ internal sealed class LinkTable
 
     public void Close(NodePeer peer) => _open.TryRemove(peer, out _);
 
-    /// <summary>Dropped if the peer is not expected: its link's actor still reports while it ends.</summary>
+    /// <summary>
+    /// Stores a link's status. Ignores unexpected peers, whose link actors still report while stopping.
+    /// </summary>
     public void Say(LinkStatus status)
     {
         lock (_writing)
@@ -38,7 +40,7 @@ internal sealed class LinkTable
         }
     }
 
-    /// <summary>Forgets the status of all other nodes.</summary>
+    /// <summary>Sets the expected nodes and forgets the status of all others.</summary>
     public void Expect(IEnumerable<NodeId> nodes)
     {
         lock (_writing)

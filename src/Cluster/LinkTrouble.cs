@@ -2,14 +2,16 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>Why there is no link to a peer, for the administrator: said when it changes, and now and then.</summary>
+/// <summary>
+/// Tracks why the link to a peer is down. Logs a warning when the reason changes, and then periodically.
+/// </summary>
 internal sealed class LinkTrouble(LinkSurroundings around)
 {
     private readonly long _made = around.Time.GetTimestamp();
     private LinkFault? _warned;
     private long _warnedAt;
 
-    /// <summary>Null: there has been none.</summary>
+    /// <summary>The last error, or null if there is none.</summary>
     public string? Text { get; private set; }
 
     public void Say(NodeRow row, LinkFault fault, string detail)

@@ -4,9 +4,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>
-/// Each member says in a role which row of the table of nodes it is, and which start of that node: "node-5-start-17".
-/// </summary>
+/// <summary>Encodes a node's id and incarnation as an Akka cluster role, such as "node-5-start-17".</summary>
 internal static class MemberIdentity
 {
     public static string RoleOf(NodePeer peer) =>

@@ -12,8 +12,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// Links to all expected peers through Akka.Remote. In order: <see cref="Listen"/>, <see cref="Join"/> with the system
-/// that the node has now (and again with the next one), and <see cref="Expect"/> whenever the table changes.
+/// Maintains links to all expected peers through Akka.Remote. Call <see cref="Listen"/> first, then
+/// <see cref="Join"/> for each new actor system, and <see cref="Expect"/> whenever the table of nodes changes.
 /// </summary>
 internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
 {
@@ -24,35 +24,33 @@ internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
     private volatile Akka.Cluster.Cluster? _cluster;
     private ImmutableArray<NodeRow> _expected = [];
 
-    /// <summary>
-    /// Throws <see cref="CertificateException"/> when links cannot be under TLS as configured.
-    /// </summary>
+    /// <summary>Throws <see cref="CertificateException"/> if the configured TLS files cannot be used.</summary>
     public NodeLinks(LinkOptions options, TimeProvider time, IMeterFactory meters, ILogger<NodeLinks> log)
     {
         _around = new(options, time, new LinkMetrics(meters), log, new LinkTable());
         _credentials = options.Tls is { } files ? new LinkCredentials(files, _around) : null;
     }
 
-    /// <summary>None when links are not under TLS.</summary>
+    /// <summary>The certificate that links use; empty without TLS.</summary>
     public IEnumerable<CertificateInUse> Certificates => _credentials is { } own ? [own.InUse] : [];
 
     /// <summary>All expected peers, ascending by id.</summary>
     public ImmutableArray<LinkStatus> Status => _around.Table.Status;
 
-    /// <summary>Members whose heartbeats this node's failure detector of Akka.Cluster misses.</summary>
+    /// <summary>Members that this node's Akka.Cluster failure detector considers unreachable.</summary>
     public ImmutableArray<NodePeer> Silent => _cluster is not { } cluster ? [] :
     [
         .. cluster.State.Members.Where(member => !cluster.FailureDetector.IsAvailable(member.Address))
             .Select(MemberIdentity.Of).OfType<NodePeer>(),
     ];
 
-    /// <summary>Setup for actor systems that are to join: where they listen, and how they are connected.</summary>
+    /// <summary>Returns the transport setup for a cluster actor system: its address and its TLS credentials.</summary>
     public Setup At(ClusterAddress address) => new LinkSetup(address, _around, _credentials);
 
     public void Listen(ILinkListener listener) => _around.Listener = listener;
 
     /// <summary>
-    /// Sets this node's identity and actor system. The one before has ended, and its links with it.
+    /// Sets this node's identity and actor system. The previous system and its links must have stopped.
     /// </summary>
     public void Join(LinkIdentity self, ActorSystem system)
     {
@@ -68,7 +66,7 @@ internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
     {
         lock (_gate)
         {
-            // Without what changes at each renewal of a lease, which is no news for the links.
+            // Clear the fields that change often and do not matter to links, so that equal rows compare equal.
             ImmutableArray<NodeRow> expected =
                 [.. others.Select(static row => row with { LeaseLeft = default, Unreached = [] })];
             if (!expected.SequenceEqual(_expected))
@@ -110,7 +108,7 @@ internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
         return true;
     }
 
-    /// <summary>Says goodbye to everyone; bounded.</summary>
+    /// <summary>Sends a Goodbye on every link, within a time limit.</summary>
     public async Task LeaveAsync()
     {
         IActorRef hub;
@@ -128,7 +126,7 @@ internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
             }
             catch (TaskCanceledException)
             {
-                // Its system has ended already, or takes too long: the peers notice.
+                // The actor system has already stopped or is too slow. The peers will detect the lost links.
             }
         }
     }

@@ -3,10 +3,10 @@ using MailCluster.Actors.Cluster.Wire;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// Numbers the packs of one link and bounds the octets under way. Akka.Remote delivers at most once, and buffers
-/// without a bound what it is told: the numbers show a loss, and the peer's count of what it took makes room.
+/// Sequence numbers and flow control for one link. Akka.Remote can lose messages and buffers without limit, so packs
+/// are numbered to detect loss, and the bytes that the peer has not acknowledged are limited.
 /// </summary>
-/// <param name="peerSession">The peer's session, which every pack to it names.</param>
+/// <param name="peerSession">The peer's session id, which every pack carries.</param>
 internal sealed class PackWindow(FrameQueue frames, ulong peerSession, LinkOptions options)
 {
     private ulong _sentPacks;
@@ -16,10 +16,10 @@ internal sealed class PackWindow(FrameQueue frames, ulong peerSession, LinkOptio
     private ulong _takenHere;
     private ulong _reportedTaken;
 
-    /// <summary>So much was taken since the last pack that the peer should hear of it, even by an empty one.</summary>
+    /// <summary>True if enough bytes were received that an acknowledgement is due, even as an empty pack.</summary>
     public bool IsReportDue => _takenHere - _reportedTaken > (ulong)options.SentBulkMax / 4;
 
-    /// <summary>False: a pack before this one is lost.</summary>
+    /// <summary>Accounts for a received pack. Returns false if an earlier pack was lost.</summary>
     public bool TryReceive(Pack pack)
     {
         if (pack.Number != _receivedPacks + 1)
@@ -34,7 +34,7 @@ internal sealed class PackWindow(FrameQueue frames, ulong peerSession, LinkOptio
         return true;
     }
 
-    /// <summary>The frames that wait, as the next pack. Null: there are none, or no room for them.</summary>
+    /// <summary>Returns the next pack of queued frames, or null if there are none or the window is full.</summary>
     public Pack? Next()
     {
         var underWay = _sentOctets - _takenByPeer;
@@ -48,7 +48,7 @@ internal sealed class PackWindow(FrameQueue frames, ulong peerSession, LinkOptio
         return Numbered(pack);
     }
 
-    /// <summary>The next pack, without frames.</summary>
+    /// <summary>Returns an empty pack, which serves as an acknowledgement.</summary>
     public Pack Empty() => Numbered(new Pack());
 
     private Pack Numbered(Pack pack)

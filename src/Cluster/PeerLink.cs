@@ -9,9 +9,9 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// Relays frames to and from one node: in order and once, or the link is down. Connections, heartbeats and failure
-/// detection are Akka's; this actor checks who the peer is, and packs frames (link.proto). All of the listener's calls
-/// for the peer come from here.
+/// Relays frames to and from one node, in order and exactly once while the link is up. Akka provides connections,
+/// heartbeats and failure detection; this actor verifies the peer's identity and batches frames (link.proto). It makes
+/// all ILinkListener calls for its peer.
 /// </summary>
 internal sealed class PeerLink : UntypedActor, IWithTimers
 {
@@ -23,7 +23,7 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
     private IActorRef _peer = ActorRefs.Nobody;
     private ulong _session;
 
-    /// <summary>0: the peer has not said one yet.</summary>
+    /// <summary>The peer's session id; 0 until the peer has sent one.</summary>
     private ulong _peerSession;
 
     private int _wireVersion;
@@ -35,7 +35,7 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
     private NodePeer? _wasUpTo;
     private DateTimeOffset? _upSince;
 
-    /// <summary>A Hello of the peer has come since dialling it last failed.</summary>
+    /// <summary>True if a Hello from the peer has arrived since the last failed attempt to connect to it.</summary>
     private bool _isHeard;
 
     /// <inheritdoc cref="LinkStatus.HasDropped"/>
@@ -66,7 +66,7 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>What is the same whether the link is up or down.</summary>
+    /// <summary>Handles the messages that are treated the same whether the link is up or down.</summary>
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -161,7 +161,7 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
         return window;
     }
 
-    /// <summary>Ends a link that is up. What is on its way is lost; the next link has a new session.</summary>
+    /// <summary>Ends a link that is up. Frames in transit are lost, and the next link has a new session.</summary>
     private void End(LinkEnd end)
     {
         _session++;
@@ -211,7 +211,7 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>What waits is sent first.</summary>
+    /// <summary>Sends the queued frames and then a Goodbye.</summary>
     private void SayGoodbye(PackWindow window, LinkEnd end)
     {
         Send(window);
@@ -244,14 +244,14 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
         }
         else
         {
-            // The peer may still wait for a Hello that was lost. A pack tells it the same, and needs no answer.
+            // The peer may be waiting for a Hello that was lost. An empty pack confirms the link and needs no reply.
             Tell(window.Empty());
         }
     }
 
     private void Refused(Refusal refusal)
     {
-        // Whoever answered may be another one than was known there.
+        // The refusal may come from a different node than the one previously at that address.
         (_peerSession, _peer) = (0, ActorRefs.Nobody);
         _hasDropped = refusal.Reason is RefusalReason.UnknownNode or RefusalReason.Incarnation;
         _trouble.Say(_row, LinkFaults.Of(refusal.Reason), string.Create(
@@ -348,13 +348,13 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
     private void PublishStatus() => _around.Table.Say(new(
         _row.Peer, _row.Name, _row.Address, _upSince, _upSince is null ? 0 : _wireVersion, _hasDropped, _trouble.Text));
 
-    /// <summary>A frame waits.</summary>
+    /// <summary>Signals that a frame is queued for sending.</summary>
     public sealed class Wake
     {
         public static readonly Wake Instance = new();
     }
 
-    /// <summary>The peer is not expected any more, or this node leaves.</summary>
+    /// <summary>Closes the link because the peer is no longer expected or this node is leaving.</summary>
     public sealed record Close(LinkEnd End);
 
     private sealed class HelloDue

@@ -4,8 +4,8 @@ using MailCluster.Actors.Cluster;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// The home of eight shards: what lives in them begins when it starts and has finished, and its last commit is in,
-/// before it stops.
+/// The Akka entity for a group of eight shards. The node starts serving them when it starts. In a handover it stops
+/// only after their work has finished and their last commit is done.
 /// </summary>
 internal sealed class ShardEntity : ReceiveActor
 {
@@ -34,12 +34,12 @@ internal sealed class ShardEntity : ReceiveActor
         _homes.Open(_tenure);
     }
 
-    /// <summary>Also when it is stopped without having been asked: with its shard or the whole system.</summary>
+    /// <summary>Releases the shards even without a GiveUp, as when the Akka shard or the actor system stops.</summary>
     protected override void PostStop() => _ = EndAsync();
 
     private Task EndAsync() => _tenure is null ? Task.CompletedTask : _claims.EndAsync(_tenure);
 
-    /// <summary>What Akka tells an entity whose shard goes to another node.</summary>
+    /// <summary>The handoff message that Akka sends when the shard group moves to another node.</summary>
     public sealed class GiveUp
     {
         public static readonly GiveUp Instance = new();

@@ -8,15 +8,15 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// What akka.cluster.sharding.use-lease asks for each Akka shard: taken before its entity starts, given back when the
-/// shard has stopped. One object per shard and system, for all its starts there.
+/// The lease for akka.cluster.sharding.use-lease. Akka acquires it before a shard's entity starts and releases it when
+/// the shard has stopped. One instance serves all starts of a shard in an actor system.
 /// </summary>
-/// <remarks>Made by Akka by its type name with exactly these two.</remarks>
+/// <remarks>Akka creates this class by type name and requires exactly these two constructor parameters.</remarks>
 public sealed class ShardLease(LeaseSettings settings, ActorSystem system) : Lease(settings)
 {
     private readonly ShardClaims _claims = ClusterSetup.Of(system).Claims;
 
-    // "mailcluster-shard-mail-17"
+    // The lease name ends in the group number, as in "mailcluster-shard-mail-17".
     private readonly ShardGroup _group = new(int.Parse(
         settings.LeaseName.AsSpan(settings.LeaseName.LastIndexOf('-') + 1), CultureInfo.InvariantCulture));
     private volatile Wish _wish = new();
@@ -31,12 +31,14 @@ public sealed class ShardLease(LeaseSettings settings, ActorSystem system) : Lea
             return false;
         }
 
-        // Its entity is wanted at once, and nobody else would ask for it.
+        // Start the entity now; no other message would start it.
         ClusterSharding.Get(system).ShardRegion(ShardRegions.Name).Tell(ShardRegions.Start(_group));
         return true;
     }
 
-    /// <remarks>The shard blocks a thread until this has ended: so it is said to be done at once.</remarks>
+    /// <remarks>
+    /// Akka blocks a thread on this task, so it completes at once and the release runs in the background.
+    /// </remarks>
     public override Task<bool> Release()
     {
         _wish.IsOver = true;

@@ -5,17 +5,19 @@ using Akka.Cluster.Sharding;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// Akka's own placement by number of shards, and before it: a node that drains gets none and gives its own away, a few
-/// at a time. So each shard is away for its own move only, and the coordinator, which may be on that very node, lives
-/// until the last one has gone.
+/// Places shards with Akka's least-shards strategy, except that a draining node gets none and hands over its own a few
+/// at a time. Each shard is then unavailable only during its own move, and the coordinator, which may run on the
+/// draining node, stays up until the last one has moved.
 /// </summary>
-/// <param name="draining">Whether the node at that address drains, as the table was read last.</param>
+/// <param name="draining">Whether the node at an address is draining, according to the last read of the table.</param>
 internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSystemDependentAllocationStrategy
 {
-    /// <summary>Akka shards that leave a draining node together. They are placed in turn: the last waits.</summary>
+    /// <summary>
+    /// Shard groups moved off a draining node at a time. They are placed one by one, so the last one waits.
+    /// </summary>
     private const int DrainedAtOnce = 4;
 
-    /// <summary>The same for a node that has joined, which is to take its share of the load soon.</summary>
+    /// <summary>Shard groups moved at a time when rebalancing, so that a new node takes its share quickly.</summary>
     private const int BalancedAtOnce = 16;
 
     private readonly IShardAllocationStrategy _least =
@@ -29,8 +31,8 @@ internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSyste
     }
 
     /// <remarks>
-    /// Ends at once: questions are answered side by side from the same count, so one that awaited something would send
-    /// all shards to one region.
+    /// This must complete synchronously. Concurrent allocations see the same counts, so an asynchronous one would place
+    /// all shards on one node.
     /// </remarks>
     public Task<IActorRef> AllocateShard(
         IActorRef requester, string shardId,
@@ -52,7 +54,7 @@ internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSyste
             : _least.Rebalance(staying, rebalanceInProgress);
     }
 
-    /// <summary>All of them when nobody stays: then there is nobody to give anything to.</summary>
+    /// <summary>Returns the regions that are not draining, or all regions if every one is draining.</summary>
     private IImmutableDictionary<IActorRef, IImmutableList<string>> Staying(
         IImmutableDictionary<IActorRef, IImmutableList<string>> regions)
     {

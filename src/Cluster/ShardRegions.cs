@@ -5,9 +5,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// The one region type: an Akka shard is a <see cref="ShardGroup"/> and has one entity of the same number. Mail does
-/// not go through the region but to the home that the table names, so all it ever carries is the wish that an entity
-/// starts.
+/// The only Akka shard region type. Each Akka shard is a <see cref="ShardGroup"/> with one entity of the same number.
+/// The region only carries requests to start entities; mail goes directly to the owner named in the table.
 /// </summary>
 internal static class ShardRegions
 {
@@ -20,7 +19,7 @@ internal static class ShardRegions
 
     public sealed class Extractor : IMessageExtractor
     {
-        /// <summary>Nothing but the wish to start, which the region understands by itself.</summary>
+        /// <summary>Returns null: the only message is StartEntity, which the region handles itself.</summary>
         public string? EntityId(object message) => null;
 
         public object EntityMessage(object message) => message;

@@ -6,8 +6,8 @@ using MailCluster.Actors.Runtime;
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// Writes what Akka says of the cluster and its connections into the node's log. Strangers at the port of links can
-/// make it say the same again and again: each kind of line stands there once a minute, the others at Debug.
+/// Writes the cluster actor system's log events to the node's log. Anyone who connects to the cluster port can trigger
+/// the same event repeatedly, so each kind is logged at its own level once a minute, otherwise at Debug.
 /// </summary>
 public sealed partial class ThrottledLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
 {
@@ -16,7 +16,7 @@ public sealed partial class ThrottledLogger : ReceiveActor, IRequiresMessageQueu
     private readonly TimeProvider _time = NodeSetup.Of(Context.System).Time;
     private readonly ILogger _log = NodeSetup.Of(Context.System).Loggers.CreateLogger("Akka");
 
-    /// <summary>Bounded by the number of log statements in Akka's source.</summary>
+    /// <summary>When each kind of event was last logged. Bounded by the number of log statements in Akka.</summary>
     private readonly Dictionary<(Type?, string), long> _said = [];
 
     public ThrottledLogger()

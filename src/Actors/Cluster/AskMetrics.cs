@@ -23,7 +23,7 @@ public sealed class AskMetrics
     public AskMetrics(IMeterFactory meters)
     {
         var meter = meters.Create("MailCluster");
-        // Its series begin when they are used: every kind with every result would be a hundred histograms.
+        // These series are not pre-registered: every combination of kind and result would be a hundred histograms.
         _remote = meter.CreateHistogram<double>(
             "mailcluster.cluster.asks.remote", "s", "Duration of requests to other nodes, by kind and result.",
             advice: new InstrumentAdvice<double>

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>Log of membership; event ids 3000 to 3099.</summary>
+/// <summary>Log messages of cluster membership; event ids 3000 to 3099.</summary>
 internal static partial class ClusterLog
 {
     [LoggerMessage(
@@ -146,7 +146,7 @@ internal static partial class ClusterLog
         3033, LogLevel.Warning, "The other nodes removed this node from the cluster. It rejoins automatically.")]
     public static partial void TakenOut(ILogger log);
 
-    /// <summary>The lease is good again, or is not any more.</summary>
+    /// <summary>Logs that the lease has become valid again, or that it has expired.</summary>
     public static void Good(ILogger log, bool isGood, int shards)
     {
         if (isGood)

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// A node's life in the cluster: it gets a lease in the database, is a member of the Akka cluster as long as that is
-/// its own, and begins anew when another node has taken it for dead.
+/// Manages this node's cluster membership. The node obtains a lease in the database and is a member of the Akka cluster
+/// while it holds that lease. It rejoins if another node declares it dead.
 /// </summary>
 internal sealed class ClusterMember : IAsyncDisposable
 {
@@ -42,25 +42,25 @@ internal sealed class ClusterMember : IAsyncDisposable
         store.Changed += _watch.Hint;
     }
 
-    /// <summary>Someone asks this node to end, as a signal would. Raised once.</summary>
+    /// <summary>Raised once when another node or an administrator requests that this node drain and exit.</summary>
     public event Action? DrainRequested;
 
     public ShardHomes Homes { get; }
 
-    /// <summary>Null: no lease. Otherwise what is left of it until this node stops serving; negative: since.</summary>
+    /// <summary>Time until this node stops serving; negative if it already has. Null if it has no lease.</summary>
     public TimeSpan? LeaseLeft => Homes.Lease?.Left;
 
-    /// <summary>The others go on without this node: they have taken its shards, and it has not joined again.</summary>
+    /// <summary>True if the other nodes have taken over this node's shards and it has not rejoined yet.</summary>
     public bool IsGivenUp => _systems is not null && _system is null;
 
     private NodeState State => (NodeState)Volatile.Read(ref _state);
 
     /// <summary>
-    /// Gets a place and keeps the lease from then on; no shards yet. While an earlier run of this node has a lease, it
-    /// waits for the end of that.
+    /// Registers the node and starts renewing its lease; it owns no shards yet. If a previous run of this node still
+    /// has a lease, waits for that lease to expire.
     /// </summary>
-    /// <exception cref="NodeNameTakenException">A living node has the name.</exception>
-    /// <exception cref="StoreUnavailableException">The database did not answer for as long.</exception>
+    /// <exception cref="NodeNameTakenException">A running node has the same name.</exception>
+    /// <exception cref="StoreUnavailableException">The database did not respond within the time allowed.</exception>
     public async Task<NodePeer> JoinAsync(CancellationToken cancellationToken)
     {
         _parts.Metrics.Is(NodeState.Joining);
@@ -71,7 +71,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// The table as it was read first after <see cref="JoinAsync"/>; a database that is busy is waited for.
+    /// Waits for the first read of the cluster table after <see cref="JoinAsync"/>, even if the database is slow.
     /// </summary>
     public async Task<ClusterTable> ReadFirstAsync(CancellationToken cancellationToken)
     {
@@ -84,9 +84,9 @@ internal sealed class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// The node is ready: it opens its port to the others and is given shards. Once, after
-    /// <see cref="ReadFirstAsync"/>, as a home that does not know which nodes there are counts none of their permits.
-    /// Throws what the port or the certificates have against it.
+    /// Opens the cluster port and starts accepting shards. Call once, after <see cref="ReadFirstAsync"/>: a shard
+    /// owner must know the other nodes to count their connections. Throws if the port cannot be opened or the
+    /// certificates cannot be used.
     /// </summary>
     public async Task StartAsync(IClusterSystems systems, IShardResidents residents, IFenceTaker fence)
     {
@@ -97,8 +97,8 @@ internal sealed class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gives all shards to other nodes. True: all have gone. False: there is nobody to take them, the lease was lost,
-    /// or <paramref name="cancellationToken"/> ended it.
+    /// Hands all shards to other nodes. Returns false if no node can take them, the lease was lost, or
+    /// <paramref name="cancellationToken"/> was cancelled.
     /// </summary>
     public async Task<bool> DrainAsync(CancellationToken cancellationToken)
     {
@@ -115,7 +115,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// Serves nothing any more and says so in the table, so that what it still has is free at once. Bounded.
+    /// Stops serving and marks the node as down, which frees its remaining shards at once. Has a time limit.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -144,7 +144,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         _parts.Metrics.Is(NodeState.Down);
     }
 
-    /// <summary>One system after the other, until the node ends.</summary>
+    /// <summary>Runs the cluster's actor system, and replaces it after each rejoin, until the node stops.</summary>
     private async Task LiveAsync(IClusterSystems systems, HeldLease held, IClusterSystem system)
     {
         while (true)
@@ -153,7 +153,7 @@ internal sealed class ClusterMember : IAsyncDisposable
             var isGivenUp = await IsGivenUpAsync(held, system);
             if (!isGivenUp)
             {
-                // The node ends: its links go last, for whoever is still connected asks over them.
+                // The node is stopping. Close the links last: connected clients still send requests over them.
                 var isEmpty = CountOwn() == 0;
                 if (!isEmpty)
                 {
@@ -182,7 +182,8 @@ internal sealed class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// Runs until the lease is lost, Akka has ended the system or the others are out of reach. False: the node ends.
+    /// Returns true when the lease is lost, Akka terminates the actor system, or the other nodes are unreachable.
+    /// Returns false when the node is stopping.
     /// </summary>
     private async Task<bool> IsGivenUpAsync(HeldLease held, IClusterSystem system)
     {
@@ -204,7 +205,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
-            // The node ends before it was a member.
+            // The node is stopping before it became a member.
         }
         catch (Exception failure)
         {
@@ -229,7 +230,7 @@ internal sealed class ClusterMember : IAsyncDisposable
                 ClusterLog.TakenOut(_parts.Log);
             }
 
-            // Its shards are free when the table says so, not when its lease ends.
+            // Mark the node as down, so that its shards are freed without waiting for the lease to expire.
             held.Lease.End();
             await DownAsync(held.Lease);
         }
@@ -265,7 +266,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         }
     }
 
-    /// <summary>Here and now: CancelAsync would go to another thread.</summary>
+    /// <summary>Cancels synchronously. CancelAsync would run the callbacks on another thread.</summary>
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     private void Take(NodeLease lease)
@@ -277,7 +278,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         _watch.Hint();
     }
 
-    /// <summary>Completes when the lease is lost.</summary>
+    /// <summary>Keeps renewing the lease. Completes when the lease is lost.</summary>
     private async Task KeepAsync(NodeLease lease)
     {
         try
@@ -286,7 +287,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The node ends; its lease does so by itself, or with the word that it is down.
+            // The node is stopping, which is not a lost lease. The lease expires or the node is marked as down.
             await Task.Delay(Timeout.InfiniteTimeSpan, _parts.Time, CancellationToken.None);
         }
     }
@@ -338,8 +339,8 @@ internal sealed class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// Tells whom this node does not reach, and leaves when that makes it the one too many; both only after a while, so
-    /// that all have said the same.
+    /// Records which nodes this node cannot reach, and leaves the cluster if it is the one that has to go. It waits
+    /// before leaving, so that all nodes have time to report.
     /// </summary>
     private void LookOutside(ClusterTable table, HeldLease held)
     {
@@ -355,8 +356,8 @@ internal sealed class ClusterMember : IAsyncDisposable
                 .Select(node => node.Id),
         ];
 
-        // What the table has counts, not what was sent: a report that came late would stand there for ever and have the
-        // other node leave again and again.
+        // Compare with the table, not with the last report sent: a delayed report could otherwise stay in the table and
+        // make the other node leave repeatedly.
         if (!_isReporting && table.Nodes.FirstOrDefault(node => node.Peer == held.Lease.Self) is { } own
             && !unreached.SequenceEqual(own.Unreached))
         {
@@ -371,7 +372,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         }
 
         _outsideSince = _outsideSince == 0 ? _parts.Time.GetTimestamp() : _outsideSince;
-        // One node may notice a silence half a second after another; until all have, the wrong one would leave.
+        // Nodes may detect a failure half a second apart. Acting sooner could make the wrong node leave.
         if (_parts.Time.GetElapsedTime(_outsideSince) >= _parts.Options.LeaseDuration / 2
             && held.Outside.TrySetResult())
         {
@@ -474,10 +475,10 @@ internal sealed class ClusterMember : IAsyncDisposable
         }
     }
 
-    /// <param name="Lost">Another node has taken this one for dead.</param>
+    /// <param name="Lost">Completes when another node has declared this one dead.</param>
     private sealed record HeldLease(NodeLease Lease, Task Lost)
     {
-        /// <summary>The others live and do not reach this node.</summary>
+        /// <summary>Completes when a network partition requires this node to leave the cluster.</summary>
         public TaskCompletionSource Outside { get; } = new();
     }
 }

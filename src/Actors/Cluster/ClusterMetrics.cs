@@ -3,7 +3,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>Metrics of membership.</summary>
+/// <summary>Metrics of cluster membership.</summary>
 public sealed class ClusterMetrics
 {
     private readonly Counter<long> _renewals;

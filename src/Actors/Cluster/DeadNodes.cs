@@ -4,8 +4,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// Sets nodes down whose lease has ended and frees their shards, in the table. The living node with the lowest id does
-/// it; each next one stands by for a little longer, so that one of them does it and none has to be elected.
+/// Marks nodes with expired leases as down and frees their shards in the database. The live node with the lowest id
+/// acts first and each further node waits a little longer, so no leader election is needed.
 /// </summary>
 internal sealed class DeadNodes(MemberParts parts, Action done)
 {
@@ -27,7 +27,7 @@ internal sealed class DeadNodes(MemberParts parts, Action done)
         {
             _ = _seen.TryAdd(peer, parts.Time.GetTimestamp());
 
-            // Who only missed its renewals may come back, as all do after an outage of the database.
+            // A node that only missed renewals may recover, as after a database outage, so wait for a steady lease.
             if (!Volatile.Read(ref _isUnderWay) && (lease.IsSteady || IsGone(table, peer))
                 && parts.Time.GetElapsedTime(_seen[peer]) >= parts.Options.ClaimStagger * rank)
             {
@@ -37,7 +37,10 @@ internal sealed class DeadNodes(MemberParts parts, Action done)
         }
     }
 
-    /// <summary>Nodes that have no lease and are not down, or own shards without being alive. Ascending.</summary>
+    /// <summary>
+    /// Returns, in ascending order, the nodes whose lease has expired but are not marked as down, and dead incarnations
+    /// that still own shards.
+    /// </summary>
     private static ImmutableArray<NodePeer> Dead(ClusterTable table, NodePeer self)
     {
         var dead = new HashSet<NodePeer>();
@@ -61,7 +64,7 @@ internal sealed class DeadNodes(MemberParts parts, Action done)
         return dead.Count == 0 ? [] : [.. dead.OrderBy(peer => peer.Id).ThenBy(peer => peer.Incarnation)];
     }
 
-    /// <summary>It left, or was started anew: it does not come back.</summary>
+    /// <summary>True if the node has left or was restarted, so this incarnation will not return.</summary>
     private static bool IsGone(ClusterTable table, NodePeer peer) =>
         !table.Nodes.Any(node => node.Peer == peer && node.State != NodeState.Down);
 

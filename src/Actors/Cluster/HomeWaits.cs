@@ -4,14 +4,14 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>Callers that wait for a shard to have another home, or for its home to be reached; bounded.</summary>
+/// <summary>A bounded list of requests that wait for a shard's owner to change or to become reachable.</summary>
 internal sealed class HomeWaits(ActorSystem system, IShardHomes homes, int most)
 {
     private readonly Lock _gate = new();
     private readonly List<Wait> _waits = [];
 
-    /// <summary>Waits until the shard's home changes, it is linked anew, or the time is over.</summary>
-    /// <exception cref="AskFailedException">Too many wait already, or the node ends.</exception>
+    /// <summary>Waits until the shard's owner changes, the link to it comes up, or the time has passed.</summary>
+    /// <exception cref="AskFailedException">Too many requests are waiting, or the node is stopping.</exception>
     public async ValueTask UntilAsync(ShardId shard, ShardHome seen, TimeSpan time)
     {
         var end = new Question<bool>(system);
@@ -31,7 +31,7 @@ internal sealed class HomeWaits(ActorSystem system, IShardHomes homes, int most)
         }
         catch (AskFailedException failure) when (failure.Why == AskFailure.DeadlinePassed)
         {
-            // The pause is over.
+            // The wait timed out, which is a normal outcome.
         }
         finally
         {
@@ -102,7 +102,7 @@ internal sealed class HomeWaits(ActorSystem system, IShardHomes homes, int most)
 
         public IActorRef Waiting => waiting;
 
-        /// <summary>-1: it does not wait.</summary>
+        /// <summary>Index in the list of waits; -1 if it is not in the list.</summary>
         public int Place { get; set; } = -1;
     }
 }

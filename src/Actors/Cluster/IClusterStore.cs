@@ -3,86 +3,91 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>What a node says of itself when it joins.</summary>
+/// <summary>The details that a node registers when it joins.</summary>
 public sealed record NodeRegistration(string Name, string Address, string Version, int WireVersion);
 
-/// <summary>Whether a node got its place.</summary>
-/// <param name="Peer">Null: refused.</param>
-/// <param name="Refusal">Null: it got one. Otherwise for the administrator: another node has the name and is
-/// alive…</param>
+/// <summary>The result of an attempt to join the cluster.</summary>
+/// <param name="Peer">The node's id and incarnation, or null if the join was refused.</param>
+/// <param name="Refusal">
+/// Why the join was refused, for the administrator, such as a duplicate node name. Null on success.
+/// </param>
 public sealed record JoinAnswer(NodePeer? Peer, string? Refusal);
 
 public enum RenewAnswer
 {
     Renewed,
 
-    /// <summary>Another node has taken this one's shards: this incarnation never serves again.</summary>
+    /// <summary>Another node has taken over this node's shards. This incarnation must never serve again.</summary>
     Lost,
 }
 
 /// <summary>
-/// Membership, leases and shards in the database. Every method may take long or throw <see
-/// cref="Storage.StoreUnavailableException"/>; of a change nobody then knows whether it happened, and the next read
-/// tells. All times are the database's.
+/// Stores membership, leases and shard ownership in the database. Every method may be slow or throw
+/// <see cref="Storage.StoreUnavailableException"/>. A write that threw may still have been applied; the next read
+/// shows whether it was. All times use the database's clock.
 /// </summary>
 public interface IClusterStore
 {
     /// <summary>
-    /// The table of nodes or shards changed (told by the database, perhaps late, perhaps for no reason; polling sees
-    /// it anyway). On any thread.
+    /// Raised, on any thread, when the database signals a change to the nodes or shards. The signal may be late or
+    /// spurious; polling finds every change anyway.
     /// </summary>
     event Action Changed;
 
     /// <summary>
-    /// A new incarnation in state joining, with a lease from now on. Refused while an incarnation under the same name
-    /// has an unexpired lease. What an earlier incarnation of the name still owned stays with that, to be claimed.
+    /// Registers a new incarnation in the Joining state and starts its lease. Refused while an incarnation with the
+    /// same name has an unexpired lease. Shards of an earlier incarnation stay with it until they are claimed.
     /// </summary>
     Task<JoinAnswer> JoinAsync(NodeRegistration node, TimeSpan lease, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Prolongs the lease, an expired one too while nobody has claimed. On a connection of its own, so that no mail
-    /// stands before it.
+    /// Extends the lease, even an expired one if no node has claimed its shards. Uses a dedicated connection, so that
+    /// it never queues behind mail writes.
     /// </summary>
     Task<RenewAnswer> RenewAsync(NodePeer self, TimeSpan lease, CancellationToken cancellationToken);
 
-    /// <summary>Everything, in one snapshot.</summary>
+    /// <summary>Reads all nodes and shards in one snapshot.</summary>
     Task<ClusterTable> ReadAsync(CancellationToken cancellationToken);
 
-    /// <summary>joining → up → draining → down, of this incarnation only. False: it is lost.</summary>
+    /// <summary>
+    /// Advances this incarnation's state: joining, up, draining, down. Returns false if its lease is lost.
+    /// </summary>
     Task<bool> SetStateAsync(NodePeer self, NodeState state, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Ends the dead incarnation's backends, waits for its last commit, checks once more that its lease has expired,
-    /// sets it down and frees its shards, each with epoch + 1; all in one transaction (the fence). False: the lease is
-    /// alive again, or someone else was first.
+    /// Fences a dead node in one transaction: terminates its database connections, waits for its last commit, checks
+    /// again that its lease has expired, marks it as down, and frees its shards with incremented epochs. Returns false
+    /// if the lease was renewed or another node did this first.
     /// </summary>
     Task<bool> ClaimAsync(NodePeer self, NodePeer dead, CancellationToken cancellationToken);
 
     /// <summary>
-    /// The node takes those that are free, all eight of a group (<see cref="ShardGroup"/>) or none, each with epoch +
-    /// 1. Returns what it has of these groups then, also from an earlier call whose answer was lost.
+    /// Takes the groups that have no owner, all eight shards of a <see cref="ShardGroup"/> or none, and increments
+    /// their epochs. Returns the shards of these groups that the node now owns, including any taken by an earlier call
+    /// whose reply was lost.
     /// </summary>
     Task<ImmutableArray<ShardRow>> TakeAsync(
         NodePeer self, ImmutableArray<ShardGroup> groups, CancellationToken cancellationToken);
 
     /// <summary>
-    /// The owner gives shards back, each with epoch + 1 and free for whoever takes it. Those that are not its own under
-    /// that epoch are left. Returns the new rows of those that went. Waits for the owner's commits under way: who takes
-    /// a shard next has to see them.
+    /// Releases shards and increments their epochs, so that any node can take them. Skips shards that the node does not
+    /// own under the given epoch. Returns the new rows of the released shards. Waits for the node's commits in
+    /// progress, because the next owner must see them.
     /// </summary>
     Task<ImmutableArray<ShardRow>> ReleaseAsync(
         NodePeer self, ImmutableArray<ShardEpoch> shards, CancellationToken cancellationToken);
 
     /// <summary>
-    /// The first node of a cluster is up before there is one to join. False: another one that lives is up already.
+    /// Marks this node as up so that it can found the cluster. Returns false if another live node is already up.
     /// </summary>
     Task<bool> FoundAsync(NodePeer self, CancellationToken cancellationToken);
 
-    /// <summary>Tells all nodes which others this one cannot reach. False: it is lost.</summary>
+    /// <summary>Records which nodes this node cannot reach. Returns false if its lease is lost.</summary>
     Task<bool> ReportAsync(NodePeer self, ImmutableArray<NodeId> unreached, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Asks another node to drain: it reads the state and begins. False: there is no such node alive.
+    /// Marks another node as draining; that node starts to drain when it reads the state. Returns false if no live node
+    /// has this name.
     /// </summary>
     Task<bool> RequestDrainAsync(string name, CancellationToken cancellationToken);
 }

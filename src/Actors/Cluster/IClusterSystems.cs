@@ -4,29 +4,29 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// What places shards and links nodes: Akka.Cluster.Sharding and Akka.Remote. It may be wrong about both; leases and
-/// epochs in the database decide who writes.
+/// Places shards and links nodes, using Akka.Cluster.Sharding and Akka.Remote. Akka's view may be out of date, so
+/// leases and epochs in the database decide which node may write.
 /// </summary>
 internal interface IClusterSystems
 {
-    /// <summary>Peers from which nothing has been heard for a while.</summary>
+    /// <summary>Peers whose heartbeats have stopped.</summary>
     ImmutableArray<NodePeer> Silent { get; }
 
     /// <summary>Sets the nodes to link to; called whenever the table has changed.</summary>
     void Expect(ImmutableArray<NodeRow> others);
 
     /// <summary>
-    /// One for each lease of the node, linked with the others but not a member yet. Throws what the port or the
-    /// certificates have against it.
+    /// Starts the actor system for one lease of the node. It links to the other nodes but is not a member yet. Throws
+    /// if the port cannot be opened or the certificates cannot be used.
     /// </summary>
     Task<IClusterSystem> StartAsync(MemberParts parts, NodeLease lease, ShardHomes homes);
 
-    /// <summary>Says goodbye to all others. Bounded.</summary>
+    /// <summary>Notifies all other nodes that this node is leaving, within a time limit.</summary>
     Task LeaveAsync();
 }
 
 /// <summary>
-/// The node's place in the cluster under one lease. When others have taken the node for dead it is of no use any more.
+/// The node's cluster membership under one lease. It cannot be reused after other nodes declare the node dead.
 /// </summary>
 internal interface IClusterSystem
 {
@@ -37,10 +37,10 @@ internal interface IClusterSystem
     /// <param name="contradicted">Shards that this node holds although the table names another owner.</param>
     void WasRead(ClusterTable table, ImmutableArray<ShardTenure> contradicted);
 
-    /// <summary>Ended by others or by itself, for what reason ever.</summary>
+    /// <summary>Completes when the actor system has terminated, for any reason.</summary>
     Task EndedAsync();
 
     /// <summary>Ends the actor system, within a time limit.</summary>
-    /// <param name="isPlanned">It has given away all shards and takes its leave.</param>
+    /// <param name="isPlanned">True if the node has handed over all shards and leaves the cluster gracefully.</param>
     Task EndAsync(bool isPlanned);
 }

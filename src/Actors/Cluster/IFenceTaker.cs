@@ -3,13 +3,11 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// What writes in a node's name: the mail store. It is given the new incarnation after the old one was lost; what it
-/// still does under the old one is refused.
+/// A component that writes under the node's incarnation: the mail store. It receives the new incarnation after the node
+/// rejoins. The database rejects any writes still made under the old one.
 /// </summary>
 public interface IFenceTaker
 {
-    /// <summary>
-    /// Completes when everything from then on is done under this incarnation. Asked again when it fails.
-    /// </summary>
+    /// <summary>Completes when all further writes will use this incarnation. The caller retries if it fails.</summary>
     Task TakeAsync(NodePeer peer);
 }

@@ -7,28 +7,30 @@ namespace MailCluster.Actors.Cluster;
 /// <summary>The send queue of a link in which a frame waits.</summary>
 public enum LinkLane
 {
-    /// <summary>Asks, replies, tells: small, first.</summary>
+    /// <summary>Requests, replies and notifications. They are small and are sent first.</summary>
     Asks,
 
-    /// <summary>Parts of large answers: sent when no ask waits. Its senders ask for credit themselves.</summary>
+    /// <summary>
+    /// Parts of large replies, sent only when no request is queued. Senders do their own flow control.
+    /// </summary>
     Bulk,
 }
 
 public static class LinkFrames
 {
-    /// <summary>Octets of a frame at most, its length prefix not counted.</summary>
+    /// <summary>Maximum size of a frame in bytes, without its length prefix.</summary>
     public const int OctetsMax = 64 * 1024;
 }
 
 /// <summary>
-/// One duplex link to every other node that is up. Frames of one lane arrive in order and once, or the link breaks;
-/// what was on its way then is lost, and nobody sends it again but who asked.
+/// One duplex link to every other node that is up. Frames in a lane arrive in order and exactly once unless the link
+/// breaks. Frames in transit are then lost, and it is up to the requester to retry.
 /// </summary>
 public interface INodeLinks
 {
     /// <summary>
-    /// Serialises at once, never blocks. False: there is no link to this incarnation, its queue is at its bound
-    /// (back-pressure), or the frame would be larger than <see cref="LinkFrames.OctetsMax"/>.
+    /// Serialises and queues a frame without blocking. Returns false if there is no link to this incarnation, its queue
+    /// is full, or the frame would be larger than <see cref="LinkFrames.OctetsMax"/>.
     /// </summary>
     bool TrySend(NodePeer to, IMessage frame, LinkLane lane = LinkLane.Asks);
 
@@ -42,16 +44,17 @@ public interface INodeLinks
 }
 
 /// <summary>
-/// Is told what comes from other nodes; on any thread, one call at a time per peer, and returns soon.
+/// Receives link events and frames from other nodes. Calls come on any thread, one at a time per peer, and must return
+/// quickly.
 /// </summary>
 public interface ILinkListener
 {
-    /// <param name="wireVersion">The newest that both speak.</param>
+    /// <param name="wireVersion">The newest protocol version that both nodes support.</param>
     void Up(NodePeer peer, int wireVersion);
 
     /// <summary>Called after the last <see cref="Received"/> of that link.</summary>
     void Down(NodePeer peer);
 
-    /// <param name="frame">Only for the time of the call.</param>
+    /// <param name="frame">Valid only during the call.</param>
     void Received(NodePeer from, ReadOnlyMemory<byte> frame);
 }

@@ -2,20 +2,20 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>One thing asked of a shard's home, wherever that is. A struct, so that asking allocates no more.</summary>
+/// <summary>A request to a shard's owner, local or remote. Implement it as a struct to avoid an allocation.</summary>
 public interface IShardAsk<TReply>
 {
     ShardId Shard { get; }
 
     /// <summary>
-    /// Asking again after an answer was lost does no harm: then the new home is asked when the old one dies in the
-    /// middle. Otherwise that ends as <see cref="AskFailure.Interrupted"/>.
+    /// True if the request is safe to retry after a lost reply. It is then sent to the new owner if the old one dies
+    /// while handling it. Other requests fail with <see cref="AskFailure.Interrupted"/>.
     /// </summary>
     bool IsRepeatable { get; }
 
-    /// <summary>This node is the home. Nothing is serialised.</summary>
+    /// <summary>Runs the request when this node owns the shard, without serialisation.</summary>
     ValueTask<TReply> AskHere(TimeSpan patience);
 
-    /// <param name="asks">Sends the question (<see cref="ShardAsks.AskAsync"/>).</param>
+    /// <param name="asks">Sends the request to the owning node (<see cref="ShardAsks.AskAsync"/>).</param>
     ValueTask<TReply> AskThere(ShardAsks asks, NodePeer home, TimeSpan patience);
 }

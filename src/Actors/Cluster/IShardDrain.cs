@@ -1,11 +1,11 @@
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>What a node of a cluster gives away when it drains, beside its sessions.</summary>
+/// <summary>Hands a cluster node's shards to other nodes when it drains.</summary>
 internal interface IShardDrain
 {
     /// <summary>
-    /// Completes when other nodes are home of everything, when nobody is there to take it, or at cancellation. Throws
-    /// nothing: what is left is claimed by others as after a crash.
+    /// Completes when other nodes own all shards, when no node can take them, or on cancellation. Never throws: other
+    /// nodes claim any remaining shards, as they do after a crash.
     /// </summary>
     Task HandOverAsync(CancellationToken cancellationToken);
 }

@@ -3,46 +3,50 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>Where a shard's actors are, as this node knows it now.</summary>
+/// <summary>Where a shard is, according to this node's current knowledge.</summary>
 public enum HomeKind
 {
-    /// <summary>Here, and this node's lease is good for it.</summary>
+    /// <summary>This node owns the shard and has a valid lease.</summary>
     Here,
 
-    /// <summary>At another node.</summary>
+    /// <summary>Another node owns the shard.</summary>
     There,
 
-    /// <summary>On its way from one to another, or its owner has died: soon known. Askers wait, bounded.</summary>
+    /// <summary>The shard is moving or its owner has died. Requests wait a limited time for the new owner.</summary>
     Moving,
 
     /// <summary>
-    /// This node cannot tell: it has no lease (the database is away) or has left. Askers hear a temporary failure.
+    /// This node has no lease (the database is unavailable) or has left the cluster. Requests fail temporarily.
     /// </summary>
     Unknown,
 }
 
 /// <param name="Epoch">
-/// Here: the epoch that this node writes under. There: the owner's epoch as last known; it may have risen since.
+/// For a local shard, the epoch that this node writes under. For a remote one, the owner's last known epoch.
 /// </param>
 /// <param name="Peer">The owning node, when the kind is <see cref="HomeKind.There"/>.</param>
 public readonly record struct ShardHome(HomeKind Kind, long Epoch, NodePeer Peer);
 
-/// <summary>Which node is the home of what: one immutable table, replaced when something changes.</summary>
+/// <summary>
+/// Maps each shard to its owning node (its "home"). The map is immutable and replaced on every change.
+/// </summary>
 public interface IShardHomes
 {
     /// <summary>
-    /// Homes changed: moved, lost, regained, claimed. Whoever waits for one looks again. On any thread, after <see
-    /// cref="Find"/> answers anew.
+    /// Raised when shard ownership changes, so that waiting requests can retry. It is raised on any thread, after
+    /// <see cref="Find"/> reflects the change.
     /// </summary>
     event Action Changed;
 
     NodePeer Self { get; }
 
-    /// <summary>Costs no lock and no I/O; judges by the clock whether the lease is good at this moment.</summary>
+    /// <summary>
+    /// Returns the shard's owner, without locks or I/O. Checks the clock to see if the lease is valid.
+    /// </summary>
     ShardHome Find(ShardId shard);
 }
 
-/// <summary>A lone node: home of everything, under epoch 0, for ever.</summary>
+/// <summary>Shard ownership on a single node: it always owns every shard, under epoch 0.</summary>
 public sealed class LoneHomes : IShardHomes
 {
     public static readonly LoneHomes Instance = new();
@@ -63,28 +67,30 @@ public sealed class LoneHomes : IShardHomes
 }
 
 /// <summary>
-/// What lives in a node's shards (mailboxes, sources, the spool's visits) and is told when they come and go. Every call
-/// comes from membership, one at a time; while a <see cref="LeaveAsync"/> is under way, other shards come and go.
+/// A component with per-shard state (mailboxes, limits, spool delivery) that is notified when this node gains or loses
+/// shards. Calls come one at a time, but other shards may arrive or leave while a <see cref="LeaveAsync"/> task is
+/// pending.
 /// </summary>
 public interface IShardResidents
 {
     /// <summary>
-    /// All nodes, this one and those that are down included: as the table was read, before shards of that table
-    /// arrive or leave. Often; mostly nothing has changed.
+    /// Passes all nodes, including this one and those that are down. Called after every read of the cluster table,
+    /// before the resulting shard moves. Usually nothing has changed.
     /// </summary>
     void NodesChanged(ImmutableArray<NodeRow> nodes);
 
-    /// <summary>This node is their home now; <see cref="IShardHomes.Find"/> says so already.</summary>
+    /// <summary>
+    /// Called when this node has become the shards' owner. <see cref="IShardHomes.Find"/> already reflects that.
+    /// </summary>
     void Arrived(ImmutableArray<ShardEpoch> shards);
 
     /// <summary>
-    /// A planned move: <see cref="IShardHomes.Find"/> says <see cref="HomeKind.Moving"/> from before this call on, so
-    /// nothing new begins. Completes when nothing of theirs stands in the commit lane or is held by a delivery any
-    /// more. What is under way ends or is given up; at cancellation the move goes on without the rest, which the fence
-    /// refuses.
+    /// Prepares a planned move. <see cref="IShardHomes.Find"/> already returns <see cref="HomeKind.Moving"/>, so no
+    /// new work starts. Completes when the shards have no queued commits and no deliveries in progress. On cancellation
+    /// the move goes ahead, and the store rejects the unfinished writes.
     /// </summary>
     Task LeaveAsync(ImmutableArray<ShardEpoch> shards, CancellationToken cancellationToken);
 
-    /// <summary>Given away or lost: what is in memory of them is worth nothing any more.</summary>
+    /// <summary>Called when the shards were handed over or lost. Their in-memory state must be discarded.</summary>
     void Left(ImmutableArray<ShardEpoch> shards);
 }

@@ -3,16 +3,18 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// Gets a place among the nodes. A node that was killed finds the lease of its earlier run and waits for its end; a
-/// node whose name another one has finds that lease renewed.
+/// Registers this node in the cluster. If a lease exists under its name, the node waits: the lease of a killed previous
+/// run expires, whereas a running node with the same name keeps renewing it.
 /// </summary>
 internal sealed class Joining(MemberParts parts, NodeRegistration registration)
 {
-    /// <summary>One lease for the earlier run, one for a join whose answer was lost, and what answers take.</summary>
+    /// <summary>
+    /// Allows one lease period for a previous run, one for a join whose reply was lost, and some latency.
+    /// </summary>
     private readonly TimeSpan _patience = parts.Options.LeaseDuration * 2.5;
 
-    /// <exception cref="NodeNameTakenException">A living node has the name.</exception>
-    /// <exception cref="StoreUnavailableException">There was no answer for as long.</exception>
+    /// <exception cref="NodeNameTakenException">A running node has the same name.</exception>
+    /// <exception cref="StoreUnavailableException">The database did not respond within the time allowed.</exception>
     public async Task<NodeLease> JoinAsync(CancellationToken cancellationToken)
     {
         var since = parts.Time.GetTimestamp();

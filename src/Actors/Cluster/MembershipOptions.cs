@@ -1,14 +1,14 @@
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>All times of membership follow from the lease.</summary>
+/// <summary>Timing of cluster membership. Most intervals are derived from the lease duration.</summary>
 public sealed record MembershipOptions
 {
-    /// <summary>How long a silent node keeps its shards.</summary>
+    /// <summary>How long a node keeps its shards without renewing its lease.</summary>
     public TimeSpan LeaseDuration { get; init; } = TimeSpan.FromSeconds(2.5);
 
     /// <summary>
-    /// What residents get to bring to an end what is under way; then the shards go without it. Well under the 500 ms
-    /// that no mailbox may be away in a planned move.
+    /// How long work in progress may take to finish before its shards are handed over anyway. It is well under the 500
+    /// ms for which a planned move may make a mailbox unavailable.
     /// </summary>
     public TimeSpan LeavePatience { get; init; } = TimeSpan.FromMilliseconds(200);
 
@@ -27,7 +27,7 @@ public sealed record MembershipOptions
 
     internal TimeSpan RetryAfter => LeaseDuration / 25;
 
-    /// <summary>A longer time between two renewals is a gap.</summary>
+    /// <summary>A longer interval between two renewals means that the lease is no longer steady.</summary>
     internal TimeSpan SteadyWithin => LeaseDuration / 2;
 
     /// <summary>Nodes claim a dead node's shards in turn, each this much later than the one before.</summary>

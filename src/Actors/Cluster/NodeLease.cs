@@ -3,8 +3,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// The lease of one incarnation, counted on the monotonic clock from before the renewal was sent, so that it ends here
-/// before it ends in the database, whatever wall clocks show and however long the answer was on its way.
+/// The lease of one incarnation. It is measured on the monotonic clock from just before the renewal was sent, so it
+/// always expires here before it expires in the database, regardless of clock skew and network delay.
 /// </summary>
 internal sealed class NodeLease
 {
@@ -17,7 +17,7 @@ internal sealed class NodeLease
     private long _steadySince;
     private volatile bool _hasEnded;
 
-    /// <param name="sent">Timestamp from before the call that gave the lease.</param>
+    /// <param name="sent">Timestamp taken before the call that granted the lease.</param>
     public NodeLease(MemberParts parts, NodePeer self, long sent)
     {
         _parts = parts;
@@ -31,15 +31,15 @@ internal sealed class NodeLease
 
     public NodePeer Self { get; }
 
-    /// <summary>False: lost, or the node ends.</summary>
+    /// <summary>False once the lease is lost or the node is stopping.</summary>
     public bool IsGoing => !_hasEnded;
 
     /// <summary>Whether the lease holds now. Reads the clock, so a process that was paused sees its expiry.</summary>
     public bool IsGood => !_hasEnded && _parts.Time.GetTimestamp() < Volatile.Read(ref _until);
 
     /// <summary>
-    /// It was renewed without a gap for one full lease: after an outage of the database everybody has had the time to
-    /// come back.
+    /// True if the lease has been renewed without a gap for a full lease period. After a database outage, the other
+    /// nodes have then had time to renew theirs.
     /// </summary>
     public bool IsSteady => IsGood && Volatile.Read(ref _steadySince) is var since and not Never
         && _parts.Time.GetElapsedTime(since) >= _parts.Options.LeaseDuration;
@@ -47,11 +47,11 @@ internal sealed class NodeLease
     /// <summary>Time until this node stops serving; negative once it has.</summary>
     public TimeSpan Left => _parts.Time.GetElapsedTime(_parts.Time.GetTimestamp(), Volatile.Read(ref _until));
 
-    /// <summary>This incarnation serves nothing any more. For good.</summary>
+    /// <summary>Ends the lease permanently: this incarnation stops serving.</summary>
     public void End() => _hasEnded = true;
 
-    /// <summary>Renews until it is lost or given up (returns), or cancelled.</summary>
-    /// <param name="regained">Called when it is good again after it was not.</param>
+    /// <summary>Renews the lease until it is lost or ended, or the token is cancelled.</summary>
+    /// <param name="regained">Called when an expired lease becomes valid again.</param>
     public async Task RenewAsync(Action regained, CancellationToken cancellationToken)
     {
         var wait = _parts.Options.RenewEvery;
@@ -64,7 +64,7 @@ internal sealed class NodeLease
 
             if (_hasEnded)
             {
-                // Otherwise the node would keep its own name from its next start.
+                // Further renewals would block the node's name and keep it from rejoining.
                 return;
             }
 

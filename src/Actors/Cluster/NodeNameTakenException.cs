@@ -1,4 +1,6 @@
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>Another node has the name: <see cref="Exception.Message"/> says which, for the administrator.</summary>
+/// <summary>
+/// Thrown when another running node has the same name. <see cref="Exception.Message"/> identifies that node.
+/// </summary>
 public sealed class NodeNameTakenException(string message) : Exception(message);

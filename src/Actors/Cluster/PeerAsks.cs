@@ -4,8 +4,8 @@ using MailCluster.Actors.Runtime;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// The asks that wait for the answers of one node. An ask's name is its place and a number that this start of the node
-/// has given to no other ask: an answer which comes late, perhaps over the next link, finds nobody.
+/// Tracks the pending requests to one node. A request id combines a slot index with a number that is unique in this
+/// process, so a late reply, even over a later link, never matches another request.
 /// </summary>
 internal sealed class PeerAsks(int most)
 {
@@ -16,8 +16,11 @@ internal sealed class PeerAsks(int most)
     private readonly Stack<int> _free = [];
     private bool _isDown;
 
-    /// <summary>The ask's name; 0: the bound is reached. Null: the link is down, another object is for it.</summary>
-    /// <param name="number">Never the same twice, not even for another of these objects.</param>
+    /// <summary>
+    /// Adds a request and returns its id, or 0 if the limit is reached. Returns null if the link is down; the caller
+    /// must then use a new instance.
+    /// </summary>
+    /// <param name="number">A number that is unique across all instances.</param>
     public ulong? Add(IActorRef asker, ulong number)
     {
         lock (_gate)
@@ -44,7 +47,7 @@ internal sealed class PeerAsks(int most)
         }
     }
 
-    /// <summary>Removes the ask and returns its asker; null if that ask is no longer pending.</summary>
+    /// <summary>Removes a request and returns its requester; null if it is no longer pending.</summary>
     public IActorRef? TryTake(ulong name)
     {
         lock (_gate)
@@ -62,7 +65,7 @@ internal sealed class PeerAsks(int most)
         }
     }
 
-    /// <summary>What was asked may have been handled or not.</summary>
+    /// <summary>Fails all pending requests because the link is down. They may or may not have been handled.</summary>
     public void Down()
     {
         List<(ulong Name, IActorRef? Asker)> places;

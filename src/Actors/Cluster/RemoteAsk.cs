@@ -4,8 +4,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// What another node asks or tells, with the way back. Its handler is called on the link's thread and returns soon;
-/// the answer may come later.
+/// A request or notification from another node, with the means to reply. Its handler runs on the link's thread and must
+/// return quickly, but may reply later.
 /// </summary>
 public readonly struct RemoteAsk
 {
@@ -26,8 +26,8 @@ public readonly struct RemoteAsk
     public TimeSpan Patience => TimeSpan.FromMilliseconds(Envelope.PatienceMilliseconds);
 
     /// <summary>
-    /// Sends the answer. False if the message was a tell, which expects none, or if it cannot be sent now; the asker
-    /// then waits until its deadline.
+    /// Sends the reply. Returns false if the message was a notification, which expects none, or if the reply cannot be
+    /// sent now; the requester then waits until its timeout.
     /// </summary>
     public bool Answer(Envelope answer)
     {

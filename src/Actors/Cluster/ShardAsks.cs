@@ -13,8 +13,8 @@ using Failure = MailCluster.Actors.Cluster.Wire.Failure;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// Asks and tells between nodes: finds the home of what is asked, waits while that moves, goes where a wrong home says,
-/// and gives each answer to who asked for it.
+/// Sends requests and notifications between nodes. It finds the owner of a request's shard, waits while the shard
+/// moves, follows redirects from former owners, and matches replies to requests.
 /// </summary>
 public sealed class ShardAsks : ILinkListener
 {
@@ -52,7 +52,7 @@ public sealed class ShardAsks : ILinkListener
         homes.Changed += _waits.HomesChanged;
     }
 
-    /// <summary>Another node can be reached, or no more. On the link's thread.</summary>
+    /// <summary>Raised on the link's thread when the link to another node comes up or goes down.</summary>
     public event Action<NodePeer>? LinkUp;
 
     /// <inheritdoc cref="LinkUp"/>
@@ -71,16 +71,18 @@ public sealed class ShardAsks : ILinkListener
     /// <summary>Sets a kind's handler, before the first link. It must return soon and may answer later.</summary>
     public void Handle(Envelope.BodyOneofCase kind, Action<RemoteAsk> handler) => _handlers[(int)kind] = handler;
 
-    /// <summary>As <see cref="Handle"/>; what it throws is the answer.</summary>
+    /// <summary>Like <see cref="Handle"/>. If the handler throws, the requester gets a failure reply.</summary>
     public void HandleAsync(Envelope.BodyOneofCase kind, Func<RemoteAsk, ValueTask> handlerAsync) =>
         Handle(kind, ask => _ = HandleAsync(ask, handlerAsync));
 
     /// <summary>
-    /// Asks the home, wherever it is. While the shard moves or its home cannot be reached, it waits, and then goes to
-    /// the new one; all within the deadline.
+    /// Sends a request to the shard's owner, local or remote. If the shard is moving or its owner is unreachable, waits
+    /// and retries until the deadline.
     /// </summary>
-    /// <exception cref="AskFailedException">No answer; <see cref="AskFailure.Interrupted"/> or <see
-    /// cref="AskFailure.DeadlinePassed"/>: it may have been handled.</exception>
+    /// <exception cref="AskFailedException">
+    /// There was no reply. After <see cref="AskFailure.Interrupted"/> or <see cref="AskFailure.DeadlinePassed"/> the
+    /// request may have been handled.
+    /// </exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<TReply> RouteAsync<TAsk, TReply>(TAsk ask, TimeSpan deadline)
         where TAsk : struct, IShardAsk<TReply>
@@ -125,7 +127,7 @@ public sealed class ShardAsks : ILinkListener
                 told = failure.Home is { Kind: HomeKind.There } there && there.Peer != Homes.Self ? there : null;
             }
 
-            // A wrong home that knows better is followed at once, but two that point at each other are not.
+            // Follow a redirect at once only if its epoch is newer: two nodes might point at each other.
             if (told is null || told.Value.Epoch <= home.Epoch)
             {
                 _metrics.Waited();
@@ -134,9 +136,11 @@ public sealed class ShardAsks : ILinkListener
         }
     }
 
-    /// <summary>Asks one node, once. The envelope is the caller's again when this returns.</summary>
-    /// <exception cref="AskFailedException"><see cref="AskFailure.NotHere"/>: the home is elsewhere, or the node cannot
-    /// be reached; nothing was done.</exception>
+    /// <summary>Sends a request to one node, without retries. The caller may reuse the envelope afterwards.</summary>
+    /// <exception cref="AskFailedException">
+    /// There was no reply. <see cref="AskFailure.NotHere"/> means that nothing was done, because the node is
+    /// unreachable or does not own the shard.
+    /// </exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<Envelope> AskAsync(
         NodePeer to, Envelope request, TimeSpan patience, LinkLane lane = LinkLane.Asks)
@@ -171,7 +175,7 @@ public sealed class ShardAsks : ILinkListener
         }
     }
 
-    /// <summary>False: it was not sent. True: it was, and may be lost with its link.</summary>
+    /// <summary>Queues a message and returns false if it cannot. A queued message is lost if the link breaks.</summary>
     public bool Tell(NodePeer to, Envelope message, LinkLane lane = LinkLane.Asks)
     {
         var isSent = _links.TrySend(to, message, lane);
@@ -305,7 +309,7 @@ public sealed class ShardAsks : ILinkListener
         }
         catch (Exception failure)
         {
-            // Whatever it is, the asker has to hear of it.
+            // The requester must get a reply, whatever the exception.
             ClusterAskLog.HandlerFailed(_log, ask.From, failure);
             ask.Fail(AskFailure.Failed);
         }
@@ -321,7 +325,7 @@ public sealed class ShardAsks : ILinkListener
                 return (asks, name);
             }
 
-            // Its link has just gone down.
+            // The link has just gone down; retry with a new instance.
             _peers.TryRemove(new KeyValuePair<NodePeer, PeerAsks>(to, asks));
         }
     }
@@ -349,7 +353,7 @@ public sealed class ShardAsks : ILinkListener
         }
         catch (Exception failure)
         {
-            // Whatever it is, the link and what else it carries go on.
+            // No exception from a handler may break the link, which other requests share.
             ClusterAskLog.HandlerFailed(_log, ask.From, failure);
             ask.Fail(AskFailure.Failed);
         }

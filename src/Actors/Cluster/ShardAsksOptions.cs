@@ -1,26 +1,26 @@
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>Bounds of what a node asks of others.</summary>
+/// <summary>Limits and retry intervals for requests to other nodes.</summary>
 public sealed record ShardAsksOptions
 {
     /// <summary>
-    /// Asks that wait for one other node's answer. Default 65,536: more than sessions of a node ask at once, for each
-    /// waits for one answer at a time. One beyond fails (<see cref="AskFailure.MailboxFull"/>).
+    /// Maximum pending requests to one node; further ones fail with <see cref="AskFailure.MailboxFull"/>. The default
+    /// of 65,536 is more than a node's sessions need, since each has one request pending at a time.
     /// </summary>
     public int AsksMax { get; init; } = 65_536;
 
     /// <summary>
-    /// Asks that wait because a shard moves or its home is out of reach. Default 10,000. One beyond fails.
+    /// Maximum requests waiting for a moving shard or an unreachable owner; further ones fail. Default 10,000.
     /// </summary>
     public int WaitsMax { get; init; } = 10_000;
 
     /// <summary>
-    /// Pause before a home that refused or cannot be reached is asked again, unless homes change. Default 25 ms: the
-    /// other node's table may be older than this one's by that. Doubles.
+    /// Delay before the first retry when an owner refused a request or is unreachable. It doubles with each retry and
+    /// is cut short if ownership changes. Default 25 ms, by which the other node's table may lag behind.
     /// </summary>
     public TimeSpan FirstPause { get; init; } = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>Where the doubling ends. Default 200 ms.</summary>
+    /// <summary>Longest delay between retries. Default 200 ms.</summary>
     public TimeSpan LastPause { get; init; } = TimeSpan.FromMilliseconds(200);
 
     internal TimeSpan PauseAfter(int tries)

@@ -4,8 +4,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// Takes rows of the table of shards for this node and gives them back: what Akka.Cluster.Sharding calls the lease of a
-/// shard. As long as one lease of the node.
+/// Takes and releases shard ownership in the database, which backs the shard leases of Akka.Cluster.Sharding. An
+/// instance lasts for one lease of the node.
 /// </summary>
 internal sealed class ShardClaims
 {
@@ -29,11 +29,13 @@ internal sealed class ShardClaims
         _releases = new(ReleaseAllAsync);
     }
 
-    /// <summary>Null: the rows are not this node's under this lease.</summary>
+    /// <summary>Returns this node's ownership of the group, or null if it does not own it under this lease.</summary>
     public ShardTenure? Find(ShardGroup group) => _homes.Find(group, _lease);
 
-    /// <summary>Claims the rows for this node; false: they are no longer wanted here, or its lease is lost.</summary>
-    /// <param name="lost">Told when the database says that the rows are another's all the same.</param>
+    /// <summary>
+    /// Takes ownership of a group. Returns false if it is no longer wanted here or the lease is lost.
+    /// </summary>
+    /// <param name="lost">Called if the database later shows that this node does not own the group.</param>
     public async Task<bool> TakeAsync(ShardGroup group, Action<Exception>? lost, Func<bool> isWanted)
     {
         var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -47,7 +49,7 @@ internal sealed class ShardClaims
 
         try
         {
-            // What an earlier call has taken and nobody wants any more is given back before it is taken again.
+            // If an earlier call took the group, it must be released before it is taken again.
             await before;
             await settling;
             if (Find(group) is { } earlier)
@@ -69,7 +71,7 @@ internal sealed class ShardClaims
                     return false;
                 }
 
-                // Its owner is dead and not claimed yet, or the database is away.
+                // The previous owner is dead but its shards are not freed yet, or the database is unavailable.
                 await Task.Delay(_parts.Options.RetryAfter, _parts.Time);
             }
 
@@ -87,8 +89,8 @@ internal sealed class ShardClaims
     }
 
     /// <summary>
-    /// Lets residents finish, gives the rows back, and tells residents that they went. Complete when the database has
-    /// said so, or the node's lease is lost and others have the rows anyway.
+    /// Lets work in the shards finish, releases them, and notifies the residents. Completes when the database confirms
+    /// the release, or when the lease is lost and other nodes take the shards anyway.
     /// </summary>
     public Task EndAsync(ShardTenure tenure)
     {
@@ -98,7 +100,10 @@ internal sealed class ShardClaims
         }
     }
 
-    /// <summary>What the table says must agree with what Akka has here: else the shard is begun anew.</summary>
+    /// <summary>
+    /// Reconciles local ownership with the database: restarts the groups that the database does not list for this node,
+    /// and releases shards that it lists but that are not running here.
+    /// </summary>
     public void Settle(ImmutableArray<ShardTenure> contradicted)
     {
         foreach (var tenure in contradicted)
@@ -115,8 +120,8 @@ internal sealed class ShardClaims
                 return;
             }
 
-            // Rows that are just being taken look alike. Others do not wait for those: two nodes that each want what
-            // the other has left over would wait for ever.
+            // Shards that are being taken look stray too. Skip them instead of waiting: two nodes that each want the
+            // other's stray shards would deadlock.
             ImmutableArray<ShardEpoch> stray =
                 [.. _homes.Stray().Where(row => _taking[ShardGroup.Of(row.Shard).Number] == 0)];
             if (!stray.IsEmpty)
@@ -160,8 +165,8 @@ internal sealed class ShardClaims
     }
 
     /// <summary>
-    /// Again until there is an answer, or the table says so: nobody serves the rows until it is known whether they
-    /// went. An earlier attempt that arrives late names an epoch that is over by then.
+    /// Retries the release until it succeeds or the table shows it; the shards are unavailable meanwhile. An earlier
+    /// attempt that arrives late is harmless, because its epoch is out of date.
     /// </summary>
     private async Task ReleaseAsync(ImmutableArray<ShardEpoch> shards)
     {

@@ -4,9 +4,9 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// The home of each shard: the table as read last, and what this node itself took and gave back since. Of two rows
-/// for one shard the one with the higher epoch is the later one. Tells residents what comes and goes, one call at a
-/// time.
+/// Tracks each shard's owner, from the last read of the cluster table and this node's own changes since. Of two rows
+/// for a shard, the one with the higher epoch wins. Notifies the residents, one call at a time, when this node gains or
+/// loses shards.
 /// </summary>
 internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
 {
@@ -22,7 +22,7 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
 
     public NodePeer Self => _view.Self;
 
-    /// <summary>Null: this node has none.</summary>
+    /// <summary>This node's lease, or null if it has none.</summary>
     public NodeLease? Lease => _view.Lease;
 
     /// <summary>The cluster table as last read, with what was learned since; null before the first read.</summary>
@@ -55,10 +55,10 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         }
     }
 
-    /// <summary>The node is there under this lease; what it had under another is over.</summary>
+    /// <summary>Starts serving under a new lease. Ownership under an earlier lease no longer applies.</summary>
     public void Begin(NodeLease lease) => Change(() => _view = _view with { Self = lease.Self, Lease = lease });
 
-    /// <summary>Nothing is here any more, for good: the lease was lost or the node ends.</summary>
+    /// <summary>Drops all shards of the current lease, because it was lost or the node is stopping.</summary>
     public void End() => Change(() =>
     {
         _view = _view with { Lease = null };
@@ -67,8 +67,8 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         left.ForEach(Over);
     });
 
-    /// <returns>Shards that this node has as it believes, and has not as the database says: it was set back.</returns>
-    /// <param name="began">When the table was asked for.</param>
+    /// <returns>The groups that this node holds but the database does not list for it, after a rollback.</returns>
+    /// <param name="began">Timestamp at which the read started.</param>
     public ImmutableArray<ShardTenure> WasRead(ClusterTable table, long began)
     {
         var contradicted = ImmutableArray<ShardTenure>.Empty;
@@ -92,8 +92,8 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         return contradicted;
     }
 
-    /// <summary>What a statement of this node has changed.</summary>
-    /// <param name="now">When its answer came.</param>
+    /// <summary>Applies the rows that a statement of this node has changed.</summary>
+    /// <param name="now">Timestamp at which the statement's result arrived.</param>
     public void Learn(ImmutableArray<ShardRow> rows, long now) => Change(() =>
     {
         _learnedAt = now;
@@ -107,8 +107,8 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
     });
 
     /// <summary>
-    /// Null: this node has not taken it under this lease. What is left of an earlier life in the cluster may still ask
-    /// when the next has begun.
+    /// Returns this node's ownership of the group, or null if it was not taken under this lease. The lease is checked
+    /// because actors from before a rejoin may still call this.
     /// </summary>
     public ShardTenure? Find(ShardGroup group, NodeLease lease)
     {
@@ -118,7 +118,7 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         }
     }
 
-    /// <summary>False: the lease is over, and with it the rows.</summary>
+    /// <summary>Records ownership of a group. Returns false if the lease, and so the ownership, has ended.</summary>
     public bool Add(ShardTenure tenure, NodeLease lease)
     {
         lock (_gate)
@@ -133,7 +133,7 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         }
     }
 
-    /// <summary>Makes this node the home of the tenure's shards.</summary>
+    /// <summary>Starts serving the tenure's shards on this node.</summary>
     public void Open(ShardTenure tenure) => Change(() =>
     {
         if (tenure.At != ShardTenure.Stage.Taken || _tenures[tenure.Group.Number] != tenure)
@@ -146,7 +146,9 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         _residents?.Arrived(tenure.Shards);
     });
 
-    /// <summary>Stops new work in the tenure's shards. Null: there are no residents who would have to leave.</summary>
+    /// <summary>
+    /// Stops new work in the tenure's shards. Returns the residents to drain, or null if there are none.
+    /// </summary>
     public IShardResidents? Close(ShardTenure tenure)
     {
         IShardResidents? residents = null;
@@ -161,7 +163,7 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         return residents;
     }
 
-    /// <summary>The rows have been given back, or are lost.</summary>
+    /// <summary>Forgets a tenure whose shards were released or lost.</summary>
     public void Leave(ShardTenure tenure) => Change(() =>
     {
         if (_tenures[tenure.Group.Number] == tenure)
@@ -171,7 +173,9 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         }
     });
 
-    /// <summary>Rows of this node that nobody here has: the answer to a statement was lost.</summary>
+    /// <summary>
+    /// Returns shards that the database lists for this node but that it does not hold, after a lost reply.
+    /// </summary>
     public ImmutableArray<ShardEpoch> Stray()
     {
         lock (_gate)
@@ -182,7 +186,7 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         }
     }
 
-    /// <summary>False: as far as is known, none of them is this node's under that epoch any more.</summary>
+    /// <summary>Returns false if all of these shards are known to have moved on to a later epoch.</summary>
     public bool HasRows(ImmutableArray<ShardEpoch> shards)
     {
         lock (_gate)
@@ -192,11 +196,12 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         }
     }
 
-    /// <summary>The lease has ended by the clock, or is good again: whoever waits looks anew.</summary>
+    /// <summary>Wakes waiting requests because the lease has expired or has become valid again.</summary>
     public void LeaseTurned() => Changed?.Invoke();
 
     /// <summary>
-    /// Others are as alive as they were in the table: a node that cannot read it any more cannot tell, and asks them.
+    /// Whether a peer was alive at the last read of the table. If the table can no longer be read, this node keeps
+    /// sending requests to the peers that were alive then.
     /// </summary>
     public bool IsAlive(NodePeer peer) => !_nodes.TryGetValue(peer.Id, out var node)
         || node.Incarnation.Value < peer.Incarnation.Value
@@ -216,7 +221,9 @@ internal sealed class ShardHomes(ClusterMetrics metrics) : IShardHomes
         }
     }
 
-    /// <summary>Residents are told inside of the lock, so in order; who waits for a home, after it.</summary>
+    /// <summary>
+    /// Applies a change. Residents are notified inside the lock, to keep order; waiting requests after it.
+    /// </summary>
     private void Change(Action change)
     {
         bool isSame;

@@ -3,7 +3,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>Several kinds of residents side by side. They leave at the same time.</summary>
+/// <summary>Passes shard notifications to several residents. They prepare for a move concurrently.</summary>
 public sealed class ShardResidents(params ImmutableArray<IShardResidents> residents) : IShardResidents
 {
     public void NodesChanged(ImmutableArray<NodeRow> nodes)

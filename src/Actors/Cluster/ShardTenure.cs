@@ -4,20 +4,20 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// The rows of one Akka shard under the epochs with which this node took them, until it has given them back. Its
-/// progress is <see cref="ShardHomes"/>' to say.
+/// This node's ownership of one shard group, with the epochs under which it was taken, until it is released.
+/// <see cref="ShardHomes"/> advances its stage.
 /// </summary>
 internal sealed class ShardTenure(ShardGroup group, ImmutableArray<ShardEpoch> shards)
 {
     public enum Stage
     {
-        /// <summary>Taken; the shard's entity has not begun yet.</summary>
+        /// <summary>The group was taken in the database, but its Akka entity has not started yet.</summary>
         Taken,
 
-        /// <summary>This node is home.</summary>
+        /// <summary>This node serves the shards.</summary>
         Open,
 
-        /// <summary>Residents finish what is under way, then the rows go.</summary>
+        /// <summary>Work in progress is finishing; then the shards are released.</summary>
         Closing,
 
         Over,
@@ -29,6 +29,6 @@ internal sealed class ShardTenure(ShardGroup group, ImmutableArray<ShardEpoch> s
 
     public Stage At { get; set; }
 
-    /// <summary>Null: nobody has asked for its end yet.</summary>
+    /// <summary>The task that releases the group, or null if no release has started.</summary>
     public Task? Ending { get; set; }
 }

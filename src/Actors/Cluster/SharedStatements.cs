@@ -1,7 +1,8 @@
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// Makes one statement of what many ask for: whatever comes while one is under way goes with the next.
+/// Batches concurrent requests into one database statement. Requests that arrive while a statement runs go into the
+/// next one.
 /// </summary>
 internal sealed class SharedStatements<TWish, TAnswer>(Func<IReadOnlyList<TWish>, Task<TAnswer>> runAsync)
 {
@@ -10,7 +11,7 @@ internal sealed class SharedStatements<TWish, TAnswer>(Func<IReadOnlyList<TWish>
     private TaskCompletionSource<TAnswer> _answer = NewAnswer();
     private bool _isRunning;
 
-    /// <summary>The answer to all that shared the statement.</summary>
+    /// <summary>Adds items to the next statement and returns that statement's whole result.</summary>
     public Task<TAnswer> AskAsync(IEnumerable<TWish> wishes)
     {
         Task<TAnswer> answer;

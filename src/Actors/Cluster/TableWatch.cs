@@ -4,10 +4,10 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// Reads the table of nodes and shards: regularly, when the database says that it changed, and just after a lease in it
-/// has ended.
+/// Reads the table of nodes and shards periodically, when the database signals a change, and just after a node's lease
+/// is due to expire.
 /// </summary>
-/// <param name="wasRead">Told with when the table was asked for.</param>
+/// <param name="wasRead">Called with each table and the timestamp at which its read started.</param>
 internal sealed class TableWatch(MemberParts parts, Action<ClusterTable, long> wasRead)
 {
     private static readonly TimeSpan JustAfter = TimeSpan.FromMilliseconds(2);
@@ -16,7 +16,7 @@ internal sealed class TableWatch(MemberParts parts, Action<ClusterTable, long> w
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
     private bool _hasFailed;
 
-    /// <summary>The table changed, perhaps.</summary>
+    /// <summary>Requests a read because the table may have changed.</summary>
     public void Hint() => _wake.Writer.TryWrite(true);
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -33,8 +33,8 @@ internal sealed class TableWatch(MemberParts parts, Action<ClusterTable, long> w
                 parts.Options.ReadPauseMax.Ticks));
             try
             {
-                // Changes come in groups: one read shows them all. Reading gets a quarter of the time, so that it does
-                // not slow down the moves that it watches.
+                // Changes come in bursts, and one read shows them all. Spend at most a quarter of the time reading, so
+                // that reads do not slow down shard moves.
                 await Task.Delay(rest, parts.Time, cancellationToken);
                 poll.Change(pause > rest ? pause - rest : TimeSpan.Zero, Timeout.InfiniteTimeSpan);
                 await _wake.Reader.WaitToReadAsync(cancellationToken);

@@ -2,22 +2,24 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What a new connection is told by the home of its source.</summary>
+/// <summary>The result of checking a new connection against its connection limit.</summary>
 public enum Admission
 {
     /// <summary>
-    /// It holds a permit, which is given back by <see cref="SourceLimits.Release(string, SourceKey, long)"/>.
+    /// The connection holds a permit. Release it with <see cref="SourceLimits.Release(string, SourceKey, long)"/>.
     /// </summary>
     Admitted,
 
     /// <summary>
-    /// As <see cref="Admitted"/>, and the client owes the wait of OXSMTP-EV-19 from an earlier connection.
+    /// Like <see cref="Admitted"/>, but a tarpit delay from an earlier connection is pending (OXSMTP-EV-19).
     /// </summary>
     AdmittedOwing,
 
-    /// <summary>Its source holds as many permits as it may (OXSMTP-EV-16); no permit.</summary>
+    /// <summary>The client has reached its connection limit (OXSMTP-EV-16). No permit is held.</summary>
     TooMany,
 
-    /// <summary>The home did not answer in time; no permit. WhenLimitHomeUnreachable decides.</summary>
+    /// <summary>
+    /// The limit could not be checked in time. No permit is held, and WhenLimitHomeUnreachable applies.
+    /// </summary>
     Unreachable,
 }

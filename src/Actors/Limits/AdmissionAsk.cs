@@ -5,7 +5,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>One connection's ask for a permit; asked twice it is granted once.</summary>
+/// <summary>A request for a connection permit. It is safe to retry: the permit is granted only once.</summary>
 internal readonly struct AdmissionAsk(
     ShardActors shards, HeldPermits held, LimitPeers? peers, HomeKey home, string binding,
     Permit permit, int limit) : IShardAsk<Admission>
@@ -26,8 +26,8 @@ internal readonly struct AdmissionAsk(
         Shard, new SourceProtocol.Admit(home, binding, permit, limit), patience);
 
     /// <summary>
-    /// From before the question until its answer it is reported as asked for: a home that is new meanwhile counts it,
-    /// as the old one may have granted it.
+    /// Requests the permit from another node. While the request is pending, the permit appears in this node's reports,
+    /// so that a new shard owner counts it: the old owner may have granted it.
     /// </summary>
     public async ValueTask<Admission> AskThere(ShardAsks asks, NodePeer at, TimeSpan patience)
     {
@@ -72,7 +72,7 @@ internal readonly struct AdmissionAsk(
         }
         else
         {
-            // The shard has moved, and a report may have told its new home of this pending permit.
+            // The shard has moved, and its new owner may know of this pending permit from a report.
             peers!.GiveBack(home, permit.Connection);
         }
 

@@ -2,7 +2,7 @@ using MailCluster.Shared.Limits;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What one home counts for one binding.</summary>
+/// <summary>The message rate window of one limit key on one listener.</summary>
 internal sealed class BindingCounts(string binding)
 {
     private SlidingWindow _window;

@@ -1,7 +1,7 @@
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// How many of something there are of each binding: mostly of one. A mutable value: keep it in a field.
+/// A counter per listener, optimised for a single listener. This is a mutable struct: keep it in a field.
 /// </summary>
 internal struct BindingTally
 {

@@ -4,29 +4,29 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What the courier of permits is told.</summary>
+/// <summary>Messages of the PermitCourier actor.</summary>
 internal static class CourierProtocol
 {
-    /// <summary>Shards have moved: their new homes get a report of the permits held here.</summary>
+    /// <summary>Shards have moved, so their new owners need a report of the permits held here.</summary>
     public sealed record HomesChanged;
 
     public sealed record Linked(NodePeer Peer);
 
-    /// <summary>Another node, or what happened here, wants a report of these shards.</summary>
+    /// <summary>Queues a report of these shards for a peer, at its request or after a local change.</summary>
     public sealed record Wanted(NodePeer Peer, ImmutableArray<int> Shards);
 
-    /// <summary>This node has become the home of these shards: what do others hold?</summary>
+    /// <summary>This node now owns these shards and must request the other nodes' permit reports.</summary>
     public sealed record Gather(ImmutableArray<int> Shards);
 
-    /// <summary>State to send to the new home of a shard that was here.</summary>
+    /// <summary>State to send to the new owner of a shard that this node owned.</summary>
     public sealed record Moved(NodePeer To, ImmutableArray<Envelope> Parts);
 
-    /// <summary>The interval is over: everything is reported.</summary>
+    /// <summary>Timer message: sends the periodic report of all permits.</summary>
     public sealed record ReportAll;
 
-    /// <summary>More of what waits may be sent.</summary>
+    /// <summary>Timer message: sends the next queued frames.</summary>
     public sealed record SendMore;
 
-    /// <summary>Are those that gather done, or have they waited long enough?</summary>
+    /// <summary>Timer message: checks whether shards that await permit reports have timed out.</summary>
     public sealed record LookAtGathering;
 }

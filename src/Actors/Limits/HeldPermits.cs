@@ -4,15 +4,17 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// The permits that connections of this node hold or have asked another node for, whatever their home: the truth that
-/// every home's count is made from. It outlives every instance of a home. While the home of a source is here, permits
-/// come in the turns of that home only.
+/// The permits that this node's connections hold or have requested, for all shards. Shard owners derive their counts
+/// from this record, and it survives restarts of their actors. For a shard owned by this node, permits are normally
+/// added only by the shard's actor.
 /// </summary>
-/// <param name="comparer">Compares sources.</param>
+/// <param name="comparer">Compares limit keys.</param>
 /// <param name="isPartOfCluster">True: permits can also be looked up by shard.</param>
 internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPartOfCluster)
 {
-    /// <summary>Sources of one connection come and go; their tables are used again.</summary>
+    /// <summary>
+    /// Maximum number of empty tables kept for reuse. Clients with a single connection come and go often.
+    /// </summary>
     private const int SparesMax = 256;
 
     private readonly Dictionary<HomeKey, Holding>?[] _byShard =
@@ -25,8 +27,8 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
     public int Count => Volatile.Read(ref _count);
 
     /// <summary>
-    /// Lock held from a change or report until its message is sent, so that the other node hears of
-    /// both in the order in which they happened. Sending serialises and never blocks.
+    /// Hold this lock from making a change or report until its message is queued, so that the other node receives them
+    /// in the order in which they happened. Queueing a message never blocks.
     /// </summary>
     public Lock Gate { get; } = new();
 
@@ -55,12 +57,14 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
     }
 
     /// <summary>
-    /// Takes a permit; called by the source's home actor on this node. True: granted, or held already. False: the
-    /// source's other permits on the binding have reached the limit.
+    /// Takes a permit, normally from the shard's actor on this node. Returns true if it was granted or already held,
+    /// and false if the client has reached its limit on this listener.
     /// </summary>
     /// <param name="others">Number of permits that other nodes are known to hold.</param>
     /// <param name="isNew">The permit was not held before.</param>
-    /// <param name="isUnasked">The caller is not the home actor, because the home cannot be asked.</param>
+    /// <param name="isUnasked">
+    /// True if the permit is taken without a grant, because the shard's owner is unreachable.
+    /// </param>
     public bool TryHold(
         HomeKey source, string binding, long connection, int limit, int others, out bool isNew,
         bool isUnasked = false)
@@ -102,8 +106,8 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
     }
 
     /// <summary>
-    /// Another node's home has granted it. False: so many are held here already, some without leave, that it is not
-    /// used: what one node lets in is never more than the limit.
+    /// Records a permit that another node granted. Returns false if this node already holds the limit, which permits
+    /// taken without a grant can cause. One node alone never admits more than the limit.
     /// </summary>
     public bool TryConfirm(HomeKey source, string binding, long connection, int limit)
     {
@@ -122,8 +126,10 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
         }
     }
 
-    /// <summary>False when it was not held.</summary>
-    /// <param name="keepsUnasked">An ask is taken back, and not what was held without one since.</param>
+    /// <summary>Removes a permit. Returns false if it was not held.</summary>
+    /// <param name="keepsUnasked">
+    /// True when undoing a request: a permit taken since then without a grant is kept.
+    /// </param>
     public bool Remove(HomeKey source, long connection, bool keepsUnasked = false)
     {
         lock (Gate)
@@ -133,7 +139,7 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
         }
     }
 
-    /// <summary>Within <see cref="Gate"/>.</summary>
+    /// <summary>Removes a permit. The caller must hold <see cref="Gate"/>.</summary>
     public bool RemoveLocked(HomeKey source, long connection)
     {
         if (Find(source) is not { } holding || !holding.Permits.Remove(connection, out var permit))
@@ -155,11 +161,11 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
         return true;
     }
 
-    /// <summary>Within <see cref="Gate"/>. Null: it is not there any more.</summary>
+    /// <summary>Returns the permit, or null if it is gone. The caller must hold <see cref="Gate"/>.</summary>
     public HeldPermit? FindLocked(HomeKey source, long connection) =>
         Find(source) is { } holding && holding.Permits.TryGetValue(connection, out var permit) ? permit : null;
 
-    /// <summary>What there is of a shard now, a source's together, in the order in which they came.</summary>
+    /// <summary>Lists the current permits in a shard, grouped by limit key.</summary>
     public List<(HomeKey Source, long Connection)> Of(ShardId shard)
     {
         lock (Gate)
@@ -204,8 +210,8 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
         holding.Count(permit, 1);
     }
 
-    /// <param name="AskedAt">Null: held. Otherwise who has not answered yet.</param>
-    /// <param name="IsUnasked">Held without a home's leave.</param>
+    /// <param name="AskedAt">The node whose reply is pending, or null if the permit is held.</param>
+    /// <param name="IsUnasked">True if the permit was taken without a grant from the shard's owner.</param>
     public readonly record struct HeldPermit(string Binding, NodePeer? AskedAt, bool IsUnasked = false);
 
     private sealed class Holding
@@ -219,7 +225,7 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
 
         public ref readonly BindingTally Tally => ref _tally;
 
-        /// <summary>Permits that were asked for and are not answered yet.</summary>
+        /// <summary>Permits that were requested and have no reply yet.</summary>
         public ref readonly BindingTally Asked => ref _asked;
 
         public void Count(in HeldPermit permit, int change)

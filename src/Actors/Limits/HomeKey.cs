@@ -6,8 +6,8 @@ using Kind = MailCluster.Actors.Cluster.Wire.LimitSubject.Types.Kind;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// A limit's key: an address block, a user, a name that somebody logs in with, or all messages of a binding, or those
-/// of a customer there.
+/// The key that a limit is counted under: an address block, a user, a login name, a listener, or a tenant on a
+/// listener.
 /// </summary>
 internal readonly record struct HomeKey
 {
@@ -22,8 +22,8 @@ internal readonly record struct HomeKey
     public bool HoldsPermits => IsSource || _kind == Kind.User;
 
     /// <summary>
-    /// The same in every process and version. Unlike a hash table's places it has no secret: who chooses addresses may
-    /// choose the node that counts them, which then counts for one client what it counts for many.
+    /// The shard that counts this key; the same in every process and version. This hash needs no secret: a client that
+    /// picks its addresses can pick the node that counts them, but adds no more load than many clients would.
     /// </summary>
     public ShardId Shard
     {
@@ -56,7 +56,7 @@ internal readonly record struct HomeKey
         return rate.User is { } user ? Of(user) : new(Kind.Binding, (ulong)(rate.Tenant?.Value ?? 0), binding);
     }
 
-    /// <summary>Null: of a kind that this version does not know.</summary>
+    /// <summary>Converts from the wire format. Returns null for a kind that this version does not know.</summary>
     public static HomeKey? Of(LimitSubject? subject) =>
         subject is { Kind: > Kind.Unknown and <= Kind.Binding }
             ? new(subject.Kind, subject.Value, subject.Kind == Kind.Binding ? subject.Binding : null)
@@ -64,10 +64,10 @@ internal readonly record struct HomeKey
 
     public LimitSubject ToWire() => new() { Kind = _kind, Value = _value, Binding = _binding ?? "" };
 
-    /// <summary>Null: it is no source.</summary>
+    /// <summary>Returns the client address, or null if this key is of another kind.</summary>
     public SourceKey? ToSource() => IsSource ? new SourceKey(_kind == Kind.Ipv6, _value) : null;
 
-    /// <summary>For logs.</summary>
+    /// <summary>Formats the key for logs.</summary>
     public override string ToString() => _kind == Kind.Binding ? $"{_kind} {_binding}" : $"{_kind} {_value:x}";
 
     /// <summary>The finalizer of SplitMix64.</summary>
@@ -79,8 +79,8 @@ internal readonly record struct HomeKey
     }
 
     /// <summary>
-    /// Clients choose their addresses, with IPv6 out of billions of blocks, so a secret keeps them from choosing ones
-    /// that share a chain of a hash table (<see cref="SourceLimitOptions.HashSecret"/>).
+    /// Hashes keys with a secret (<see cref="SourceLimitOptions.HashSecret"/>). Without it, a client with many IPv6
+    /// blocks could pick addresses that collide in a hash table.
     /// </summary>
     public sealed class Comparer(ulong secret) : IEqualityComparer<HomeKey>
     {
@@ -89,7 +89,7 @@ internal readonly record struct HomeKey
 
         public int GetHashCode(HomeKey key)
         {
-            // The finalizer of SplitMix64 around the secret; there are few bindings, so they may share a chain.
+            // The SplitMix64 finalizer, mixed with the secret. There are few listeners, so they may collide.
             var mixed = key._value ^ secret;
             mixed = (mixed ^ (mixed >> 30)) * 0xBF58476D1CE4E5B9;
             mixed = (mixed ^ (mixed >> 27) ^ secret ^ (ulong)key._kind) * 0x94D049BB133111EB;

@@ -8,8 +8,8 @@ using MailCluster.Shared.Limits;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// What this node, as the home of shards, knows of the permits that other nodes hold. Kept beside the actors: it
-/// outlives their instances, and a source without connections here needs none.
+/// The permits that other nodes hold in the shards that this node owns. They are kept outside the actors, so they
+/// survive actor restarts, and a client with no local connections needs no actor state.
 /// </summary>
 internal sealed class KnownPermits(
     IShardHomes homes, SourceLimitOptions options, TimeProvider time, LimitsMetrics metrics, HomeKey.Comparer comparer)
@@ -20,12 +20,12 @@ internal sealed class KnownPermits(
     private readonly ExpiringMap<HomeKey, ImmutableArray<NodePeer>> _refused =
         new(options.RefusalsMax, options.RefusalLifetime.Ticks, comparer);
 
-    /// <summary>They waited at a home that has been elsewhere since: each looks again.</summary>
+    /// <summary>Keys that were waiting under an earlier epoch of their shard. Their requests must be retried.</summary>
     private readonly List<HomeKey> _toWake = [];
 
     private ImmutableArray<NodeRow> _nodes = [];
 
-    /// <summary>Shards whose permits are to be asked for now. Within a lock: returns at once and asks later.</summary>
+    /// <summary>Requests permit reports for these shards. It is called under a lock, so it must not block.</summary>
     public required Action<ImmutableArray<int>> Gather { private get; init; }
 
     public int Count
@@ -54,7 +54,10 @@ internal sealed class KnownPermits(
 
     public bool IsHere(HomeKey source) => homes.Find(source.Shard).Kind == HomeKind.Here;
 
-    /// <summary>Call in a turn of the source's home. If the shard is gathering, waiters are woken later.</summary>
+    /// <summary>
+    /// Returns how complete the counts of the key's shard are. If reports are still awaited, the key is woken later.
+    /// Call from the shard's actor.
+    /// </summary>
     public ShardStanding StandingOf(HomeKey source)
     {
         var id = source.Shard;
@@ -108,7 +111,9 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>Call in a turn of the source's home.</summary>
+    /// <summary>
+    /// Grants a permit to another node's connection if the limit allows. Call from the shard's actor.
+    /// </summary>
     /// <param name="others">Permits held by connections of this node.</param>
     /// <param name="isPartial">True: there may be more permits than are known, so nothing is granted.</param>
     public Admission Grant(HomeKey source, string binding, Permit permit, int limit, int others, bool isPartial)
@@ -144,7 +149,7 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>False: it was not known.</summary>
+    /// <summary>Removes a permit. Returns false if it was not known.</summary>
     public bool Remove(HomeKey source, Permit permit)
     {
         lock (_gate)
@@ -153,7 +158,9 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>Takes the nodes that were refused, to tell them that a place is free.</summary>
+    /// <summary>
+    /// Returns and forgets the nodes that were refused a permit, so they can be told that one is free.
+    /// </summary>
     public ImmutableArray<NodePeer> TakeRefused(HomeKey source)
     {
         lock (_gate)
@@ -168,7 +175,7 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>A part of what another node holds; of shards that are not here it is passed over.</summary>
+    /// <summary>Applies a part of another node's permit report. Ignores shards that this node does not own.</summary>
     public Outcome Apply(NodePeer from, PermitReport report)
     {
         var outcome = new Outcome([], []);
@@ -202,7 +209,7 @@ internal sealed class KnownPermits(
         return outcome;
     }
 
-    /// <summary>After the last report of a link.</summary>
+    /// <summary>Abandons the peer's incomplete reports when its link goes down.</summary>
     public void LinkDown(NodePeer peer)
     {
         lock (_gate)
@@ -214,7 +221,7 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>This node is the home of these now.</summary>
+    /// <summary>Starts gathering permit reports for shards that this node has just taken.</summary>
     public void Arrived(ImmutableArray<ShardEpoch> shards)
     {
         lock (_gate)
@@ -236,7 +243,7 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>What was known, if anything: for the new home. Nobody changes it any more.</summary>
+    /// <summary>Removes a shard's state and returns it, if any, for the new owner. It no longer changes.</summary>
     public KnownShard? Left(ShardId id)
     {
         lock (_gate)
@@ -251,7 +258,7 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>Takes over the permits of other nodes that the shard's former home knew.</summary>
+    /// <summary>Adopts the permits of other nodes that the shard's previous owner knew.</summary>
     public Outcome Moved(ShardMoved moved)
     {
         var outcome = new Outcome([], []);
@@ -285,7 +292,9 @@ internal sealed class KnownPermits(
         return outcome;
     }
 
-    /// <summary>Takes the new list of nodes. Null: nothing has changed.</summary>
+    /// <summary>
+    /// Applies a new list of nodes and drops the permits of dead ones. Returns null if nothing changed.
+    /// </summary>
     public Outcome? NodesChanged(ImmutableArray<NodeRow> nodes)
     {
         lock (_gate)
@@ -385,7 +394,7 @@ internal sealed class KnownPermits(
         }
     }
 
-    /// <summary>Null: its home is not here.</summary>
+    /// <summary>Returns the shard's state, or null if this node does not own the shard.</summary>
     private KnownShard? Current(uint number)
     {
         if (number >= MailboxId.Shards)
@@ -480,7 +489,7 @@ internal sealed class KnownPermits(
         _refused.Set(source, peers.Contains(peer) ? peers : peers.Add(peer), Now);
     }
 
-    /// <param name="Freed">Sources that hold less than before.</param>
-    /// <param name="Woken">Sources whose homes wait for nothing any more.</param>
+    /// <param name="Freed">Keys for which permits were released.</param>
+    /// <param name="Woken">Keys whose waiting requests can now be resumed.</param>
     public readonly record struct Outcome(List<HomeKey> Freed, List<HomeKey> Woken);
 }

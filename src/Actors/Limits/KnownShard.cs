@@ -3,7 +3,9 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What the home of a shard knows of other nodes' permits, under one epoch. Guarded by who keeps it.</summary>
+/// <summary>
+/// The permits that other nodes hold in one shard, under one epoch. The caller must synchronise access.
+/// </summary>
 internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer<HomeKey> comparer)
 {
     private readonly List<Peer> _peers = [];
@@ -16,13 +18,13 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
 
     public ShardEpoch Shard => shard;
 
-    /// <summary>A timestamp: when it became the home.</summary>
+    /// <summary>Timestamp at which this node became the owner.</summary>
     public long Since => since;
 
-    /// <summary>Permits of other nodes. Any thread.</summary>
+    /// <summary>Number of permits held by other nodes. Safe to read on any thread.</summary>
     public int Count => _count;
 
-    /// <summary>Any thread.</summary>
+    /// <summary>How complete the counts are. Safe to read on any thread.</summary>
     public ShardStanding Standing => _standing;
 
     public IEnumerable<(HomeKey Source, KnownSource Known)> Sources => _sources.Select(one => (one.Key, one.Value));
@@ -37,7 +39,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     /// <summary>Nodes that were awaited, have reported, or were granted a permit.</summary>
     public IEnumerable<NodePeer> Holders => _peers.Select(peer => peer.Who);
 
-    /// <summary>Nodes whose permits are known, from themselves or from a former home.</summary>
+    /// <summary>Nodes whose permits are known, from their own report or from the previous owner.</summary>
     public IEnumerable<NodePeer> Heard =>
         _peers.Where(peer => peer.HasReported || peer.IsVouched || !peer.IsAwaited).Select(peer => peer.Who);
 
@@ -45,7 +47,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
 
     public KnownSource? Find(HomeKey source) => _sources.GetValueOrDefault(source);
 
-    /// <summary>Has the source's actor woken when its shard's standing changes.</summary>
+    /// <summary>Registers a key to be woken when the shard stops gathering reports.</summary>
     public void Wait(HomeKey source)
     {
         if ((_waitingSet ??= new(comparer)).Add(source))
@@ -71,7 +73,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
         Put(source, permit, new KnownPermit(binding, _round, isGranted || before is { IsGranted: true }));
     }
 
-    /// <summary>It may be granted here, or an answer is on its way: what is known of it stays.</summary>
+    /// <summary>Keeps a known permit whose request to this node is pending; it may already have been granted.</summary>
     private void Touch(HomeKey source, Permit permit)
     {
         if (Find(source) is { } known && known.Find(permit) is { } before)
@@ -80,7 +82,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
         }
     }
 
-    /// <param name="freed">Gets the sources that hold less now.</param>
+    /// <param name="freed">Receives the keys for which permits were released.</param>
     public void EndReport(NodePeer from, List<HomeKey> freed)
     {
         var peer = Of(from);
@@ -94,7 +96,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
         peer.HasReported = true;
     }
 
-    /// <summary>The link broke: the rest of its report does not come.</summary>
+    /// <summary>Abandons a node's incomplete report because its link broke.</summary>
     public void BreakReport(NodePeer from)
     {
         if (_peers.Find(peer => peer.Who == from) is { } peer)
@@ -103,7 +105,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
         }
     }
 
-    /// <summary>A part of what a node holds, as it says itself.</summary>
+    /// <summary>Applies one part of a node's report of its permits.</summary>
     public void Apply(NodePeer from, ShardPermits part, List<HomeKey> freed)
     {
         if (part.IsFirst)
@@ -141,7 +143,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     }
 
     /// <summary>
-    /// Takes over a node's permits as the shard's former home knew them, unless that node has reported them itself.
+    /// Adopts a node's permits as the previous owner knew them, unless that node has already reported them itself.
     /// </summary>
     public void Adopt(NodePeer holder, IEnumerable<SourcePermits> rows)
     {
@@ -245,7 +247,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     {
         public NodePeer Who => who;
 
-        /// <summary>It was up when the shard came.</summary>
+        /// <summary>True if the node was up when this node took the shard, so its report is expected.</summary>
         public bool IsAwaited { get; set; }
 
         public bool HasReported { get; set; }

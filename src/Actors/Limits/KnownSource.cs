@@ -2,7 +2,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What a home knows of the permits that other nodes hold of one source.</summary>
+/// <summary>The permits that other nodes hold for one client address or user, as known to the shard's owner.</summary>
 internal sealed class KnownSource
 {
     private readonly Dictionary<Permit, KnownPermit> _permits = [];
@@ -23,7 +23,7 @@ internal sealed class KnownSource
         return change;
     }
 
-    /// <summary>How many were removed: 0 or 1.</summary>
+    /// <summary>Removes a permit. Returns the number removed: 0 or 1.</summary>
     public int Remove(Permit permit)
     {
         if (!_permits.Remove(permit, out var known))
@@ -35,7 +35,9 @@ internal sealed class KnownSource
         return 1;
     }
 
-    /// <summary>Those of one holder that were last named before a round. How many were removed.</summary>
+    /// <summary>
+    /// Removes a node's permits that were last reported before the given round. Returns their number.
+    /// </summary>
     public int RemoveBefore(NodePeer holder, long round)
     {
         List<Permit>? gone = null;
@@ -56,9 +58,9 @@ internal sealed class KnownSource
     public IEnumerable<(Permit Permit, KnownPermit Known)> All => _permits.Select(one => (one.Key, one.Value));
 }
 
-/// <param name="Binding">The binding that the permit counts against.</param>
-/// <param name="Round">The shard's newest report when it was last named.</param>
+/// <param name="Binding">The listener that the permit counts against.</param>
+/// <param name="Round">The shard's report round in which the permit was last confirmed.</param>
 /// <param name="IsGranted">
-/// False: asked of another home, whose answer its holder did not have yet. It counts, but is no grant of this home.
+/// False if the holder was still waiting for another node's reply. The permit counts, but was not granted here.
 /// </param>
 internal readonly record struct KnownPermit(string Binding, long Round, bool IsGranted);

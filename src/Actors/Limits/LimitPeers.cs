@@ -9,7 +9,9 @@ using Envelope = MailCluster.Actors.Cluster.Wire.Envelope;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>The other nodes of a cluster, to the limits of this one: what they ask, report and are told.</summary>
+/// <summary>
+/// Connects this node's limits to the cluster: handles other nodes' requests and reports, and notifies them.
+/// </summary>
 internal sealed class LimitPeers : IShardResidents
 {
     private readonly ShardAsks _asks;
@@ -57,10 +59,12 @@ internal sealed class LimitPeers : IShardResidents
         _asks.Handle(Envelope.BodyOneofCase.ShardMoved, ask => Settle(Known.Moved(ask.Envelope.ShardMoved)));
     }
 
-    /// <summary>Whether this node is the key's home and its lease still holds.</summary>
+    /// <summary>Whether this node owns the key's shard and has a valid lease.</summary>
     public bool IsHere(HomeKey home) => Known.IsHere(home);
 
-    /// <summary>Sends to a home at another node. False: there is none, or it cannot be reached.</summary>
+    /// <summary>
+    /// Notifies the key's owning node. Returns false if no other node owns it or the owner is unreachable.
+    /// </summary>
     public bool Tell(HomeKey home, Envelope message)
     {
         var at = _asks.Homes.Find(home.Shard);
@@ -68,7 +72,7 @@ internal sealed class LimitPeers : IShardResidents
         return at.Kind == HomeKind.There && _asks.Tell(at.Peer, message);
     }
 
-    /// <summary>A connection of this node has no permit any more. False: it held none.</summary>
+    /// <summary>Releases a local connection's permit and notifies the owner. Returns false if none was held.</summary>
     public bool GiveBack(HomeKey home, long connection)
     {
         lock (_held.Gate)
@@ -82,7 +86,7 @@ internal sealed class LimitPeers : IShardResidents
         }
     }
 
-    /// <summary>One source holds less than before: whoever was refused may ask again.</summary>
+    /// <summary>Clears cached refusals, here and on other nodes, after a permit of this key was released.</summary>
     public void Freed(HomeKey source)
     {
         _refusals.Free(source);
@@ -92,7 +96,7 @@ internal sealed class LimitPeers : IShardResidents
         }
     }
 
-    /// <summary>Connections hold what their home knows nothing of: it hears of it.</summary>
+    /// <summary>Schedules a report to the key's owner, which does not know about a permit held here.</summary>
     public void ReportSoon(HomeKey source)
     {
         if (_asks.Homes.Find(source.Shard) is { Kind: HomeKind.There } home)
@@ -118,7 +122,7 @@ internal sealed class LimitPeers : IShardResidents
     public void Arrived(ImmutableArray<ShardEpoch> shards) => Known.Arrived(shards);
 
     /// <summary>
-    /// Nothing is written, and each home judges in its turn whether it still is one: nothing to wait for.
+    /// Completes at once: limits write nothing to the store, and their actors check ownership for each admission.
     /// </summary>
     public Task LeaveAsync(ImmutableArray<ShardEpoch> shards, CancellationToken cancellationToken) =>
         Task.CompletedTask;

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>Log of the limits per source: our own faults, never a client's doing; event ids from 2100.</summary>
+/// <summary>Log messages of per-client limits, from event id 2100. They report server faults only.</summary>
 internal static partial class LimitsLog
 {
     [LoggerMessage(

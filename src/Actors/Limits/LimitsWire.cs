@@ -2,7 +2,7 @@ using MailCluster.Actors.Cluster.Wire;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>Verdicts as they go from node to node.</summary>
+/// <summary>Converts the results of limit checks to and from the wire format.</summary>
 internal static class LimitsWire
 {
     public static Envelope Write(Admission verdict) => new()

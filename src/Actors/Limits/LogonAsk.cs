@@ -6,8 +6,8 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What stands before an attempt to log in.</summary>
-/// <param name="from">The client's source when a name's home is asked; null when the source's is.</param>
+/// <summary>A request to check a login attempt against earlier failures.</summary>
+/// <param name="from">The client address if the key is a login name; null if the key is the address itself.</param>
 internal readonly struct LogonAsk(ShardActors shards, HomeKey home, SourceKey? from)
     : IShardAsk<LogonVerdict>
 {

@@ -4,8 +4,8 @@ using MailCluster.Shared.Limits;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// Failed logins, for all homes of this node: they outlive the client's connections by minutes, and an entry here is a
-/// fraction of what an actor that is kept for it would take. What it says of a home changes in that home's turns only.
+/// Counts failed logins for all shards of this node. The counts outlive connections by minutes, and a table entry is
+/// much smaller than an actor. Only the actor of a key's shard changes its entry.
 /// </summary>
 internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time, HomeKey.Comparer comparer)
 {
@@ -30,7 +30,7 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
 
     private long Now => time.GetElapsedTime(_started).Ticks;
 
-    /// <param name="from">Where the attempt comes from; null when <paramref name="home"/> is that source.</param>
+    /// <param name="from">The client address; null when <paramref name="home"/> is that address.</param>
     public LogonVerdict Judge(HomeKey home, SourceKey? from)
     {
         if (LimitOf(home) is not { } limit)
@@ -73,7 +73,7 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
         }
     }
 
-    /// <summary>Marks the name as known at this source; its failures from there are forgotten.</summary>
+    /// <summary>Records a successful login from this address and clears the name's failures from there.</summary>
     public void Succeed(HomeKey home, SourceKey from)
     {
         lock (_gate)
@@ -100,7 +100,7 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
             return new(TimeSpan.Zero, IsRefused: false, isKnown);
         }
 
-        // Beyond 30 doublings any wait is longer than the longest.
+        // After 30 doublings any delay exceeds the maximum.
         var delay = options.FirstDelay.Ticks << Math.Min(over - 1, 30);
         return new(TimeSpan.FromTicks(Math.Min(delay, options.MaxDelay.Ticks)), IsRefused: false, isKnown);
     }

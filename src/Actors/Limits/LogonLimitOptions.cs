@@ -1,17 +1,17 @@
 namespace MailCluster.Actors.Limits;
 
-/// <summary>How failed logins are slowed and capped (decision 10).</summary>
+/// <summary>Settings for delaying and refusing logins after failures (decision 10).</summary>
 public sealed record LogonLimitOptions
 {
     /// <summary>
-    /// Failures of one source within <see cref="Window"/>; null: not counted. Default 100: a hundred customers behind
-    /// one address who each mistype once.
+    /// Failures allowed from one client address within <see cref="Window"/>; null disables the count. The default of
+    /// 100 lets a hundred users behind one address each mistype once.
     /// </summary>
     public int? FailuresPerSource { get; init; } = 100;
 
     /// <summary>
-    /// Failures of one name within <see cref="Window"/>, from sources that it has not logged in from of late, all
-    /// together; and the same number from each source that it has; null: not counted. Default 50.
+    /// Failures allowed for one login name within <see cref="Window"/>; null disables the count. Each address with a
+    /// recent successful login has its own count, and all other addresses share one. Default 50.
     /// </summary>
     public int? FailuresPerUser { get; init; } = 50;
 
@@ -22,22 +22,26 @@ public sealed record LogonLimitOptions
     public TimeSpan Window { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Failures that slow nobody down. Default 5: more than a person who looks for the right password makes.
+    /// Failures allowed before delays start. Default 5, enough for a person trying to recall a password.
     /// </summary>
     public int FreeFailures { get; init; } = 5;
 
-    /// <summary>How long the first attempt after them waits; each further failure doubles it. Default 250 ms.</summary>
+    /// <summary>The first delay after the free failures. Each further failure doubles it. Default 250 ms.</summary>
     public TimeSpan FirstDelay { get; init; } = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>The longest wait. Default 5 s, as the tarpit's.</summary>
+    /// <summary>The longest delay. Default 5 s, the same as the tarpit.</summary>
     public TimeSpan MaxDelay { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a name is known at a source after its last login from there. Default a day.</summary>
+    /// <summary>How long a successful login of a name from an address is remembered. Default one day.</summary>
     public TimeSpan KnownLifetime { get; init; } = TimeSpan.FromDays(1);
 
-    /// <summary>Sources and names with failures, 60 octets each; the oldest is forgotten. Default 1,000,000.</summary>
+    /// <summary>
+    /// Maximum addresses and names with failures, 60 bytes each. The oldest is evicted. Default 1,000,000.
+    /// </summary>
     public int FailingMax { get; init; } = 1_000_000;
 
-    /// <summary>Names known at sources, 68 octets each; the oldest is forgotten. Default 250,000.</summary>
+    /// <summary>
+    /// Maximum remembered pairs of name and address, 68 bytes each. The oldest is evicted. Default 250,000.
+    /// </summary>
     public int KnownMax { get; init; } = 250_000;
 }

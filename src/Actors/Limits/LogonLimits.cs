@@ -5,8 +5,8 @@ using MailCluster.Shared;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// Failed logins over all connections, protocols and nodes, counted at the home of the source and at the home of the
-/// name (decision 10).
+/// Limits failed logins across all connections, protocols and nodes. Failures are counted per client address and per
+/// login name, each on the node that owns its shard (decision 10).
 /// </summary>
 public sealed class LogonLimits
 {
@@ -19,8 +19,12 @@ public sealed class LogonLimits
         ShardActors shards, LimitPeers? peers, TimeSpan deadline, LimitsMetrics metrics) =>
         (_shards, _peers, _deadline, _metrics) = (shards, peers, deadline, metrics);
 
-    /// <summary>Call before a password is checked. A home that does not answer in time holds nobody up.</summary>
-    /// <param name="name">Null: the mechanism has not told it yet, and the source alone counts.</param>
+    /// <summary>
+    /// Call before checking a password. If the owning node does not reply in time, the attempt is allowed.
+    /// </summary>
+    /// <param name="name">
+    /// Null if the SASL mechanism has not supplied the name yet; only the address is checked.
+    /// </param>
     public async ValueTask<LogonVerdict> JudgeAsync(LogonName? name, SourceKey source)
     {
         var verdict = name is { } known ? await AskAsync(HomeKey.Of(known), source) : LogonVerdict.Free;
@@ -33,8 +37,10 @@ public sealed class LogonLimits
         return verdict;
     }
 
-    /// <summary>Wrong credentials. Never waits.</summary>
-    /// <param name="isKnown">Whether the attempt's verdict found the name known at this source.</param>
+    /// <summary>Records a failed login, without waiting.</summary>
+    /// <param name="isKnown">
+    /// True if the verdict found a recent successful login of this name from this address.
+    /// </param>
     public void Failed(LogonName? name, SourceKey source, bool isKnown)
     {
         if (name is { } tried)
@@ -48,7 +54,7 @@ public sealed class LogonLimits
         }
     }
 
-    /// <summary>Never waits.</summary>
+    /// <summary>Records a successful login, without waiting.</summary>
     public void Succeeded(LogonName name, SourceKey source) =>
         Tell(HomeKey.Of(name), source, isSuccess: true);
 
@@ -67,7 +73,7 @@ public sealed class LogonLimits
         }
     }
 
-    /// <summary>Lost when the home is on its way or out of reach: a count too low for once.</summary>
+    /// <summary>Notifies the key's owner. If the shard is moving or unreachable, this attempt goes uncounted.</summary>
     private void Tell(HomeKey home, SourceKey? from, bool isSuccess)
     {
         if (_peers is null || _peers.IsHere(home))

@@ -7,10 +7,10 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// Key for counting failed logins: the name as it is compared, whether or not there is such a user, so that what it
-/// leads to tells nothing. Eight octets of a hash, because clients choose names of any length.
+/// The key for counting a name's failed logins. It is the same whether or not the user exists, so delays do not reveal
+/// valid names. It is an 8-byte hash of the normalised name, because clients can send names of any length.
 /// </summary>
-/// <param name="Value">The same on every node.</param>
+/// <param name="Value">The hash, which is the same on every node.</param>
 public readonly record struct LogonName(ulong Value)
 {
     public static LogonName Of(string user)

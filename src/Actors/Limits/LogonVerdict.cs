@@ -1,10 +1,10 @@
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What stands before an attempt to log in.</summary>
+/// <summary>Says whether a login attempt is delayed or refused because of earlier failures.</summary>
 /// <param name="Delay">How long to wait before anything else is done.</param>
-/// <param name="IsRefused">After the wait the password is not checked: a temporary failure.</param>
+/// <param name="IsRefused">If true, the attempt fails temporarily after the delay, without a password check.</param>
 /// <param name="IsKnown">
-/// The name has logged in from this source of late: only failures of the two together count.
+/// True if the name recently logged in from this address. Only its own failures from this address then count.
 /// </param>
 public readonly record struct LogonVerdict(TimeSpan Delay, bool IsRefused, bool IsKnown)
 {

@@ -2,9 +2,9 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>One connection's place among those of its source (OXSMTP-EV-16).</summary>
+/// <summary>One connection counted against the connection limit of its client address or user (OXSMTP-EV-16).</summary>
 /// <param name="Holder">
-/// Which start of which other node the connection belongs to; default: this node, whatever it is called by now.
+/// The node incarnation that has the connection. The default value means this node, even after it rejoins.
 /// </param>
-/// <param name="Connection">Never used twice within it.</param>
+/// <param name="Connection">The connection's id, unique within the holder.</param>
 internal readonly record struct Permit(NodePeer Holder, long Connection);

@@ -8,12 +8,14 @@ using Envelope = MailCluster.Actors.Cluster.Wire.Envelope;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// Tells homes at other nodes what this node's connections hold, and asks other nodes for the same when a home is new
-/// here. Frames are small and paced, since asks of connections stand behind them.
+/// Reports this node's connection permits to the shard owners, and requests other nodes' reports when this node takes a
+/// shard. Reports are sent in small, paced frames, because admission requests queue behind them.
 /// </summary>
 internal sealed class PermitCourier : ReceiveActor, IWithTimers
 {
-    /// <summary>Frames sent to one node in one step; with <see cref="ReportQueue.FrameOctets"/> 6 MB/s.</summary>
+    /// <summary>
+    /// Frames sent to one node per step. With <see cref="ReportQueue.FrameOctets"/> this gives 6 MB/s.
+    /// </summary>
     private const int FramesPerPace = 8;
 
     private const string ReportTimer = "report";
@@ -78,7 +80,7 @@ internal sealed class PermitCourier : ReceiveActor, IWithTimers
     {
         Timers.StartPeriodicTimer(ReportTimer, new CourierProtocol.ReportAll(), _options.ReportInterval);
 
-        // A new instance does not know what the one before it had to do.
+        // After a restart the queued work is lost, so start from scratch.
         LookAtGathering();
         ReportAll();
         Send();
@@ -127,7 +129,7 @@ internal sealed class PermitCourier : ReceiveActor, IWithTimers
         }
     }
 
-    /// <param name="only">Null: everybody who has not reported.</param>
+    /// <param name="only">The only node to ask, or null to ask every node that has not reported.</param>
     private void Want(IEnumerable<int> shards, NodePeer? only)
     {
         foreach (var wanted in _known.Awaited(shards).GroupBy(one => one.Peer, one => (uint)one.Shard))
@@ -189,7 +191,7 @@ internal sealed class PermitCourier : ReceiveActor, IWithTimers
     {
         if (!_asks.Links.IsUp(queue.To))
         {
-            // The link is down; everything is reported anew when it comes up.
+            // The link is down. A full report is sent when it comes up.
             queue.Clear();
             return false;
         }

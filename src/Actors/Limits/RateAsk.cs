@@ -5,7 +5,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>One message's ask for its place in a window; asked twice it would count twice.</summary>
+/// <summary>A request to count one message against a rate limit. It is not retried, as it would count twice.</summary>
 internal readonly struct RateAsk(
     ShardActors shards, HomeKey home, string binding, int perMinute) : IShardAsk<RateVerdict>
 {

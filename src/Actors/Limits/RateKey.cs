@@ -8,16 +8,16 @@ public readonly record struct RateKey
     private RateKey(SourceKey? source, AccountId? user, TenantId? tenant) =>
         (Source, User, Tenant) = (source, user, tenant);
 
-    /// <summary>Null unless messages of one address count together.</summary>
+    /// <summary>The client address, if the rate is per address; otherwise null.</summary>
     public SourceKey? Source { get; }
 
-    /// <summary>Null unless messages of one user count together.</summary>
+    /// <summary>The user, if the rate is per user; otherwise null.</summary>
     public AccountId? User { get; }
 
-    /// <summary>Null unless messages of one customer count together.</summary>
+    /// <summary>The tenant, if the rate is per tenant; otherwise null.</summary>
     public TenantId? Tenant { get; }
 
-    /// <summary>All messages of the binding count together.</summary>
+    /// <summary>The key for one rate shared by all messages on the listener.</summary>
     public static RateKey All => default;
 
     public static RateKey Of(SourceKey source) => new(source, null, null);

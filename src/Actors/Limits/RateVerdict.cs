@@ -1,6 +1,6 @@
 namespace MailCluster.Actors.Limits;
 
-/// <summary>May this message be taken (OXSMTP-EV-08)?</summary>
+/// <summary>The result of checking a message against its rate limit (OXSMTP-EV-08).</summary>
 public enum RateVerdict
 {
     /// <summary>The message is allowed and counts towards the rate.</summary>
@@ -9,6 +9,6 @@ public enum RateVerdict
     /// <summary>The rate is used up; the message is refused and not counted.</summary>
     Exceeded,
 
-    /// <summary>The home did not answer in time; it may count all the same.</summary>
+    /// <summary>The limit could not be checked in time. The message may still have been counted.</summary>
     Unreachable,
 }

@@ -3,14 +3,14 @@ using MailCluster.Shared.Limits;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// Refusals that are answered again without an ask, so that a flood from a source that has all its permits stays at the
-/// edge. One ends when a permit of its source is given back, or by age.
+/// Caches connection refusals, so that a flood from a client at its limit is rejected without asking the shard's owner.
+/// An entry is valid until one of the client's permits is released or the entry expires.
 /// </summary>
 internal sealed class Refusals(SourceLimitOptions options, TimeProvider time, HomeKey.Comparer comparer)
 {
     /// <summary>
-    /// Sources share counters of what was given back. Another's release then costs one ask; more of them would not
-    /// be noticed.
+    /// Number of release counters, which clients share by hash. A collision only costs one extra request, so more
+    /// counters would make no noticeable difference.
     /// </summary>
     private const int Stripes = 4096;
 
@@ -22,13 +22,15 @@ internal sealed class Refusals(SourceLimitOptions options, TimeProvider time, Ho
 
     private long Now => time.GetElapsedTime(_started).Ticks;
 
-    /// <summary>Read before an ask, for <see cref="Add"/>: tells whether something was given back since.</summary>
+    /// <summary>Returns the key's release counter. Read it before a request and pass it to <see cref="Add"/>.</summary>
     public long Freed(HomeKey source) => Volatile.Read(ref StripeOf(source));
 
-    /// <summary>Call after the home was told, so that an ask which comes later finds the place free.</summary>
+    /// <summary>
+    /// Invalidates the key's cached refusals. Notify the owner first, so a new request finds a free slot.
+    /// </summary>
     public void Free(HomeKey source) => Interlocked.Increment(ref StripeOf(source));
 
-    /// <summary>True: an ask would be refused. One with a higher limit than was refused might not be.</summary>
+    /// <summary>Returns true if a cached refusal applies. It does not apply to a request with a higher limit.</summary>
     public bool Answers(string binding, HomeKey source, int limit)
     {
         lock (_gate)
@@ -53,7 +55,7 @@ internal sealed class Refusals(SourceLimitOptions options, TimeProvider time, Ho
     private readonly record struct Key(string Binding, HomeKey Source);
 
     /// <param name="Limit">The limit in force at the refusal.</param>
-    /// <param name="Freed">The source's counter before the ask.</param>
+    /// <param name="Freed">The key's release counter before the request.</param>
     private readonly record struct Refusal(int Limit, long Freed);
 
     private sealed class KeyComparer(HomeKey.Comparer homes) : IEqualityComparer<Key>

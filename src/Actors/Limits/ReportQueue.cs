@@ -4,13 +4,15 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What is to be sent to one node: shards to be reported, each once, and what was moved to it.</summary>
+/// <summary>
+/// The send queue for one node: shards to report, each listed once, and the state of shards moved to it.
+/// </summary>
 internal sealed class ReportQueue(NodePeer to)
 {
-    /// <summary>Small, as asks of other connections stand behind it.</summary>
+    /// <summary>Target frame size. It is small because admission requests queue behind these frames.</summary>
     public const int FrameOctets = 8 * 1024;
 
-    /// <summary>A source's part without its connections: fields and lengths.</summary>
+    /// <summary>Estimated bytes of field tags and lengths in one entry, without its connections.</summary>
     private const int SourceOctets = 32;
     private const int ConnectionOctets = 10;
 
@@ -33,7 +35,7 @@ internal sealed class ReportQueue(NodePeer to)
         }
         else if (_rows is not null && _shards.Peek() == shard)
         {
-            // It is being sent, so what has come since is to be sent once more: from its beginning.
+            // The shard's report is partly sent and would miss the change, so restart it.
             _rows = null;
         }
     }
@@ -52,7 +54,8 @@ internal sealed class ReportQueue(NodePeer to)
     }
 
     /// <summary>
-    /// The next frame. Within <see cref="HeldPermits.Gate"/> until it is sent; if it cannot be, <see cref="PutBack"/>.
+    /// Builds the next frame. Hold <see cref="HeldPermits.Gate"/> until it is sent, and call <see cref="PutBack"/> if
+    /// sending fails.
     /// </summary>
     public Envelope Next(HeldPermits held)
     {
@@ -95,12 +98,12 @@ internal sealed class ReportQueue(NodePeer to)
         return new Envelope { PermitReport = report };
     }
 
-    /// <summary>It was not sent: its shards are reported from their beginning.</summary>
+    /// <summary>Requeues the shards of a frame that could not be sent. Their reports restart.</summary>
     public void PutBack(Envelope frame)
     {
         if (frame.PermitReport is not { } report)
         {
-            // It spares the new home an overshoot that is bounded anyway.
+            // A ShardMoved frame can be dropped: it only avoids a bounded overshoot of the limit.
             return;
         }
 

@@ -5,12 +5,12 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What a home tells the next one of a shard in a planned move.</summary>
+/// <summary>Builds the messages that a shard's owner sends to the next owner in a planned move.</summary>
 internal static class ShardParting
 {
     private const int ConnectionsPerPart = 500;
 
-    /// <summary>All that is known of each holder, also that it holds nothing.</summary>
+    /// <summary>Lists the known permits of each node, including nodes known to hold none.</summary>
     public static ImmutableArray<Envelope> Write(KnownShard shard, ShardHome next)
     {
         var parts = ImmutableArray.CreateBuilder<Envelope>();

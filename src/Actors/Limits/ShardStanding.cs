@@ -1,19 +1,17 @@
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What a home may answer for the sources of one shard.</summary>
+/// <summary>How complete the owner's connection counts for a shard are.</summary>
 internal enum ShardStanding
 {
     /// <summary>All permits are known.</summary>
     Complete,
 
-    /// <summary>
-    /// A node that is up has not said what it holds, and nobody else has: what is known is the least there is.
-    /// </summary>
+    /// <summary>The permits of a live node are unknown, so the counts are only a lower bound.</summary>
     Partial,
 
-    /// <summary>Nodes are being heard; soon known.</summary>
+    /// <summary>The owner is still waiting for the other nodes' reports.</summary>
     Gathering,
 
-    /// <summary>The home is elsewhere.</summary>
+    /// <summary>This node does not own the shard.</summary>
     NotHere,
 }

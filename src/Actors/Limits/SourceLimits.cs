@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// The limits that count over all nodes: permits, message rates, failed logins and the debt of tarpitted clients, each
-/// kept by the one shard actor that is the home of the source or user (I6).
+/// Cluster-wide limits: open connections, message rates, failed logins and tarpit delays. Each client address or user
+/// is counted by exactly one shard actor in the cluster (invariant I6).
 /// </summary>
 public sealed class SourceLimits
 {
@@ -26,7 +26,7 @@ public sealed class SourceLimits
     private readonly ILogger _log;
     private long _lateLogged = long.MinValue;
 
-    /// <param name="asks">Asks the other nodes of the cluster; null: this node is alone.</param>
+    /// <param name="asks">Sends requests to other nodes; null on a single node.</param>
     public SourceLimits(
         ShardActors shards, SourceLimitOptions options, LimitsMetrics metrics, ILoggerFactory log,
         ShardAsks? asks = null)
@@ -55,7 +55,7 @@ public sealed class SourceLimits
         }
     }
 
-    /// <summary>Where the home of what it limits is: the same in every process and version.</summary>
+    /// <summary>Returns the shard that counts this key. It is the same in every process and version.</summary>
     public static ShardId ShardOf(SourceKey source) => HomeKey.Of(source).Shard;
 
     /// <inheritdoc cref="ShardOf(SourceKey)"/>
@@ -67,14 +67,14 @@ public sealed class SourceLimits
     /// <inheritdoc cref="ShardOf(SourceKey)"/>
     public static ShardId ShardOf(string binding, RateKey key) => HomeKey.Of(binding, key).Shard;
 
-    /// <summary>The listener to tell when shards come and go; null: this node is alone.</summary>
+    /// <summary>Must be notified when this node gains or loses shards; null on a single node.</summary>
     public IShardResidents? Residents => _peers;
 
     public LogonLimits Logons { get; }
 
-    /// <param name="binding">Limits count per binding, over all nodes.</param>
-    /// <param name="connection">Never used twice by this process.</param>
-    /// <param name="limit">Permits that the source may hold on this binding, this one included; at least 1.</param>
+    /// <param name="binding">The listener. Limits are counted per listener, across all nodes.</param>
+    /// <param name="connection">The connection's id, unique within this process.</param>
+    /// <param name="limit">Maximum connections of the client on this listener, including this one; at least 1.</param>
     public ValueTask<Admission> AdmitAsync(string binding, SourceKey source, long connection, int limit) =>
         AdmitAsync(binding, HomeKey.Of(source), connection, limit);
 
@@ -83,7 +83,7 @@ public sealed class SourceLimits
         AdmitAsync(binding, HomeKey.Of(user), connection, limit);
 
     /// <summary>
-    /// Idempotent; a connection that holds nothing may be named, though a refused one needs no release. Never waits.
+    /// Releases a connection's permit, without waiting. Safe to call twice, or for a connection that holds none.
     /// </summary>
     public void Release(string binding, SourceKey source, long connection) =>
         Release(HomeKey.Of(source), connection);
@@ -93,9 +93,9 @@ public sealed class SourceLimits
         Release(HomeKey.Of(user), connection);
 
     /// <summary>
-    /// Lets a connection in although the home of its source was <see cref="Admission.Unreachable"/>, unless this node
-    /// alone has as many as there may be. True: it holds a permit that the home hears of when it is there, to be given
-    /// back like any.
+    /// Admits a connection after an <see cref="Admission.Unreachable"/> result, unless the connections known to this
+    /// node already reach the limit. If it returns true, the connection holds a permit that must be released as usual;
+    /// the shard's owner learns of it from the next report.
     /// </summary>
     /// <inheritdoc cref="AdmitAsync(string, SourceKey, long, int)"/>
     public bool TryHoldUnasked(string binding, SourceKey source, long connection, int limit)
@@ -112,7 +112,7 @@ public sealed class SourceLimits
     }
 
     /// <summary>Counts one message when the window (60 s, sliding) has room for it.</summary>
-    /// <param name="binding">Windows of different bindings are different ones.</param>
+    /// <param name="binding">The listener. Each listener has its own windows.</param>
     /// <param name="key">The sender that the message counts against.</param>
     /// <param name="perMinute">At least 1.</param>
     public ValueTask<RateVerdict> TakeMessageAsync(string binding, RateKey key, int perMinute)
@@ -126,7 +126,7 @@ public sealed class SourceLimits
     }
 
     /// <summary>
-    /// An error was held back for this client: its next connection waits once more (OXSMTP-EV-19). Never waits.
+    /// Records that this client was tarpitted, so its next connection is delayed too (OXSMTP-EV-19). Does not wait.
     /// </summary>
     public void OweTarpit(SourceKey source)
     {
@@ -167,7 +167,7 @@ public sealed class SourceLimits
         var isHeld = GiveBack(home, connection, isOfAsk: false);
         if (isHeld)
         {
-            // Even if the home is busy now: the next connection asks, and that is behind this in the mailbox.
+            // Safe even if the actor is busy: the next connection's request queues behind this release.
             _refusals.Free(home);
         }
     }
@@ -184,7 +184,7 @@ public sealed class SourceLimits
         return isHeld;
     }
 
-    /// <param name="isRouted">False: it was asked here, and may have to be asked elsewhere.</param>
+    /// <param name="isRouted">False if the request went straight to the local actor and may still need routing.</param>
     private async ValueTask<Admission> AnswerAsync(
         AdmissionAsk ask, Asked asked, ValueTask<Admission> answer, bool isRouted)
     {
@@ -197,7 +197,7 @@ public sealed class SourceLimits
             catch (AskFailedException moved)
                 when (moved.Why == AskFailure.NotHere && !isRouted && _peers is not null)
             {
-                // The shard left this node after the look-up: ask its new home.
+                // The shard left this node after the look-up, so retry at its new owner.
             }
 
             return Answered(
@@ -231,7 +231,7 @@ public sealed class SourceLimits
                 _refusals.Add(ask.Binding, ask.Home, ask.Limit, asked.Freed);
                 break;
             case Admission.Unreachable:
-                // The grant may come late or have come before the failure; this is behind it, here or on the link.
+                // The permit may have been granted anyway. This release is ordered after the request and undoes it.
                 GiveBack(ask.Home, ask.Permit.Connection, isOfAsk: true);
                 break;
         }
@@ -262,7 +262,7 @@ public sealed class SourceLimits
         }
     }
 
-    /// <param name="Freed">What had been given back before the ask.</param>
-    /// <param name="Since">When it asked.</param>
+    /// <param name="Freed">The key's release counter before the request.</param>
+    /// <param name="Since">Timestamp of the request.</param>
     private readonly record struct Asked(long Freed, long Since);
 }

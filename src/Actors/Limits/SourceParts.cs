@@ -2,11 +2,11 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What the tables of sources of a node share.</summary>
-/// <param name="Remembered">How much all of them remember.</param>
+/// <summary>The dependencies that all SourcesActor instances of a node share.</summary>
+/// <param name="Remembered">Counts the keys that all of them track.</param>
 /// <param name="Held">Permits held by connections of this node.</param>
-/// <param name="Known">Permits held at other nodes; null: there are none.</param>
-/// <param name="Freed">Is told of every source that holds less than before.</param>
+/// <param name="Known">Permits held at other nodes; null on a single node.</param>
+/// <param name="Freed">Called with a key whenever one of its permits is released.</param>
 internal sealed record SourceParts(
     SourceLimitOptions Options,
     HomeKey.Comparer Comparer,
@@ -19,7 +19,7 @@ internal sealed record SourceParts(
     TimeProvider Time,
     ILogger Log);
 
-/// <summary>Counts the homes that have permits or a window, over all tables of a node.</summary>
+/// <summary>Counts the keys that have permits or a rate window, across all shards of a node.</summary>
 internal sealed class RememberedHomes(int most)
 {
     private int _count;

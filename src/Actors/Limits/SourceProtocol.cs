@@ -4,27 +4,30 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What the table of sources of a shard is asked and told.</summary>
+/// <summary>Messages of the SourcesActor.</summary>
 internal static class SourceProtocol
 {
-    /// <param name="Home">The source, user, name or binding that it is about.</param>
+    /// <param name="Home">The key that the command applies to: a client address, user, login name or listener.</param>
     public abstract record Command(HomeKey Home);
 
     /// <summary>
-    /// A connection wants a permit; granting one that is held already changes nothing. Answered by an
-    /// <see cref="Admission"/>.
+    /// Requests a connection permit; repeating it has no effect. The reply is an <see cref="Admission"/>.
     /// </summary>
     public sealed record Admit(HomeKey Home, string Binding, Permit Permit, int Limit) : Command(Home), IRefusable
     {
-        /// <summary>A value and no failure: what clients can cause must not cost an exception.</summary>
+        /// <summary>
+        /// Replies with a value instead of a failure, so that clients cannot cause costly exceptions.
+        /// </summary>
         public void Refuse(AskFailure why, IActorRef sender) => sender.Answer(Admission.Unreachable);
     }
 
-    /// <summary>A connection has ended or was not answered; giving back what is not held changes nothing.</summary>
-    /// <param name="IsOfAsk">Undoes an unanswered ask; a permit held without a grant since then stays.</param>
+    /// <summary>Releases a permit after a disconnect or a failed request. Has no effect if it is not held.</summary>
+    /// <param name="IsOfAsk">
+    /// True when undoing a failed request: a permit taken since then without a grant is kept.
+    /// </param>
     public sealed record GiveBack(HomeKey Home, Permit Permit, bool IsOfAsk) : Command(Home);
 
-    /// <summary>A message wants its place in the window. Answered by a <see cref="RateVerdict"/>.</summary>
+    /// <summary>Counts a message against a rate limit. The reply is a <see cref="RateVerdict"/>.</summary>
     public sealed record Take(HomeKey Home, string Binding, int PerMinute) : Command(Home), IRefusable
     {
         /// <inheritdoc cref="Admit.Refuse"/>
@@ -36,15 +39,16 @@ internal static class SourceProtocol
     /// </summary>
     public sealed record Settled(HomeKey Home) : Command(Home);
 
-    /// <summary>The client's next connection waits once more (OXSMTP-EV-19).</summary>
+    /// <summary>Delays the client's next connection by the tarpit interval (OXSMTP-EV-19).</summary>
     public sealed record OweTarpit(HomeKey Home) : Command(Home);
 
-    /// <summary>Somebody wants to log in. Answered by a <see cref="LogonVerdict"/>.</summary>
-    /// <param name="From">The client's source when a name's home is asked; null when the source's is.</param>
+    /// <summary>Checks a login attempt against earlier failures. The reply is a <see cref="LogonVerdict"/>.</summary>
+    /// <param name="From">The client address if the key is a login name; null if the key is the address itself.</param>
     public sealed record JudgeLogon(HomeKey Home, SourceKey? From) : Command(Home), IRefusable
     {
         /// <summary>
-        /// Nobody is kept from his mail because a count is not there; a connection's own MaxLogonFailures holds anyway.
+        /// Allows the attempt: an unavailable count must not lock users out. MaxLogonFailures still limits each
+        /// connection.
         /// </summary>
         public void Refuse(AskFailure why, IActorRef sender) => sender.Answer(LogonVerdict.Free);
     }
@@ -52,6 +56,6 @@ internal static class SourceProtocol
     /// <inheritdoc cref="JudgeLogon"/>
     public sealed record LogonFailed(HomeKey Home, SourceKey? From) : Command(Home);
 
-    /// <summary>Tells the home of a name that it is known at this source now.</summary>
+    /// <summary>Records a successful login of a name from this client address.</summary>
     public sealed record LogonSucceeded(HomeKey Home, SourceKey From) : Command(Home);
 }

@@ -4,20 +4,22 @@ using MailCluster.Actors.Runtime;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// The table of sources, users, names and bindings of one shard: the one place where their permits, messages and failed
-/// logins are counted (I6). What is held outlives it; after a failed turn windows begin anew, as it may have left them
-/// wrong.
+/// Counts connections, messages and failed logins for the addresses, users, login names and listeners of one shard
+/// group (invariant I6). Permits survive a restart of this actor. Rate windows are reset, because the failure may have
+/// corrupted them.
 /// </summary>
 internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimers
 {
-    /// <summary>Requests of one source that may wait for the reports of other nodes; more are refused.</summary>
+    /// <summary>
+    /// Maximum requests of one client that may wait for other nodes' reports; further ones are refused.
+    /// </summary>
     private const int WaitingMax = 1024;
 
     private const string SweepTimer = "sweep";
     private const int SweepsPerIdleTimeout = 8;
 
     /// <summary>
-    /// Sources with permits or rate windows. Each has a window per binding that it sends by: mostly one.
+    /// The keys that have permits or rate windows. Each has one window per listener that it sends to, usually one.
     /// </summary>
     private readonly Dictionary<HomeKey, BindingCounts[]> _homes = new(parts.Comparer);
 
@@ -127,7 +129,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
                 standing == ShardStanding.Partial);
         if (verdict == Admission.Admitted && parts.Known?.IsHere(home) == false)
         {
-            // Perhaps the new home has asked for what there is before this was held: it knows nothing of it.
+            // The shard has just moved, and this permit may have missed the report to its new owner.
             GiveBack(home, admit.Permit, keepsUnasked: true);
             asker.Refuse(AskFailure.NotHere);
             return;
@@ -164,7 +166,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
         GiveBack(back.Home, back.Permit, back.IsOfAsk);
         if (_waiting.ContainsKey(back.Home))
         {
-            // What is put aside may ask for just this permit; then it is given back again.
+            // A waiting request may be for this same permit, so repeat the release after it.
             PutAside(back, asker);
         }
     }
@@ -216,7 +218,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
         }
         finally
         {
-            // Only after a failure, which is this turn's and not that of what it was about.
+            // Requests remain only if one threw an exception. Fail them, so that no requester keeps waiting.
             var metrics = NodeSetup.Of(Context.System).Metrics;
             while (waiting.TryDequeue(out var lost))
             {
@@ -225,7 +227,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
         }
     }
 
-    /// <summary>Its place stays while there is something to remember. False: there is none.</summary>
+    /// <summary>Starts tracking a key if it is new. Returns false if the node's table is full.</summary>
     private bool TryRemember(HomeKey home)
     {
         if (_homes.ContainsKey(home))
@@ -264,7 +266,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
         return added;
     }
 
-    /// <summary>Windows end with time, not with a message.</summary>
+    /// <summary>Sweeps out keys whose windows have expired; no message signals that.</summary>
     private void ForgetAll()
     {
         var second = Second;
@@ -272,7 +274,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
         {
             if (IsEmpty(home, windows, second))
             {
-                // Allowed while a dictionary is enumerated.
+                // Removing entries is allowed while a dictionary is enumerated.
                 Forget(home);
             }
         }

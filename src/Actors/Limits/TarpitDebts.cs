@@ -3,8 +3,8 @@ using MailCluster.Shared.Limits;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// Sources whose next connection waits (OXSMTP-EV-19), for all homes of this node: a debt outlives the client's
-/// connections by minutes, and an entry here is a sixth of what an actor that is kept for it would take.
+/// The client addresses whose next connection is delayed (OXSMTP-EV-19), for all shards of this node. An entry outlives
+/// the client's connections by minutes and takes a sixth of the memory that an actor would.
 /// </summary>
 internal sealed class TarpitDebts(SourceLimitOptions options, TimeProvider time, IEqualityComparer<HomeKey> comparer)
 {
@@ -15,7 +15,9 @@ internal sealed class TarpitDebts(SourceLimitOptions options, TimeProvider time,
     private readonly ExpiringMap<HomeKey, ValueTuple> _debts =
         new(options.DebtsMax, options.DebtLifetime.Ticks, comparer);
 
-    /// <summary>Not for every connection: it clears away what has expired.</summary>
+    /// <summary>
+    /// Number of pending delays. It purges expired entries first, so do not read it for every connection.
+    /// </summary>
     public int Count
     {
         get
@@ -43,7 +45,7 @@ internal sealed class TarpitDebts(SourceLimitOptions options, TimeProvider time,
         }
     }
 
-    /// <summary>Clears the source's pending tarpit delay; true if it had one.</summary>
+    /// <summary>Clears the client's pending tarpit delay. Returns true if it had one.</summary>
     public bool Pay(HomeKey source)
     {
         lock (_gate)

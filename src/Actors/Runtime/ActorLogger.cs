@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Runtime;
 
 /// <summary>
-/// Writes what Akka and actors log into the node's own log, under the category "Akka": at once, on the thread that
-/// says it. A logger that is an actor would have to be waited for at the start of each system.
+/// Writes Akka's log events to the node's log under the category "Akka", synchronously on the calling thread. A logger
+/// actor would delay the start of each actor system.
 /// </summary>
 public sealed partial class ActorLogger : MinimalLogger
 {

@@ -4,8 +4,8 @@ using Akka.Event;
 namespace MailCluster.Actors.Runtime;
 
 /// <summary>
-/// Counts messages to actors that have ended, and refuses those that somebody waits for: on the teller's thread, also
-/// when the whole system has ended.
+/// Counts messages sent to stopped actors and fails those that expect a reply. It runs on the sender's thread, so it
+/// also works after the actor system has terminated.
 /// </summary>
 internal sealed class DeadLetterWatch(ActorSystem system, ActorsMetrics metrics) : MinimalActorRef
 {

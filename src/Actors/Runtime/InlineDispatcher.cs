@@ -4,7 +4,7 @@ using Akka.Dispatch;
 
 namespace MailCluster.Actors.Runtime;
 
-/// <summary>Named in actors.conf.</summary>
+/// <summary>Creates the inline dispatcher. Akka loads it by the type name in actors.conf.</summary>
 public sealed class InlineDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly InlineDispatcher _instance;
@@ -17,15 +17,15 @@ public sealed class InlineDispatcherConfigurator : MessageDispatcherConfigurator
 }
 
 /// <summary>
-/// For short turns that never block: who tells an idle actor runs its turn at once, on the thread it is on. A turn that
-/// such a turn starts runs after it on the same thread, so stacks do not grow and no thread is woken. With "only-asked"
-/// that is so while somebody waits for an answer; what others tell runs on the pool.
+/// A dispatcher for short, non-blocking handlers: an idle actor runs at once on the sender's thread. Actors that it
+/// messages run afterwards on the same thread, so the stack does not grow and no other thread is woken. With
+/// "only-asked", only requests that await a reply run inline, and other messages run on the thread pool.
 /// </summary>
 public sealed class InlineDispatcher : MessageDispatcher
 {
     /// <summary>
-    /// Runs of one teller; what is left goes to the pool. More than any tell of its own starts: only others' add up to
-    /// it, and a teller must not work for them without end.
+    /// Maximum actor runs on one sender's thread; the rest go to the thread pool. A single message never needs this
+    /// many, so the limit only keeps a sender from doing other senders' work indefinitely.
     /// </summary>
     private const int RunsMax = 16;
 
@@ -48,8 +48,8 @@ public sealed class InlineDispatcher : MessageDispatcher
     }
 
     /// <summary>
-    /// For a question that is asked within a turn (a session's): what it starts runs at once, as if no turn were under
-    /// way, so that the answer can be there when this returns. Actors tell and do not ask, so nothing nests deeper.
+    /// Sends a message and runs its handler at once, even from inside another actor (a session), so that the reply can
+    /// be ready on return. The receiving actors do not make such requests, so calls never nest deeper.
     /// </summary>
     internal static void TellAtOnce(ICanTell actor, object message, IActorRef? asker)
     {
@@ -103,7 +103,7 @@ public sealed class InlineDispatcher : MessageDispatcher
         {
             t_isInside = false;
 
-            // What is left, also after an exception, must not wait for the next turn on this thread.
+            // Remaining work, also after an exception, must not wait until this thread next runs an actor.
             while (after.TryDequeue(out var left))
             {
                 ThreadPool.UnsafeQueueUserWorkItem(left, preferLocal: false);

@@ -5,8 +5,8 @@ using Akka.Serialization;
 namespace MailCluster.Actors.Runtime;
 
 /// <summary>
-/// In place of the JSON that Akka has for whatever has no serializer of its own, and would load at each start: actors
-/// of a node share its memory, and what goes to another node has a frozen contract.
+/// Replaces Akka's default JSON serializer, which would be loaded at every start but is never needed. Local messages
+/// are not serialised, and messages between nodes have their own format.
 /// </summary>
 public sealed class NoSerializer : Serializer
 {

@@ -7,22 +7,24 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Runtime;
 
-/// <summary>Makes the actor systems of a node, all with the same dispatchers, mailboxes, timers and log.</summary>
+/// <summary>Creates a node's actor systems, all with the same dispatchers, mailboxes, timers and logging.</summary>
 public static class NodeActors
 {
-    /// <summary>Id of the dispatcher that runs an idle actor's turn at once, on the sender's thread.</summary>
+    /// <summary>Id of the dispatcher that runs an idle actor at once, on the sender's thread.</summary>
     public const string InlineDispatcher = "mailcluster.inline-dispatcher";
 
     /// <summary>
-    /// Id of the dispatcher that runs the turn on the sender's thread for an ask, and on the thread pool for a tell.
+    /// Id of the dispatcher that runs an actor on the sender's thread for an ask, and on the thread pool for a tell.
     /// </summary>
     public const string AskedDispatcher = "mailcluster.asked-dispatcher";
 
     private static readonly Config Common = ConfigurationFactory.FromResource(
         "MailCluster.Actors.Runtime.actors.conf", typeof(NodeActors).Assembly);
 
-    /// <param name="name">Letters and digits: it is part of every actor's path.</param>
-    /// <param name="node">What actors and plug-ins of Akka find by <see cref="NodeSetup.Of(ActorSystem)"/>.</param>
+    /// <param name="name">The system's name, in letters and digits. It is part of every actor's path.</param>
+    /// <param name="node">
+    /// Services that actors and Akka plug-ins get from <see cref="NodeSetup.Of(ActorSystem)"/>.
+    /// </param>
     /// <param name="special">Settings that differ from actors.conf; null: none.</param>
     /// <param name="more">Further setups, such as the certificates of links.</param>
     public static ActorSystem Create(
@@ -38,7 +40,7 @@ public static class NodeActors
         NodeSetup.Starting = node;
         try
         {
-            // What ActorSystem.Create does, without its search for an App.config, which loads 4 MiB of XML libraries.
+            // Same as ActorSystem.Create, but skips its search for an App.config, which loads 4 MiB of XML libraries.
             var system = new ActorSystemImpl(name, config, setup);
             system.Start();
             system.EventStream.Subscribe(new DeadLetterWatch(system, node.Metrics), typeof(DeadLetter));
@@ -52,7 +54,7 @@ public static class NodeActors
 }
 
 /// <summary>
-/// What every actor of a node may need, and what plug-ins that Akka makes by type name have no other way to get.
+/// The node's clock, logging and metrics, for actors and for plug-ins that Akka creates by type name.
 /// </summary>
 public sealed class NodeSetup(TimeProvider time, ILoggerFactory loggers, ActorsMetrics metrics) : Setup
 {
@@ -66,12 +68,13 @@ public sealed class NodeSetup(TimeProvider time, ILoggerFactory loggers, ActorsM
     public ActorsMetrics Metrics { get; } = metrics;
 
     /// <summary>
-    /// True in a simulation, whose runs have to repeat: nothing may depend on when memory is collected. Default false.
+    /// True in a simulation, which must be deterministic and so must not depend on garbage collection. Default false.
     /// </summary>
     public bool IsSimulated { get; init; }
 
     /// <summary>
-    /// For what Akka makes before the system is there, on the thread that starts it: scheduler, log, guardian.
+    /// The setup of the system that this thread is starting. The scheduler, logger and guardian need it because Akka
+    /// creates them before the system exists.
     /// </summary>
     [System.Diagnostics.CodeAnalysis.AllowNull]
     internal static NodeSetup Starting

@@ -3,14 +3,16 @@ using Akka.Actor;
 
 namespace MailCluster.Actors.Runtime;
 
-/// <summary>How code outside of actors (a session, the admin API) asks one. Actors do not ask, they tell.</summary>
+/// <summary>Lets code such as a session or the admin API send a request to an actor and await the reply.</summary>
 public static class Question
 {
-    /// <summary>Complete when this returns if the actor's dispatcher is the inline one and it was idle.</summary>
+    /// <summary>
+    /// Sends a request. If the actor is idle and uses the inline dispatcher, it runs before this returns.
+    /// </summary>
     /// <typeparam name="TReply">
-    /// What the actor answers. A <see cref="Status.Failure"/> fails the task with its cause.
+    /// The type of the reply. A <see cref="Status.Failure"/> reply fails the task with its cause.
     /// </typeparam>
-    /// <exception cref="AskFailedException">From the task: there is no answer, and why.</exception>
+    /// <exception cref="AskFailedException">Thrown by the task if there is no reply.</exception>
     public static ValueTask<TReply> AskAsync<TReply>(
         ActorSystem system, ICanTell actor, object message, TimeSpan deadline)
         where TReply : notnull
@@ -22,9 +24,9 @@ public static class Question
 }
 
 /// <summary>
-/// One object of some 150 octets that is the sender of a question and the task of its answer; the answer may come from
-/// an actor, a link or any other code, and the first one counts. Akka's own <c>Ask</c> starts a temporary actor and a
-/// timer for the same, with 1.2 KB, and its deadline is always the real clock's.
+/// A lightweight replacement for Akka's <c>Ask</c>: one object of about 150 bytes is both the request's sender and the
+/// reply's task. The first reply wins, whether from an actor, a link or other code. Akka's version takes 1.2 KB for a
+/// temporary actor and a timer, and its timeout always uses the real clock.
 /// </summary>
 internal sealed class Question<TReply> : MinimalActorRef, IValueTaskSource<TReply>
     where TReply : notnull
@@ -40,20 +42,20 @@ internal sealed class Question<TReply> : MinimalActorRef, IValueTaskSource<TRepl
         _system = system;
         _node = NodeSetup.Of(system);
 
-        // The answer comes in a turn of the actor that was asked; what waits for it must not run within that.
+        // The replying actor completes the task, and the caller's continuation must not run inside that actor.
         _answer.RunContinuationsAsynchronously = true;
     }
 
-    /// <summary>Made only when somebody wants to see it: actors are told apart by their paths.</summary>
+    /// <summary>A unique path, by which Akka compares actors. It is created on first use.</summary>
     public override ActorPath Path => field ??= new RootActorPath(new Address("akka", _system.Name))
         / "questions" / System.Runtime.CompilerServices.RuntimeHelpers.GetHashCode(this).ToString("x", null);
 
     public override IActorRefProvider Provider => ((ExtendedActorSystem)_system).Provider;
 
     /// <summary>
-    /// Once, after the question was told. The deadline runs from now, unless the answer is there already.
+    /// Returns the reply's task and starts the timeout, unless the reply has arrived. Call once, after sending.
     /// </summary>
-    /// <exception cref="AskFailedException">From the task: there is no answer, and why.</exception>
+    /// <exception cref="AskFailedException">Thrown by the task if there is no reply.</exception>
     public ValueTask<TReply> UntilAsync(TimeSpan deadline)
     {
         if (Volatile.Read(ref _isAnswered) == 0)
@@ -85,7 +87,7 @@ internal sealed class Question<TReply> : MinimalActorRef, IValueTaskSource<TRepl
     {
         if (_node.IsSimulated && SynchronizationContext.Current is { } run)
         {
-            // Nothing may go to the pool: what waits is drawn among all that can run.
+            // Avoid the thread pool: the simulation's scheduler must choose when the continuation runs.
             _answer.RunContinuationsAsynchronously = false;
             run.Post(_ => Publish(outcome), null);
         }

@@ -3,27 +3,27 @@ using Akka.Actor;
 namespace MailCluster.Actors.Runtime;
 
 /// <summary>
-/// A message that others may send in any number, or that somebody waits for: over the bound of a mailbox, when its
-/// turn fails and when its actor has ended, it is refused at once. All other messages are answers to what the actor
-/// itself has asked for.
+/// An actor message that can arrive in unbounded numbers or that expects a reply. It is refused at once if the actor's
+/// mailbox is full, its handler throws, or the actor has stopped. All other messages are replies to the actor's own
+/// requests.
 /// </summary>
 public interface IRefusable
 {
-    /// <summary>Once, for a message that no turn completes: answers who waits for it. On any thread.</summary>
+    /// <summary>Replies to the sender of a message that will not be handled. Called once, on any thread.</summary>
     void Refuse(AskFailure why, IActorRef sender);
 }
 
 internal static class Refusal
 {
-    /// <summary>Answers from code that is no actor, without a sender.</summary>
+    /// <summary>Sends a reply that has no sender actor.</summary>
     public static void Answer(this IActorRef asker, object answer) => asker.Tell(answer, ActorRefs.NoSender);
 
-    /// <summary>The task of who asked by <see cref="Question"/> fails with <see cref="AskFailedException"/>.</summary>
+    /// <summary>Fails the task of a <see cref="Question"/> with an <see cref="AskFailedException"/>.</summary>
     public static void Refuse(this IActorRef asker, AskFailure why) =>
         asker.Tell(new Status.Failure(new AskFailedException(why)), ActorRefs.NoSender);
 
-    /// <summary>No turn completes this message: it is counted, and who waits for it is told.</summary>
-    /// <param name="message">Null: the failure was no message's.</param>
+    /// <summary>Counts a message that will not be handled, and notifies its sender if it expects a reply.</summary>
+    /// <param name="message">Null if no message caused the failure.</param>
     public static void Lost(ActorsMetrics metrics, object? message, AskFailure why, IActorRef sender)
     {
         if (message is not null)
@@ -33,7 +33,7 @@ internal static class Refusal
         }
     }
 
-    /// <summary>Call from <c>PreRestart</c>, which gets the message whose turn failed.</summary>
+    /// <summary>Call from <c>PreRestart</c>, which receives the message whose handler threw.</summary>
     public static void Lost(IActorContext context, object? message) =>
         Lost(NodeSetup.Of(context.System).Metrics, message, AskFailure.Failed, context.Sender);
 }

@@ -6,9 +6,9 @@ using Akka.Dispatch.MessageQueues;
 namespace MailCluster.Actors.Runtime;
 
 /// <summary>
-/// The mailbox of every actor here. It takes 64 octets while it is empty, where Akka's own holds room for 32 messages
-/// from the start, and has a bound for what is <see cref="IRefusable"/>: <c>capacity</c> in HOCON, 0 for none. It is
-/// made and cleaned up with its actor, so it counts the living too.
+/// The Akka mailbox of all our actors. It takes 64 bytes when empty, whereas Akka's own preallocates room for 32
+/// messages. The HOCON setting <c>capacity</c> limits <see cref="IRefusable"/> messages; 0 means no limit. A mailbox
+/// lives as long as its actor, so it also maintains the count of running actors.
 /// </summary>
 public sealed class SmallMailbox(Settings settings, Config config)
     : MailboxType(settings, config), IProducesMessageQueue<SmallMailbox.Messages>
@@ -28,7 +28,7 @@ public sealed class SmallMailbox(Settings settings, Config config)
         return new Messages(_capacity, _metrics, isCounted);
     }
 
-    /// <summary>A stash puts its messages back in front.</summary>
+    /// <summary>The message queue. It is a deque, because a stash puts messages back at the front.</summary>
     public sealed class Messages : IMessageQueue, IUnboundedDequeBasedMessageQueueSemantics
     {
         private readonly int _capacity;
@@ -105,7 +105,7 @@ public sealed class SmallMailbox(Settings settings, Config config)
             }
         }
 
-        /// <summary>Its actor has ended.</summary>
+        /// <summary>Moves the remaining messages to dead letters after the actor has stopped.</summary>
         public void CleanUp(IActorRef owner, IMessageQueue deadletters)
         {
             while (TryDequeue(out var envelope))

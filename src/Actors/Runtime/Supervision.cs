@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace MailCluster.Actors.Runtime;
 
 /// <summary>
-/// What parents do here when a child's turn fails: it is restarted, keeps its mailbox, and the message that failed is
-/// refused, so no message fails twice. A child that cannot even start ends, and its parent hears of that.
+/// The supervision strategy of our actors. A child that throws is restarted and keeps its mailbox; the failed message
+/// is refused and not retried. A child that fails to start is stopped, and its parent is notified.
 /// </summary>
 internal static class Supervision
 {
@@ -20,7 +20,7 @@ internal static class Supervision
     });
 }
 
-/// <summary>The same for actors without a parent of ours. Named in actors.conf.</summary>
+/// <summary>Applies the same strategy to top-level actors. Akka loads it by the type name in actors.conf.</summary>
 public sealed class GuardianSupervision : SupervisorStrategyConfigurator
 {
     public override SupervisorStrategy Create() => Supervision.RestartCounted(NodeSetup.Starting.Metrics);

@@ -6,8 +6,8 @@ using Akka.Event;
 namespace MailCluster.Actors.Runtime;
 
 /// <summary>
-/// Akka's timers on the node's <see cref="TimeProvider"/>. The wheel that is Akka's own wakes a thread at every tick
-/// for as long as the system lives; this wakes nobody until a timer falls due, and follows virtual time in tests.
+/// Runs Akka's timers on the node's <see cref="TimeProvider"/>. Akka's own scheduler wakes a thread at every tick.
+/// This one wakes only when a timer is due, and follows virtual time in tests.
 /// </summary>
 public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
 {
@@ -24,7 +24,7 @@ public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
 
     protected override DateTimeOffset TimeNow => _time.GetUtcNow();
 
-    /// <summary>The system has ended: nothing fires any more.</summary>
+    /// <summary>Stops all timers from firing after the actor system has terminated.</summary>
     public void Dispose() => _isOver = true;
 
     protected override void InternalScheduleTellOnce(
@@ -57,7 +57,7 @@ public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
             return;
         }
 
-        // A timer must not keep alive what the turn that set it has for a context.
+        // A timer must not keep the caller's execution context alive.
         using var _ = ExecutionContext.IsFlowSuppressed() ? default : ExecutionContext.SuppressFlow();
         ITimer? timer = null;
         timer = _time.CreateTimer(

@@ -9,14 +9,17 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Shards;
 
 /// <summary>
-/// The home of one of 128 shards: the parent of one table of sources, and of the actors of its mailboxes, each started
-/// by its first message and passivated when idle. It decides nothing, so it does not fail with one of them.
+/// The actor for one of the 128 shard groups. It is the parent of the group's SourcesActor and mailbox actors, which it
+/// starts on their first message; idle mailbox actors are stopped. It only routes messages, so a child's failure does
+/// not affect it.
 /// </summary>
 internal sealed class ShardActor(ShardActors shards, int number) : UntypedActor, IWithTimers
 {
     private const string IdleTimer = "idle";
 
-    /// <summary>A mailbox is idle after four of them, so its actor ends at most a quarter too late.</summary>
+    /// <summary>
+    /// Idle checks per idle timeout. With four, an idle actor stops at most a quarter of the timeout late.
+    /// </summary>
     private const int LooksPerIdleTimeout = 4;
 
     private readonly ActorsMetrics _metrics = NodeSetup.Of(Context.System).Metrics;
@@ -124,8 +127,8 @@ internal sealed class ShardActor(ShardActors shards, int number) : UntypedActor,
     }
 
     /// <summary>
-    /// At the bound the longest idle one is asked to go, and one that was asked before and is at work still, only when
-    /// there is no other. False: there are twice as many as there may be.
+    /// Whether another mailbox actor may start. At the limit, asks the longest-idle actor to stop, preferring one that
+    /// was not asked already. Returns false only at twice the limit.
     /// </summary>
     private bool HasRoom()
     {
@@ -162,7 +165,8 @@ internal sealed class ShardActor(ShardActors shards, int number) : UntypedActor,
     }
 
     /// <summary>
-    /// Unless it was told something since it was asked, nothing is in its mailbox, and nothing it waits for can come.
+    /// Stops an idle actor, unless it was sent a request after being asked to stop. Otherwise its mailbox is empty and
+    /// it expects no replies.
     /// </summary>
     private void OnPassivate(IActorRef actor, long told)
     {
@@ -215,15 +219,15 @@ internal sealed class ShardActor(ShardActors shards, int number) : UntypedActor,
     {
         public IActorRef Actor => actor;
 
-        /// <summary>Requests so far.</summary>
+        /// <summary>Number of requests forwarded to the actor so far.</summary>
         public long Told { get; set; }
 
-        /// <summary>How many looks for idle ones there had been at the last of them.</summary>
+        /// <summary>The number of the idle check at which the last request arrived.</summary>
         public int LastTold { get; set; }
 
         public bool IsAskedToEnd { get; set; }
 
-        /// <summary>It ends; these are for its successor. Null: it lives.</summary>
+        /// <summary>Requests held for the next actor while this one stops; null while it is running.</summary>
         public List<(object Message, IActorRef Sender)>? Waiting { get; set; }
 
         public void AskToEnd()

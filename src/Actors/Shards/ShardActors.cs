@@ -6,8 +6,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Shards;
 
 /// <summary>
-/// The shard actors of a node, for whoever tells one something: a look into an array. Each has the mailboxes and
-/// sources of one <see cref="ShardGroup"/>, and is started by its first message at the latest.
+/// Looks up a node's shard actors in an array and sends messages to them. Each actor serves the mailboxes and limits of
+/// one <see cref="ShardGroup"/>, and is started by its first message at the latest.
 /// </summary>
 public sealed class ShardActors(ActorSystem system)
 {
@@ -16,14 +16,14 @@ public sealed class ShardActors(ActorSystem system)
 
     public ActorSystem System => system;
 
-    /// <summary>Said by the region itself, before the first message to a mailbox.</summary>
+    /// <summary>Set by the mailbox region itself, before the first message to a mailbox.</summary>
     internal MailboxRegion? Mailboxes { get; set; }
 
-    /// <summary>Props of each shard's table of sources; set before the first message to a source.</summary>
+    /// <summary>Props of each shard's SourcesActor; set before the first limit check.</summary>
     internal Props? Sources { get; set; }
 
     /// <summary>
-    /// Before the first client: what is asked of an actor that has started is answered when the question returns.
+    /// Starts all shard actors. Call before accepting clients: only a running actor can reply synchronously.
     /// </summary>
     public void StartAll()
     {
@@ -33,12 +33,12 @@ public sealed class ShardActors(ActorSystem system)
         }
     }
 
-    /// <summary>When the system has ended, the message is refused as by any actor that has.</summary>
+    /// <summary>Sends a message to a shard's actor. It is refused if the actor system has terminated.</summary>
     internal void Tell(ShardId row, object message) => Of(ShardGroup.Of(row).Number).Tell(message, ActorRefs.NoSender);
 
     /// <summary>
-    /// From a session about a source: counted when this returns, so that a client that hears its reply and tries again
-    /// on another connection is judged by what it did.
+    /// Sends a session's update of a limit and runs the actor inline, so that it is counted before the client gets its
+    /// reply and retries on another connection.
     /// </summary>
     internal void TellAtOnce(ShardId row, object message) =>
         InlineDispatcher.TellAtOnce(Of(ShardGroup.Of(row).Number), message, ActorRefs.NoSender);
@@ -52,7 +52,7 @@ public sealed class ShardActors(ActorSystem system)
         where TReply : notnull =>
         Question.AskAsync<TReply>(system, Of(ShardGroup.Of(row).Number), message, deadline);
 
-    /// <summary>Called by the shard's actor itself, whoever made it.</summary>
+    /// <summary>Records that a shard's actor has started or stopped. Called by the actor itself.</summary>
     internal void Started(int number, IActorRef actor)
     {
         lock (_gate)
@@ -90,7 +90,7 @@ public sealed class ShardActors(ActorSystem system)
             }
             catch (Exception ending) when (ending is InvalidOperationException or InvalidActorNameException)
             {
-                // The system ends, or the actor before this one does.
+                // The actor system is terminating, or the previous actor with this name is still stopping.
                 return system.DeadLetters;
             }
         }

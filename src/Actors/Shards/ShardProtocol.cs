@@ -6,26 +6,28 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Shards;
 
-/// <summary>What a shard actor is told, beside what it passes on to its table of sources.</summary>
+/// <summary>Messages of a shard actor, apart from those that it forwards to its SourcesActor.</summary>
 internal static class ShardProtocol
 {
-    /// <summary>A message for the actor of a mailbox, which is started when it is not there.</summary>
+    /// <summary>A message for a mailbox's actor, which is started if it is not running.</summary>
     public sealed record ToMailbox(MailboxId Mailbox, object Message) : IRefusable
     {
         public void Refuse(AskFailure why, IActorRef sender) => (Message as IRefusable)?.Refuse(why, sender);
     }
 
-    /// <summary>Rows that have another home now: what is in memory of their mailboxes is worth nothing.</summary>
+    /// <summary>This node no longer owns these shards, so the in-memory state of their mailboxes is invalid.</summary>
     public sealed record RowsLeft(ImmutableArray<ShardEpoch> Rows);
 
-    /// <summary>Asks a mailbox's actor to stop: it has been idle for long, or its room is wanted.</summary>
-    /// <param name="Told">How many requests it had been told before.</param>
+    /// <summary>
+    /// Asks a mailbox's actor to stop, because it has been idle too long or there are too many actors.
+    /// </summary>
+    /// <param name="Told">The number of requests that it had been sent so far.</param>
     public sealed record MayEnd(long Told);
 
     /// <summary>
-    /// Its answer when it has nothing to do. It ends unless it was told more meanwhile, and requests wait for its
-    /// successor.
+    /// A mailbox actor's reply when it is idle. It is stopped unless it was sent more requests meanwhile. Later
+    /// requests are held for the next actor.
     /// </summary>
-    /// <param name="Told">The count of requests, copied from the question.</param>
+    /// <param name="Told">The number of requests, copied from MayEnd.</param>
     public sealed record Passivate(long Told);
 }

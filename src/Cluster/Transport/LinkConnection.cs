@@ -9,26 +9,29 @@ using Google.Protobuf;
 namespace MailCluster.Frontend.Cluster.Transport;
 
 /// <summary>
-/// One connection of Akka.Remote: frames of 4 octets length, the lowest first, and so many octets. Who writes sends,
-/// unless somebody is at it already and takes the frame along. What arrives is handed on by the socket's thread.
+/// One Akka.Remote connection. Each frame is a 4-byte little-endian length followed by the payload. The writing thread
+/// starts the send, unless a send is in progress and picks the frame up. Received frames are dispatched on the socket's
+/// thread.
 /// </summary>
-/// <param name="flushWait">How long what was written may take to get out after the connection was given up.</param>
+/// <param name="flushWait">How long pending data may take to be sent when the connection is closing.</param>
 internal sealed class LinkConnection(
     Socket socket, Stream stream, Address local, Address remote, TimeSpan flushWait, LinkSurroundings around)
     : AssociationHandle(local, remote)
 {
-    /// <summary>Octets of a frame; a link's pack has 128 KiB at most.</summary>
+    /// <summary>Maximum frame size in bytes. A link's pack is at most 128 KiB.</summary>
     public const int FrameMax = 256_000;
 
     private const int LengthOctets = 4;
 
-    /// <summary>Octets that wait for the network; at the bound Akka keeps what is told and tries again.</summary>
+    /// <summary>Maximum bytes waiting to be sent. Above it, Akka keeps further messages and retries.</summary>
     private const int WaitingMax = 1024 * 1024;
 
-    /// <summary>A send buffer that has grown above so many octets is not kept.</summary>
+    /// <summary>A send buffer that has grown beyond this many bytes is not reused.</summary>
     private const int KeptOctets = 256 * 1024;
 
-    /// <summary>What is received at once; grows with the frames, to <see cref="FrameMax"/> and some.</summary>
+    /// <summary>
+    /// Initial size of the receive buffer. It grows as needed to hold a frame of <see cref="FrameMax"/>.
+    /// </summary>
     private const int RoomOctets = 16 * 1024;
 
     private readonly Lock _gate = new();
@@ -38,10 +41,10 @@ internal sealed class LinkConnection(
     private bool _isSending;
     private bool _isParting;
 
-    /// <summary>The socket is closed, whoever wanted it.</summary>
+    /// <summary>Completes when the socket is closed, by either side.</summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>False: nothing was taken, now or for good.</summary>
+    /// <summary>Queues a frame. Returns false if the buffer is full or the connection is closing.</summary>
     public override bool Write(ByteString payload)
     {
         lock (_gate)
@@ -94,7 +97,7 @@ internal sealed class LinkConnection(
     [Obsolete("Akka's, which calls it through the one that takes a reason.")]
     public override void Disassociate() => Part();
 
-    /// <summary>Begins when Akka has said who listens.</summary>
+    /// <summary>Reads frames until the connection closes. It starts once Akka has registered a listener.</summary>
     public async Task ReadAsync()
     {
         var listener = await ReadHandlerSource.Task.ConfigureAwait(false);
@@ -143,7 +146,7 @@ internal sealed class LinkConnection(
                     break;
                 }
 
-                // After the goodbye nobody listens: octets are read so that the peer gets no reset before ours.
+                // While closing, read and discard frames, so that a TCP reset does not cut off our last data.
                 if (!_isParting)
                 {
                     listener.Notify(new InboundPayload(
@@ -183,8 +186,10 @@ internal sealed class LinkConnection(
         }
     }
 
-    /// <summary>False: nothing waits, and who writes next sends.</summary>
-    /// <param name="isLast">Nothing will be written any more either.</param>
+    /// <summary>
+    /// Swaps in the pending data. Returns false if there is none; the next writer then starts a send.
+    /// </summary>
+    /// <param name="isLast">True if the connection is closing and nothing more will be written.</param>
     private bool TakeWaiting(out bool isLast)
     {
         lock (_gate)
@@ -207,7 +212,7 @@ internal sealed class LinkConnection(
         }
     }
 
-    /// <summary>The other side closes when it has read all; one that does not is not waited for.</summary>
+    /// <summary>Waits a limited time for the peer to close the connection, and then closes it.</summary>
     private async Task CloseLaterAsync()
     {
         await Task.WhenAny(Ended, Task.Delay(flushWait, around.Time)).ConfigureAwait(false);

@@ -3,8 +3,8 @@ using Akka.Actor.Setup;
 
 namespace MailCluster.Frontend.Cluster.Transport;
 
-/// <summary>What <see cref="LinkTransport"/> needs, which Akka makes by its type name.</summary>
-/// <param name="credentials">Null: links are not under TLS.</param>
+/// <summary>Passes dependencies to <see cref="LinkTransport"/>, which Akka creates by type name.</summary>
+/// <param name="credentials">Null if links do not use TLS.</param>
 internal sealed class LinkSetup(ClusterAddress address, LinkSurroundings around, LinkCredentials? credentials) : Setup
 {
     public ClusterAddress Address => address;

@@ -9,9 +9,9 @@ using MailCluster.Actors.Runtime;
 namespace MailCluster.Frontend.Cluster.Transport;
 
 /// <summary>
-/// Akka.Remote's connections on plain sockets, named in cluster.conf. On the wire they are those of Akka's own
-/// transport; that one wakes a thread of its own for each message on its way out and in, which here the teller and the
-/// socket's thread do themselves.
+/// An Akka.Remote transport on plain sockets, configured in cluster.conf. It is wire-compatible with Akka's own
+/// transport, which wakes a dedicated thread for every message. This one does the work on the sender's and the socket's
+/// threads.
 /// </summary>
 internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposable
 {
@@ -68,7 +68,7 @@ internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposab
         return Task.FromResult((_local, events));
     }
 
-    /// <exception cref="LinkFaultException">It cannot be reached, or does not speak as a node does.</exception>
+    /// <exception cref="LinkFaultException">The peer is unreachable, or the TLS handshake fails.</exception>
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
         var host = remoteAddress.Host.Trim('[', ']');
@@ -147,7 +147,7 @@ internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposab
             }
             catch (SocketException)
             {
-                // No descriptor or memory is left; the caller waits in the kernel's queue.
+                // Out of file descriptors or memory. New connections wait in the kernel's backlog.
                 await Task.Delay(s_acceptPause, _time).ConfigureAwait(false);
             }
         }
@@ -172,7 +172,7 @@ internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposab
                 stream = await credentials.AnswerAsync(stream, patience.Token).ConfigureAwait(false);
             }
 
-            // From here on akka.remote.handshake-timeout ends a connection that says nothing.
+            // From here on, akka.remote.handshake-timeout closes a connection that sends nothing.
             var connection = Add(socket, stream, caller);
             taker.Notify(new InboundAssociation(connection));
             await connection.Ended.ConfigureAwait(false);
@@ -184,7 +184,7 @@ internal sealed class LinkTransport : Akka.Remote.Transport.Transport, IDisposab
         catch (Exception failure) when (failure is SocketException or IOException or OperationCanceledException
             or ObjectDisposedException)
         {
-            // Gone, or silent where a handshake was to be.
+            // The peer disconnected, or the handshake timed out.
         }
         finally
         {

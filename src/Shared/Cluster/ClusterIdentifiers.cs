@@ -1,14 +1,16 @@
 namespace MailCluster.Shared.Cluster;
 
-/// <summary>A node's place in the table of nodes; the same over restarts under one name. 1 or more.</summary>
+/// <summary>
+/// A node's id in the table of nodes, 1 or more. It stays the same across restarts under the same name.
+/// </summary>
 public readonly record struct NodeId(int Value) : IComparable<NodeId>
 {
     public int CompareTo(NodeId other) => Value.CompareTo(other.Value);
 }
 
 /// <summary>
-/// One start of one node, strictly increasing over the whole cluster: what a dead start of a node held is told from
-/// what the present one holds. 1 or more.
+/// Identifies one run of a node, so that its shards and permits can be distinguished from those of a dead run. Values
+/// start at 1 and strictly increase across the whole cluster.
 /// </summary>
 public readonly record struct Incarnation(long Value) : IComparable<Incarnation>
 {
@@ -16,9 +18,10 @@ public readonly record struct Incarnation(long Value) : IComparable<Incarnation>
 }
 
 /// <summary>
-/// What has one home at a time: a part of the mailboxes of one cell, and in cell 0 of the sources too.
+/// Identifies a shard: a part of a cell's mailboxes that one node owns at a time. Shards of cell 0 also hold the
+/// per-client limits.
 /// </summary>
-/// <param name="Cell">0 until there is more than one database.</param>
+/// <param name="Cell">The database that holds the shard. Always 0 while there is only one.</param>
 /// <param name="Number">0 to <see cref="MailboxId.Shards"/> - 1.</param>
 public readonly record struct ShardId(int Cell, int Number) : IComparable<ShardId>
 {
@@ -29,10 +32,10 @@ public readonly record struct ShardId(int Cell, int Number) : IComparable<ShardI
 }
 
 /// <summary>
-/// A shard under one owner: the epoch rises whenever the shard gets another owner, and the store takes writes of the
-/// present one only (I3). A lone node has epoch 0 for ever.
+/// A shard and its ownership epoch. The epoch increases whenever the owner changes, and the store accepts writes only
+/// under the current one (invariant I3). A single node always uses epoch 0.
 /// </summary>
 public readonly record struct ShardEpoch(ShardId Shard, long Epoch);
 
-/// <summary>One start of one node, as others address it.</summary>
+/// <summary>Identifies one incarnation of a node, as other nodes address it.</summary>
 public readonly record struct NodePeer(NodeId Id, Incarnation Incarnation);

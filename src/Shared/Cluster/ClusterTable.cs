@@ -2,24 +2,24 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Cluster;
 
-/// <summary>The numbers are stored.</summary>
+/// <summary>The membership state of a node. The numeric values are stored in the database.</summary>
 public enum NodeState
 {
-    /// <summary>It has a lease and makes itself ready: no clients and no shards yet.</summary>
+    /// <summary>The node has a lease and is starting. It has no clients or shards yet.</summary>
     Joining = 0,
 
     Up = 1,
 
-    /// <summary>It gives its shards away and then ends.</summary>
+    /// <summary>The node is handing over its shards and will then exit.</summary>
     Draining = 2,
 
-    /// <summary>Its lease ended and another node took its shards, or it left.</summary>
+    /// <summary>The node has left, or its lease expired and another node freed its shards.</summary>
     Down = 3,
 }
 
 /// <summary>A row of the table of nodes.</summary>
-/// <param name="Address">host:port where other nodes reach it.</param>
-/// <param name="LeaseLeft">On the database's clock when the table was read; negative: it has expired.</param>
+/// <param name="Address">The host:port at which other nodes connect to it.</param>
+/// <param name="LeaseLeft">Time left on the lease by the database's clock at the read; negative if expired.</param>
 /// <param name="Version">Version of the program that the node runs, shown to operators.</param>
 /// <param name="WireVersion">Newest version of the protocol between nodes that the node speaks.</param>
 public sealed record NodeRow(
@@ -34,19 +34,21 @@ public sealed record NodeRow(
 {
     public NodePeer Peer => new(Id, Incarnation);
 
-    /// <summary>Nodes that live and that it cannot reach over the network, as it says itself.</summary>
+    /// <summary>The live nodes that this node reports it cannot reach over the network.</summary>
     public ImmutableArray<NodeId> Unreached { get; init; } = [];
 }
 
 /// <summary>A row of the table of shards.</summary>
-/// <param name="Owner">Null: nobody has ever had it, or its owner left and nobody has taken it yet.</param>
-/// <param name="Epoch">Rises with every change of the owner; 0: nobody has ever had it.</param>
+/// <param name="Owner">The owning node, or null if the shard is unassigned.</param>
+/// <param name="Epoch">Increases with every change of owner; 0 if the shard has never had one.</param>
 public sealed record ShardRow(ShardId Shard, NodePeer? Owner, long Epoch);
 
-/// <summary>Who is there and who has what, as read in one snapshot of the database.</summary>
-/// <param name="Cluster">Made with the database, so that nodes of two clusters never link.</param>
-/// <param name="Version">Rises with every change but renewals.</param>
-/// <param name="Nodes">Ascending by id; those that are down too.</param>
-/// <param name="Shards">Ascending; all of them.</param>
+/// <summary>All nodes and shard owners, read in one database snapshot.</summary>
+/// <param name="Cluster">
+/// The cluster's id, created with the database. It keeps nodes of two clusters from linking.
+/// </param>
+/// <param name="Version">Increases with every change except lease renewals.</param>
+/// <param name="Nodes">All nodes in order of id, including those that are down.</param>
+/// <param name="Shards">All shards, in ascending order.</param>
 public sealed record ClusterTable(
     string Cluster, long Version, ImmutableArray<NodeRow> Nodes, ImmutableArray<ShardRow> Shards);

@@ -3,18 +3,18 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Cluster;
 
 /// <summary>
-/// Who leaves the cluster when nodes that all reach the database do not reach each other. Every node comes to the same
-/// answer from the same table, so nobody has to be asked.
+/// Decides which nodes leave the cluster when all reach the database but some cannot reach each other. Every node
+/// computes the same result from the same table, so no coordination is needed.
 /// </summary>
 public static class Reachability
 {
     /// <summary>
-    /// As few as it takes until all others reach each other: first who misses the most, of two that miss as many the
-    /// one that started last.
+    /// Picks nodes to leave until the rest can all reach each other. The node with the most broken links goes first; on
+    /// a tie, the one that started last.
     /// </summary>
     /// <param name="fresh">
-    /// Of a lease, left at least: it has been renewed since its node fell silent. One that died is nobody's fault, and
-    /// the end of its lease says so.
+    /// The minimum lease time left for a node to be considered, which shows that it is still renewing. A node that has
+    /// died is not a partition; its lease simply expires.
     /// </param>
     public static ImmutableArray<NodePeer> Outside(ImmutableArray<NodeRow> nodes, TimeSpan fresh)
     {

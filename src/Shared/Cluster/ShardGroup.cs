@@ -3,13 +3,13 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Cluster;
 
 /// <summary>
-/// Eight shards that have one home and move together: a shard as Akka.Cluster.Sharding has them, whose coordinator is
-/// slower the more there are. Of cell 0.
+/// Eight shards of cell 0 that have the same owner and move together. A group is one shard in Akka.Cluster.Sharding,
+/// whose coordinator slows down as the number of shards grows.
 /// </summary>
 /// <param name="Number">0 to <see cref="Count"/> - 1.</param>
 public readonly record struct ShardGroup(int Number)
 {
-    /// <summary>Shards of one group.</summary>
+    /// <summary>The number of shards in a group.</summary>
     public const int Size = 8;
 
     public const int Count = MailboxId.Shards / Size;

@@ -1,20 +1,20 @@
 namespace MailCluster.Shared.Limits;
 
 /// <summary>
-/// Entries of one lifetime, at most so many; at the bound the oldest goes. One array holds the hash chains and the
-/// order of age, so that a million entries are no more than that array. It grows by doubling and is given back when the
-/// last entry has gone.
+/// A bounded map whose entries expire after a fixed lifetime. When it is full, the oldest entry is evicted. One array
+/// holds both the hash chains and the age order, so entries need no allocations of their own. The array grows by
+/// doubling and is freed when the map becomes empty.
 /// </summary>
-/// <param name="entriesMax">At least 1.</param>
-/// <param name="lifetime">In the unit of every <c>now</c>; an entry that old is gone.</param>
-/// <param name="comparer">One with a secret, when others choose the keys.</param>
+/// <param name="entriesMax">Maximum number of entries; at least 1.</param>
+/// <param name="lifetime">The age at which an entry expires, in the same unit as the <c>now</c> arguments.</param>
+/// <param name="comparer">Use a comparer with a secret hash seed if clients choose the keys.</param>
 public sealed class ExpiringMap<TKey, TValue>(int entriesMax, long lifetime, IEqualityComparer<TKey> comparer)
     where TKey : notnull
 {
     private const int None = -1;
     private const int SmallestCapacity = 16;
 
-    /// <summary>Each addition clears away so many, so that a burst's end holds nobody up.</summary>
+    /// <summary>Expired entries removed per addition. This spreads the cleanup after a burst over many calls.</summary>
     private const int ExpiredPerAddition = 2;
 
     private int[] _heads = [];
@@ -24,7 +24,7 @@ public sealed class ExpiringMap<TKey, TValue>(int entriesMax, long lifetime, IEq
     private int _oldest = None;
     private int _newest = None;
 
-    /// <summary>With those that have expired and were not cleared away yet.</summary>
+    /// <summary>Number of entries, including expired ones that have not been removed yet.</summary>
     public int Count { get; private set; }
 
     public bool TryGet(TKey key, long now, out TValue value)
@@ -35,7 +35,7 @@ public sealed class ExpiringMap<TKey, TValue>(int entriesMax, long lifetime, IEq
         return isThere;
     }
 
-    /// <summary>The lifetime begins anew.</summary>
+    /// <summary>Adds or replaces an entry and restarts its lifetime.</summary>
     public void Set(TKey key, TValue value, long now)
     {
         Expire(now, ExpiredPerAddition);
@@ -51,7 +51,7 @@ public sealed class ExpiringMap<TKey, TValue>(int entriesMax, long lifetime, IEq
         Add(key, value, now);
     }
 
-    /// <summary>False when it was not there any more.</summary>
+    /// <summary>Removes an entry. Returns false if it was missing or had expired.</summary>
     public bool Remove(TKey key, long now)
     {
         var at = Find(key);
@@ -65,7 +65,7 @@ public sealed class ExpiringMap<TKey, TValue>(int entriesMax, long lifetime, IEq
         return wasAlive;
     }
 
-    /// <summary>Clears expired ones away, at most so many. True: there may be more.</summary>
+    /// <summary>Removes up to the given number of expired entries. Returns true if there may be more.</summary>
     public bool Expire(long now, int most)
     {
         while (most > 0 && _oldest != None && IsExpired(_oldest, now))
@@ -142,7 +142,7 @@ public sealed class ExpiringMap<TKey, TValue>(int entriesMax, long lifetime, IEq
 
     private void Grow()
     {
-        // A power of two of chains, so that finding one is a mask.
+        // The number of buckets is a power of two, so that a bit mask selects one.
         var capacity = (int)Math.Min(Math.Max((long)_entries.Length * 2, SmallestCapacity), entriesMax);
         Array.Resize(ref _entries, capacity);
         _heads = new int[System.Numerics.BitOperations.RoundUpToPowerOf2((uint)capacity)];

@@ -1,18 +1,20 @@
 namespace MailCluster.Shared.Limits;
 
-/// <summary>When a queue counts as standing. All times are milliseconds.</summary>
-/// <param name="Target">Who waits no longer than that is served in time.</param>
-/// <param name="Interval">All have to wait longer for so long: a burst that is worked off sooner is none of it.</param>
-/// <param name="Samples">So many have to, at least: a single one that waits for something else is none of it.</param>
+/// <summary>Thresholds for deciding that a queue is overloaded (a standing queue). Times are in milliseconds.</summary>
+/// <param name="Target">The longest acceptable wait.</param>
+/// <param name="Interval">
+/// How long waits must stay above the target. A burst that clears sooner is not overload.
+/// </param>
+/// <param name="Samples">The minimum number of late samples, so that one slow item is not taken for overload.</param>
 /// <param name="Memory">
-/// For so long the last sample stands for those that did not come, and a queue that stood needs no new interval.
+/// How long the last sample remains valid. For this long after an overload, one late sample starts it again.
 /// </param>
 public sealed record QueueLimits(long Target, long Interval, int Samples, long Memory);
 
 /// <summary>
-/// Whether those at the head of a queue have waited too long all the time, which more work makes worse and a burst does
-/// not (after RFC 8289 §3: the least wait of an interval decides, never the length). Who waited no longer than the
-/// target ends it at once, so that a node which sheds takes as much as it can do.
+/// Detects a standing queue: waits that stay above the target for a whole interval, unlike a burst. As in CoDel (RFC
+/// 8289 §3), the minimum wait in an interval decides, never the queue length. One wait within the target ends the
+/// overload at once, so a node that is shedding load still accepts as much as it can handle.
 /// </summary>
 public readonly record struct QueueLevel
 {
@@ -30,11 +32,13 @@ public readonly record struct QueueLevel
         _armedUntil = armedUntil;
     }
 
-    /// <summary>It stands before this time, unless a sample says otherwise; 0: it does not.</summary>
+    /// <summary>
+    /// The queue counts as overloaded until this time, unless a new sample clears it; 0 if it is not.
+    /// </summary>
     public long StandsUntil { get; }
 
-    /// <param name="delay">How long the one at the head has waited.</param>
-    /// <param name="now">Of any clock from 0 on that never goes back.</param>
+    /// <param name="delay">How long the item at the head of the queue has waited.</param>
+    /// <param name="now">The current time, from any non-negative monotonic clock.</param>
     public QueueLevel Next(long delay, long now, QueueLimits limits)
     {
         if (delay <= limits.Target)

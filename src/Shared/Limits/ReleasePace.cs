@@ -1,10 +1,10 @@
 namespace MailCluster.Shared.Limits;
 
 /// <summary>
-/// When a process near its memory ceiling may next give unused memory back. That stops all threads for a moment, so it
-/// is done seldom, and more seldom while it does not help. Times are counted in readings of the memory.
+/// Schedules when a process near its memory limit may next return unused memory to the system. That pauses all threads
+/// briefly, so it is done rarely, with backoff while it does not help. Time is counted in memory readings.
 /// </summary>
-/// <param name="Pause">Readings between the last release and the next; 0: none was needed of late.</param>
+/// <param name="Pause">Readings between the last release and the next; 0 if none was needed recently.</param>
 /// <param name="Left">Readings of the pause that are still to come.</param>
 public readonly record struct ReleasePace(int Pause, int Left)
 {
@@ -13,7 +13,7 @@ public readonly record struct ReleasePace(int Pause, int Left)
 
     public bool IsDue => Left == 0;
 
-    /// <summary>A pause that has passed without the need for a release is forgotten.</summary>
+    /// <summary>Counts one reading. The backoff resets if the pause has passed and no release was needed.</summary>
     public ReleasePace AfterReading() => IsDue ? default : this with { Left = Left - 1 };
 
     /// <param name="hasHelped">The process is no longer near its ceiling.</param>

@@ -2,42 +2,46 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Limits;
 
-/// <summary>Memory that is bounded: that of a container, of one around it, or of the machine. Octets.</summary>
+/// <summary>Used memory and its limit, in bytes, for a container, an enclosing container or the machine.</summary>
 public readonly record struct MemoryUse(long Used, long Limit);
 
-/// <summary>Octets. Null: could not be read, and what is not known holds up no mail.</summary>
-/// <param name="FreeDisk">What the file system of the data directory has left for us.</param>
-/// <param name="ReusableDisk">What the store will fill again before it asks the file system for more.</param>
-/// <param name="ProcessMemory">Resident set.</param>
-/// <param name="Memories">Every bound above the process; empty when there is none or none could be read.</param>
+/// <summary>
+/// Disk and memory readings in bytes. A value that could not be read is null and never causes back pressure.
+/// </summary>
+/// <param name="FreeDisk">Available space on the file system of the data directory.</param>
+/// <param name="ReusableDisk">Free pages in the store, which it reuses before it grows.</param>
+/// <param name="ProcessMemory">The resident set size of the process.</param>
+/// <param name="Memories">
+/// Every memory limit that applies to the process; empty if there is none or none is readable.
+/// </param>
 public sealed record ResourceReading(
     long? FreeDisk, long ReusableDisk, long? ProcessMemory, ImmutableArray<MemoryUse> Memories);
 
-/// <param name="MinFreeDisk">Octets; 0: disk is never short.</param>
-/// <param name="MaxProcessMemory">Octets; null: 85 % of the least bound.</param>
+/// <param name="MinFreeDisk">Minimum free disk space in bytes; 0 disables the check.</param>
+/// <param name="MaxProcessMemory">Maximum process memory in bytes; null means 85 % of the lowest memory limit.</param>
 public sealed record ResourceThresholds(long MinFreeDisk, long? MaxProcessMemory)
 {
-    /// <summary>What is left covers the process's own peaks between two looks.</summary>
+    /// <summary>The remaining 15 % covers the process's peaks between two readings.</summary>
     private const int ProcessPercent = 85;
 
     /// <summary>
-    /// Of all that a container or a machine holds, of others as well: Exchange's own figure for it ("high" of all
-    /// processes). Above 85, because what others use for good must not keep mail out for good.
+    /// Threshold for the total memory use of a container or machine, including other processes. It is Exchange's "high"
+    /// threshold for all processes. It is above 85 so that other processes' steady use does not block mail permanently.
     /// </summary>
     private const int WholePercent = 94;
 
     /// <summary>
-    /// Pages that the store uses again count as free, up to half of what is wanted: its log and its temporary files can
-    /// live in the file system only.
+    /// Returns the free disk space. The store's reusable pages count for at most half of the required minimum, because
+    /// its log and temporary files need space in the file system.
     /// </summary>
     public long? FreeDisk(ResourceReading reading) =>
         reading.FreeDisk + Math.Min(reading.ReusableDisk, MinFreeDisk / 2);
 
-    /// <summary>Null when nothing bounds the process.</summary>
+    /// <summary>Returns the memory allowed for the process, or null if there is no limit.</summary>
     public long? ProcessMemory(ResourceReading reading) => MaxProcessMemory
         ?? (reading.Memories.IsEmpty ? null : Share(reading.Memories.Min(memory => memory.Limit), ProcessPercent));
 
-    /// <summary>The process holds more than a node that was short has to come down to.</summary>
+    /// <summary>True if the process uses more than the level at which memory back pressure ends.</summary>
     public bool IsProcessNearCeiling(ResourceReading reading) =>
         ProcessMemory(reading) is { } allowed && reading.ProcessMemory > Share(allowed, ResourceLevel.WellOfMemory);
 
@@ -47,12 +51,12 @@ public sealed record ResourceThresholds(long MinFreeDisk, long? MaxProcessMemory
 }
 
 /// <summary>
-/// What is short (OXSMTP-EV-12), from the level before and a new reading. Short at the threshold, well again only some
-/// way beyond it, so that a node at its limit does not say yes and no by turns.
+/// Tracks which resources are low (OXSMTP-EV-12), with hysteresis. A resource becomes low at its threshold and recovers
+/// only some way past it, so that a node at its limit does not flap.
 /// </summary>
 public readonly record struct ResourceLevel(bool IsDiskShort, bool IsProcessShort, bool IsMemoryShort)
 {
-    /// <summary>Disk is well again at 110 % of what is wanted, memory at 95 % of what is allowed.</summary>
+    /// <summary>Disk recovers at 110 % of the required free space, and memory at 95 % of the allowed use.</summary>
     private const int MarginOfDisk = 10;
 
     internal const int WellOfMemory = 95;

@@ -1,23 +1,25 @@
 namespace MailCluster.Shared.Limits;
 
 /// <summary>
-/// Never more than a limit in any 60 s (OXSMTP-EV-08). Counts are kept per second; the running second and the 60
-/// before it count whole, so what was taken is free again after 60 s, at most a second later. Octets: none before the
-/// first use, then 8 per second in which something was taken, 512 at most. A mutable value: keep it in a field.
+/// A rate limiter that allows at most a given count in any 60 s (OXSMTP-EV-08). It counts the current second and the 60
+/// before it, so capacity is freed after 60 to 61 s. It allocates 8 bytes per active second, 512 at most, and nothing
+/// before first use. This is a mutable struct: keep it in a field.
 /// </summary>
 public struct SlidingWindow
 {
     private const int Buckets = 61;
     private const int FirstBuckets = 2;
 
-    /// <summary>A ring of the seconds with something in them, oldest at <c>_first</c>.</summary>
+    /// <summary>A ring buffer of the seconds that have a count, with the oldest at <c>_first</c>.</summary>
     private Bucket[]? _ring;
     private byte _first;
     private byte _count;
     private int _taken;
 
-    /// <summary>Takes one if the window has room; a refusal does not count.</summary>
-    /// <param name="second">Of a clock that does not go back; one that does is taken to stand still.</param>
+    /// <summary>Counts one event if the window has room. A refused event is not counted.</summary>
+    /// <param name="second">
+    /// The current second of a monotonic clock. If it goes back, the latest second is used.
+    /// </param>
     /// <param name="limit">At least 1; may change from call to call.</param>
     public bool TryTake(uint second, int limit)
     {
@@ -40,7 +42,7 @@ public struct SlidingWindow
         return true;
     }
 
-    /// <summary>Nothing in it counts any more.</summary>
+    /// <summary>True if everything in the window has expired.</summary>
     public readonly bool IsEmptyAt(uint second) => _count == 0 || IsOut(_ring![At(_count - 1)].Second, second);
 
     private readonly ref Bucket Newest => ref _ring![At(_count - 1)];

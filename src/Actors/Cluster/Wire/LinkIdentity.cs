@@ -2,7 +2,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster.Wire;
 
-/// <summary>What a node says of itself on its links.</summary>
+/// <summary>The identity that a node presents on its links.</summary>
 /// <param name="Cluster">See <see cref="ClusterTable"/>.</param>
 /// <param name="Name">The node's name, for logs.</param>
 /// <param name="ProgramVersion">The program's version, for logs.</param>
@@ -11,10 +11,10 @@ public sealed record LinkIdentity(string Cluster, NodePeer Self, string Name, st
     /// <summary>The newest wire version that this program speaks.</summary>
     public const int Newest = 2;
 
-    /// <summary>Version N talks to N - 1, and to nothing older. 1 was not of Akka.Remote.</summary>
+    /// <summary>Oldest supported version. Version N works with N - 1 only. Version 1 did not use Akka.Remote.</summary>
     public int OldestWireVersion { get; init; } = 2;
 
-    /// <summary>Rises with every change that a peer of the version before could not read.</summary>
+    /// <summary>Incremented for every change that a peer on the previous version could not read.</summary>
     public int NewestWireVersion { get; init; } = Newest;
 
     public Hello ToHello(NodePeer to) => new()
@@ -30,8 +30,8 @@ public sealed record LinkIdentity(string Cluster, NodePeer Self, string Name, st
         ToIncarnation = to.Incarnation.Value,
     };
 
-    /// <summary>Whether there can be a link with who says this, and in which version.</summary>
-    /// <param name="expected">The row of the node that it says it is; null: there is none.</param>
+    /// <summary>Decides whether to accept a link from the sender of a Hello, and in which protocol version.</summary>
+    /// <param name="expected">The row of the node that the sender claims to be, or null if there is none.</param>
     /// <returns>The refusal is Unspecified when the link is accepted.</returns>
     public (RefusalReason Refusal, int WireVersion) Judge(Hello hello, NodeRow? expected)
     {
