@@ -124,7 +124,7 @@ public sealed class DnsLookup(DnsOptions options, DnsMetrics metrics, TimeProvid
                 catch (Exception e) when (e is not OperationCanceledException)
                 {
                     // The library calls it a time-out.
-                    throw new OperationCanceledException("The lookup was given up.", e, cancellationToken);
+                    throw new OperationCanceledException("The DNS lookup was cancelled.", e, cancellationToken);
                 }
             }
         }

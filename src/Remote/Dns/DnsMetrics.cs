@@ -62,22 +62,24 @@ public sealed class DnsMetrics
     {
         var meter = meters.Create("MailCluster");
         _lookups = meter.CreateCounter<long>(
-            "mailcluster.dns.lookups", "{lookup}", "Questions to DNS, by type and outcome; cached: none was sent.")
+            "mailcluster.dns.lookups", "{lookup}",
+            "DNS lookups, by record type and outcome. The outcome cached means that no query was sent.")
             .WithSeries(("type", Types), ("outcome", [.. Outcomes, "cached"]));
         _duration = meter.CreateHistogram<double>(
-            "mailcluster.dns.duration", "s", "From a question that was sent to its outcome, over all tries.",
+            "mailcluster.dns.duration", "s", "Duration of uncached DNS lookups, including retries.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30],
             });
         _dane = meter.CreateCounter<long>(
-            "mailcluster.dns.dane", "{host}", "Hosts with TLSA records, or whose records could not be had, by outcome.")
+            "mailcluster.dns.dane", "{host}",
+            "MX hosts that have TLSA records or whose TLSA lookup failed, by outcome.")
             .WithSeries(("outcome", DaneOutcomes));
         _sts = meter.CreateCounter<long>(
-            "mailcluster.dns.mta_sts", "{host}", "Hosts of domains with a policy of MTA-STS, by outcome.")
+            "mailcluster.dns.mta_sts", "{host}", "MX hosts checked against an MTA-STS policy, by outcome.")
             .WithSeries(("outcome", StsOutcomes));
         _fetches = meter.CreateCounter<long>(
-            "mailcluster.dns.mta_sts_fetches", "{fetch}", "Fetches of policies of MTA-STS, by outcome.")
+            "mailcluster.dns.mta_sts_fetches", "{fetch}", "MTA-STS policy downloads, by outcome.")
             .WithSeries(("outcome", Fetches));
     }
 

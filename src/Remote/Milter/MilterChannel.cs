@@ -65,7 +65,7 @@ internal sealed class MilterChannel(Socket socket) : IDisposable
                 var announced = BinaryPrimitives.ReadUInt32BigEndian(there);
                 if (announced is 0 or > AnswerOctetsMax)
                 {
-                    throw new MilterFaultException(MilterFault.Protocol, $"a packet of {announced} octets");
+                    throw new MilterFaultException(MilterFault.Protocol, $"invalid packet length {announced}");
                 }
 
                 length = (int)announced;

@@ -44,7 +44,7 @@ public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimePr
                 {
                     MilterFaultException fault => new MilterVerdict.Failed(fault.Fault, fault.Message),
                     SocketException => new MilterVerdict.Failed(MilterFault.Away, e.Message),
-                    _ => new MilterVerdict.Failed(MilterFault.Slow, "its time was over"),
+                    _ => new MilterVerdict.Failed(MilterFault.Slow, "the milter timed out"),
                 };
             }
         }
@@ -98,7 +98,7 @@ public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimePr
         var (answer, content) = await channel.ReadAsync(clock.Token).ConfigureAwait(false);
         if (answer != MilterAnswer.Negotiate || content.Length < offer.Length)
         {
-            throw new MilterFaultException(MilterFault.Protocol, "no answer to the offer of options");
+            throw new MilterFaultException(MilterFault.Protocol, "invalid reply to option negotiation");
         }
 
         // Some filters name actions that were not offered and never use them; one that does is stopped there.
@@ -106,7 +106,7 @@ public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimePr
         var steps = (MilterSteps)BinaryPrimitives.ReadUInt32BigEndian(content.Span[8..]);
         return version is >= 2 and <= MilterAgreement.VersionMax
             ? new(version, steps & MilterSteps.Ours)
-            : throw new MilterFaultException(MilterFault.Protocol, $"version {version} of the protocol");
+            : throw new MilterFaultException(MilterFault.Protocol, $"unsupported protocol version {version}");
     }
 
     /// <summary>The verdict holds whether the filter hears the last word or not.</summary>

@@ -291,7 +291,7 @@ internal sealed class MilterConversation(
     {
         if (channel.HasUnasked)
         {
-            throw new MilterFaultException(MilterFault.Protocol, "an answer without a question");
+            throw new MilterFaultException(MilterFault.Protocol, "the milter sent an unexpected reply");
         }
 
         if (isLast)
@@ -318,7 +318,7 @@ internal sealed class MilterConversation(
             (MilterAnswer.Reply, false) when MilterReplies.Parse(content) is { } reply =>
                 new MilterVerdict.Refuse(reply),
             _ => throw new MilterFaultException(
-                MilterFault.Protocol, $"answer 0x{(byte)answer:x2} with {content.Length} octets to {command}"),
+                MilterFault.Protocol, $"invalid reply 0x{(byte)answer:x2} ({content.Length} bytes) to {command}"),
         };
 
     private void WriteMacros(MilterCommand command, params ReadOnlySpan<(string Name, string? Value)> macros)

@@ -124,5 +124,5 @@ internal sealed class MilterEdits
     }
 
     private static MilterFaultException Broken(MilterAnswer answer) =>
-        new(MilterFault.Protocol, $"a change that cannot be read or is too big ({answer})");
+        new(MilterFault.Protocol, $"a message modification is malformed or too large ({answer})");
 }

@@ -28,17 +28,17 @@ public sealed class MilterMetrics
         var meter = meters.Create("MailCluster");
         _messages = meter.CreateCounter<long>(
             "mailcluster.milter.messages", "{message}",
-            "Messages that a milter was to judge, once for each milter, by verdict.")
+            "Messages handled by milters, by verdict. A message counts once for each milter.")
             .WithSeries(("verdict", ["passed", "junk", "refused", "deferred", "discarded", "too_big", "failed"]));
         _failures = meter.CreateCounter<long>(
             "mailcluster.milter.failures", "{message}",
-            "Messages about which a milter came to no verdict, by reason: WhenUnavailable said what became of them.")
+            "Messages for which a milter failed, by reason. The WhenUnavailable setting decides what happens to them.")
             .WithSeries(("reason", ["away", "slow", "protocol"]));
         _addresses = meter.CreateCounter<long>(
             "mailcluster.milter.addresses.refused", "{address}",
-            "Recipients that a milter added, and senders that it set, which the message cannot have.");
+            "Recipients added and senders set by a milter that were ignored because the address was not acceptable.");
         _duration = meter.CreateHistogram<double>(
-            "mailcluster.milter.duration", "s", "From the question to a milter to its verdict or failure.",
+            "mailcluster.milter.duration", "s", "Time that a milter took to return a verdict or fail.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60],

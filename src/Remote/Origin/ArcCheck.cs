@@ -43,7 +43,7 @@ internal static partial class ArcCheck
         if (count is 0 or > SetsMax || results.Length != count || signatures.Length != count
             || !Order(results) || !Order(signatures) || !Order(seals))
         {
-            return Fail("the sets are not 1 to n");
+            return Fail("ARC sets are incomplete or misnumbered");
         }
 
         var sealTags = seals.Select(x => TagsOf(x)!).ToArray();
@@ -52,7 +52,7 @@ internal static partial class ArcCheck
             var status = sealTags[i].GetValueOrDefault("cv")?.ToLowerInvariant();
             if (status != (i == 0 ? "none" : "pass") || sealTags[i].ContainsKey("h"))
             {
-                return Fail($"seal {i + 1} does not say that the chain held");
+                return Fail($"seal {i + 1} has an invalid cv= or h= tag");
             }
         }
 
@@ -101,7 +101,7 @@ internal static partial class ArcCheck
             var algorithm = tags[i].GetValueOrDefault("a", "").ToLowerInvariant();
             if (key.Code != OriginResult.Pass || !key.Verifies(algorithm, seal.GetHashAndReset(), signature))
             {
-                return Fail($"seal {i + 1}: {(key.Reason.Length > 0 ? key.Reason : "signature does not fit")}");
+                return Fail($"seal {i + 1}: {(key.Reason.Length > 0 ? key.Reason : "signature did not verify")}");
             }
 
             sealedOctets.Write(SignedHeader.Relaxed(seals[i].Octets.Span));

@@ -80,11 +80,11 @@ internal static class DkimCheck
 
         var body = hashes[ScopeOf(tags)];
         var problem = key.IsExact && QueryName.From(tags.Identity[(tags.Identity.LastIndexOf('@') + 1)..]) is { } name
-                && name != tags.Domain ? "i= is below d="
-            : tags.BodyOctets > body.Octets ? "body is shorter than signed"
+                && name != tags.Domain ? "key does not allow a subdomain in i="
+            : tags.BodyOctets > body.Octets ? "body is shorter than l="
             : !body.Hash.AsSpan().SequenceEqual(tags.BodyHash) ? "body has changed"
             : !key.Verifies(tags.Algorithm, SignedHeader.Hash(head, field, tags), tags.Signature)
-                ? "signature does not fit" : "";
+                ? "signature did not verify" : "";
         if (problem.Length > 0)
         {
             return new(key.IsTest ? OriginResult.Neutral : OriginResult.Fail, problem, tags.Domain, tags);

@@ -69,7 +69,7 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : I
     {
         if (name.Length > QueryName.CharactersMax)
         {
-            return new(OriginResult.PermError, "no name for a key");
+            return new(OriginResult.PermError, "key record name is too long");
         }
 
         try
@@ -77,14 +77,14 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : I
             var answer = await dns.TextsAsync(name, lookupsEnd).AsTask().WaitAsync(lookupsEnd).ConfigureAwait(false);
             return answer.Status switch
             {
-                DnsStatus.Unavailable => new(OriginResult.TempError, "no answer for the key"),
+                DnsStatus.Unavailable => new(OriginResult.TempError, "key lookup failed"),
                 DnsStatus.Found => answer.Records.Select(Read).MinBy(x => x.Code != OriginResult.Pass)!,
                 _ => new(OriginResult.PermError, "no key"),
             };
         }
         catch (OperationCanceledException) when (lookupsEnd.IsCancellationRequested)
         {
-            return new(OriginResult.TempError, "no key in time");
+            return new(OriginResult.TempError, "key lookup timed out");
         }
     }
 
@@ -92,7 +92,7 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : I
     {
         if (TagList.Parse(record) is not { } tags || tags.GetValueOrDefault("v", "DKIM1") != "DKIM1")
         {
-            return new(OriginResult.PermError, "no key record");
+            return new(OriginResult.PermError, "invalid key record");
         }
 
         var flags = TagList.Keywords(tags.GetValueOrDefault("t", ""));
@@ -100,13 +100,13 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : I
         var octets = TagList.Base64(tags.GetValueOrDefault("p"));
         var key = new DkimKey(OriginResult.Pass, "", null, octets, flags.Contains("s"), flags.Contains("y"));
         return !Allows(tags, "h", "sha256") || !Allows(tags, "s", "email")
-                ? key with { Code = OriginResult.PermError, Reason = "key for another use" }
+                ? key with { Code = OriginResult.PermError, Reason = "key does not allow email or SHA-256" }
             : octets is null
                 ? key with { Code = OriginResult.PermError, Reason = tags.ContainsKey("p") ? "key revoked" : "no key" }
             : type == "rsa" ? ReadRsa(key, octets)
             : type == "ed25519" && octets.Length == Ed25519.PublicKeySize && Ed25519.ValidatePublicKeyFull(octets, 0)
                 ? key
-            : key with { Code = OriginResult.PermError, Reason = "unknown kind of key" };
+            : key with { Code = OriginResult.PermError, Reason = "unsupported key type" };
     }
 
     private static bool Allows(Dictionary<string, string> tags, string name, string value) =>

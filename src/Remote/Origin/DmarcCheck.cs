@@ -45,7 +45,7 @@ public sealed class DmarcCheck(IDnsLookup dns)
         var walk = await WalkAsync(author, cancellationToken).ConfigureAwait(false);
         if (walk.IsPolicyOpen)
         {
-            return new(OriginResult.TempError, "no answer for the policy", author, DmarcRequest.Nothing);
+            return new(OriginResult.TempError, "policy lookup failed", author, DmarcRequest.Nothing);
         }
 
         if (walk.Policy is not { } policy)
@@ -78,7 +78,7 @@ public sealed class DmarcCheck(IDnsLookup dns)
         if (isOpen)
         {
             return new(
-                OriginResult.TempError, "a check of the author's domain has no answer", author, DmarcRequest.Nothing);
+                OriginResult.TempError, "a DNS lookup for the From domain failed", author, DmarcRequest.Nothing);
         }
 
         var isOwn = policy.Domain == author;

@@ -88,7 +88,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
 
     private Task<SpfVerdict> CheckSpfAsync(SpfQuestion question, Run run) => WithinAsync(
         x => _spf.CheckAsync(question, x),
-        new(OriginResult.TempError, QueryName.From(question.Domain) ?? "", "no answer in time", null),
+        new(OriginResult.TempError, QueryName.From(question.Domain) ?? "", "DNS timed out", null),
         run.Lookups, run.Caller);
 
     private Task<ImmutableArray<DkimVerdict>> CheckDkimAsync(DkimKeys keys, Run run) => run.Head is null
@@ -96,13 +96,13 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
         : WithinAsync(
             x => DkimCheck.CheckAsync(
                 run.Head, run.Message, run.Authors, options.SignaturesMax, keys, time.GetUtcNow(), x),
-            [new(OriginResult.TempError, "message not read in time", "")], run.All, run.Caller);
+            [new(OriginResult.TempError, "timed out reading the message", "")], run.All, run.Caller);
 
     private static Task<ArcVerdict> CheckArcAsync(DkimKeys keys, Run run) => run.Head is null
         ? Task.FromResult(new ArcVerdict(OriginResult.PermError, "header too long", []))
         : WithinAsync(
             x => ArcCheck.CheckAsync(run.Head, run.Message, keys, x),
-            new(OriginResult.Fail, "message not read in time", []), run.All, run.Caller);
+            new(OriginResult.Fail, "timed out reading the message", []), run.All, run.Caller);
 
     /// <summary>
     /// The worst of the authors' domains counts, or a forger would add one of his own (RFC 9989 §5.3.1).
@@ -122,7 +122,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
         {
             verdicts.Add(await WithinAsync(
                 x => dmarc.CheckAsync(author, names, x),
-                new(OriginResult.TempError, "no answer in time", author, DmarcRequest.Nothing), run.All, run.Caller)
+                new(OriginResult.TempError, "DNS timed out", author, DmarcRequest.Nothing), run.All, run.Caller)
                 .ConfigureAwait(false));
         }
 
@@ -147,7 +147,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
             run.Facts.Client, responsible.Address, run.Facts.HeloName, run.Facts.AuthservId);
         var verdict = await WithinAsync(
             x => _spf.CheckAsync(question, SpfScope.ResponsibleAddress, x),
-            new(OriginResult.TempError, "", "no answer in time", null), run.Lookups, run.Caller).ConfigureAwait(false);
+            new(OriginResult.TempError, "", "DNS timed out", null), run.Lookups, run.Caller).ConfigureAwait(false);
         return new(
             OriginMethod.SenderId, verdict.Code, verdict.Reason,
             [new("header." + responsible.Field, responsible.Address)]);
@@ -189,7 +189,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
 
     private static OriginVerdict OfDmarc(DmarcVerdict verdict, bool isOverridden) => new(
         OriginMethod.Dmarc, verdict.Code,
-        isOverridden ? verdict.Reason + ", a trusted forwarder saw it pass" : verdict.Reason,
+        isOverridden ? verdict.Reason + ", but passed at a trusted forwarder" : verdict.Reason,
         [
             .. verdict.AuthorDomain.Length == 0 ? (OriginProperty[])[] : [new("header.from", verdict.AuthorDomain)],
             .. verdict.Code != OriginResult.Fail ? (OriginProperty[])[]

@@ -22,17 +22,17 @@ public sealed class OriginMetrics
         var meter = meters.Create("MailCluster");
         _verdicts = meter.CreateCounter<long>(
             "mailcluster.origin.verdicts", "{verdict}",
-            "Checks of who a message is from, by method and result; a message has one of each signature.")
+            "Sender authentication results, by method and result. Each DKIM signature counts separately.")
             .WithSeries(("method", Methods), ("result", Results));
         _overrides = meter.CreateCounter<long>(
             "mailcluster.origin.overrides", "{message}",
-            "Messages that failed DMARC and whose trusted forwarder had seen it pass.");
+            "DMARC failures that were overridden because a trusted ARC sealer recorded a pass.");
         _actions = meter.CreateCounter<long>(
             "mailcluster.origin.actions", "{message}",
-            "Messages that DMARC asked to quarantine or reject, by what was done: none, junk or refuse.")
+            "Messages that failed a DMARC policy of quarantine or reject, by the action taken: none, junk or refuse.")
             .WithSeries(("action", Actions));
         _duration = meter.CreateHistogram<double>(
-            "mailcluster.origin.duration", "s", "All checks of a message, with what DNS took.",
+            "mailcluster.origin.duration", "s", "Time to authenticate a message's sender, including DNS.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 30],

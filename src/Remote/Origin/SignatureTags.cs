@@ -19,7 +19,7 @@ internal sealed record SignatureTags(
     public static SignatureTags? Parse(HeaderField field, bool isArc, out string problem)
     {
         var tags = TagList.Parse(isArc ? ArcCheck.WithPlainInstance(field.Text) : field.Text);
-        problem = tags is null ? "not a list of tags" : "";
+        problem = tags is null ? "malformed tag list" : "";
         if (tags is null)
         {
             return null;

@@ -29,10 +29,10 @@ internal sealed class SpfEvaluation(
     private static readonly SpfOutcome NoMatch = new(OriginResult.None, "");
     private static readonly SpfOutcome Match = new(OriginResult.Pass, "");
     private static readonly SpfOutcome TooManyLookups =
-        new(OriginResult.PermError, "more than 10 terms that ask DNS");
+        new(OriginResult.PermError, "more than 10 DNS lookups");
 
     private static readonly SpfOutcome TooManyVoidLookups =
-        new(OriginResult.PermError, "more than 2 terms for which DNS has nothing");
+        new(OriginResult.PermError, "more than 2 void DNS lookups");
 
     private int _lookups;
     private int _voidLookups;
@@ -107,7 +107,7 @@ internal sealed class SpfEvaluation(
         var answer = await dns.TextsAsync(name, cancellationToken).ConfigureAwait(false);
         if (answer.Status == DnsStatus.Unavailable)
         {
-            return (null, new(OriginResult.TempError, "no answer for the record of " + name));
+            return (null, new(OriginResult.TempError, "SPF record lookup failed for " + name));
         }
 
         if (answer.Status == DnsStatus.NoSuchName && scope == SpfScope.ResponsibleAddress)
@@ -152,7 +152,7 @@ internal sealed class SpfEvaluation(
             // makes none, since it is beyond US-ASCII, the record is not to blame.
             return !Ascii.IsValid(question.Sender) ? NoMatch
                 : directive.Mechanism == SpfMechanism.Include
-                    ? new(OriginResult.PermError, "no name in " + directive.Text) : CountVoid();
+                    ? new(OriginResult.PermError, "invalid domain in " + directive.Text) : CountVoid();
         }
 
         return directive.Mechanism switch
@@ -333,5 +333,5 @@ internal sealed class SpfEvaluation(
 
     private static SpfOutcome When(bool isMatch) => isMatch ? Match : NoMatch;
 
-    private static SpfOutcome NoAnswer(string name) => new(OriginResult.TempError, "no answer for " + name);
+    private static SpfOutcome NoAnswer(string name) => new(OriginResult.TempError, "DNS lookup failed for " + name);
 }

@@ -115,7 +115,7 @@ public sealed class StsHttpSource(StsOptions options, RouteOptions routes, IDnsL
             }
         }
 
-        throw new HttpRequestException("No address of the policy's host answers.", failure);
+        throw new HttpRequestException("Could not connect to any address of the MTA-STS policy host.", failure);
     }
 
     /// <summary>The system's CAs are trusted, and the configured ones in addition.</summary>

@@ -8,31 +8,32 @@ internal static class RouteReplies
     public static RouteAnswer NoSuchDomain(string domain) => Never("5.1.2", $"The domain {domain} does not exist");
 
     public static RouteAnswer NoHost(string domain) =>
-        Never("5.1.2", $"The domain {domain} has neither mail exchangers nor an address");
+        Never("5.1.2", $"The domain {domain} has no MX, A or AAAA record");
 
     /// <summary>RFC 7505 §4.2.</summary>
-    public static RouteAnswer NullExchanger(string domain) => Never("5.1.10", $"The domain {domain} takes no mail");
+    public static RouteAnswer NullExchanger(string domain) =>
+        Never("5.1.10", $"The domain {domain} does not accept mail (null MX)");
 
     public static RouteAnswer NoAddresses(string domain) =>
-        Never("5.4.4", $"The mail exchangers of {domain} have no addresses");
+        Never("5.4.4", $"The MX hosts of {domain} have no IP addresses");
 
     public static RouteAnswer Loop(string domain) =>
-        Never("5.4.6", $"Mail for {domain} leads back to this server, which has no such domain");
+        Never("5.4.6", $"Mail for {domain} loops back to this server, which does not host that domain");
 
     /// <param name="leftOut">Such as "127.0.0.1 (loopback)".</param>
     public static RouteAnswer Special(string domain, string leftOut) => Never(
-        "5.4.6", $"The mail exchangers of {domain} have only addresses that mail cannot go to, such as {leftOut}");
+        "5.4.6", $"The MX hosts of {domain} have only private or reserved addresses, such as {leftOut}");
 
-    public static RouteAnswer NoAnswer(string domain) => NotNow("4.4.3", $"DNS does not answer for {domain}");
+    public static RouteAnswer NoAnswer(string domain) => NotNow("4.4.3", $"DNS lookup failed for {domain}");
 
-    public static RouteAnswer NoRelay(string host) => NotNow("4.4.3", $"No address is known of the relay {host}");
+    public static RouteAnswer NoRelay(string host) => NotNow("4.4.3", $"Could not resolve the relay host {host}");
 
     /// <summary>RFC 7672 §2.2: without an answer on its certificate a host gets no mail.</summary>
     public static RouteAnswer NoTlsa(string domain) =>
-        NotNow("4.7.5", $"DNS does not say which certificates the mail exchangers of {domain} have");
+        NotNow("4.7.5", $"TLSA (DANE) lookup failed for the MX hosts of {domain}");
 
     public static RouteAnswer NotInPolicy(string domain) =>
-        NotNow("4.7.5", $"The MTA-STS policy of {domain} names none of its mail exchangers");
+        NotNow("4.7.5", $"The MTA-STS policy of {domain} does not list any of its MX hosts");
 
     private static RouteAnswer.Never Never(string status, string text) => new(new RemoteReply(0, status, text));
 

@@ -12,13 +12,13 @@ namespace MailCluster.Remote.Signing;
 internal sealed class Conversion
 {
     public static readonly OutgoingText.Unsuitable NoSuchAddress =
-        Not("5.6.7", "An address has letters that the host does not take (SMTPUTF8)");
+        Not("5.6.7", "An address has non-ASCII characters, and the remote server does not support SMTPUTF8");
 
     public static readonly OutgoingText.Unsuitable NotSupported =
-        Not("5.6.3", "The host does not take the message as it is, and it cannot be converted");
+        Not("5.6.3", "The host does not support the message's encoding, and it cannot be converted");
 
     private static readonly OutgoingText.Unsuitable IsSigned =
-        Not("5.6.3", "The host does not take the message as it is, and a conversion would break its signature");
+        Not("5.6.3", "The host does not support the message's encoding, and conversion would break a signature");
 
     /// <summary>It is held in memory while it is converted and sent.</summary>
     private const int OctetsMax = 32 * 1024 * 1024;

@@ -34,12 +34,12 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         records.Add(await PolicyAsync(domain, cancellationToken).ConfigureAwait(false));
         records.Add(await HintAsync(
             $"_mta-sts.{domain}", "STSv1", "id", "v=STSv1; id=1",
-            "asks that others send to it only over verified TLS; it needs a policy at "
-            + $"https://mta-sts.{domain}/.well-known/mta-sts.txt as well (RFC 8461)", cancellationToken)
+            "asks senders to use verified TLS; this also needs a policy at "
+            + $"https://mta-sts.{domain}/.well-known/mta-sts.txt (RFC 8461)", cancellationToken)
             .ConfigureAwait(false));
         records.Add(await HintAsync(
             $"_smtp._tls.{domain}", "TLSRPTv1", "rua", $"v=TLSRPTv1; rua=mailto:postmaster@{domain}",
-            "asks for reports of those who could not send to it over TLS (RFC 8460)", cancellationToken)
+            "asks senders to report TLS failures (RFC 8460)", cancellationToken)
             .ConfigureAwait(false));
         foreach (var service in hosts.Services)
         {
@@ -61,7 +61,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
             domain, "MX", string.Join(" | ", names.Select(static name => $"10 {name}.")),
             string.Join(
                 " | ", found.Select(static each => FormattableString.Invariant($"{each.Preference} {each.Host}."))),
-            RecordState.Right, "Mail for the domain comes here.");
+            RecordState.Right, "Mail for the domain is delivered to this server.");
         if (answer.Status == DnsStatus.Unavailable)
         {
             return Unknown(record);
@@ -71,7 +71,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         {
             return record with
             {
-                State = RecordState.Missing, Why = "Without it others do not know where mail for the domain goes.",
+                State = RecordState.Missing, Why = "Senders need an MX record to find this server.",
             };
         }
 
@@ -90,9 +90,9 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
             (true, 0) => record,
             (true, _) => record with
             {
-                Why = "Mail for the domain comes here; other hosts that it names must bring on what they take.",
+                Why = "Mail for the domain is delivered to this server. The other MX hosts must relay their mail here.",
             },
-            _ => record with { State = RecordState.Different, Why = "Mail for the domain goes to another host first." },
+            _ => record with { State = RecordState.Different, Why = "The preferred MX is another host." },
         };
     }
 
@@ -111,7 +111,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
                 (each.AddressFamily == AddressFamily.InterNetwork ? "ip4:" : "ip6:") + each);
         var record = new PublishedRecord(
             domain, "TXT", $"v=spf1 {string.Join(' ', own)} ~all", string.Join(" | ", found), RecordState.Right,
-            "Receivers know that mail of the domain may come from here.");
+            "The SPF record allows this server to send mail for the domain.");
         if (answer.Status == DnsStatus.Unavailable)
         {
             return Unknown(record);
@@ -121,13 +121,13 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         {
             return found.Length > 1 ? Several(record) : record with
             {
-                State = RecordState.Missing, Why = "Without it receivers trust mail of the domain less.",
+                State = RecordState.Missing, Why = "Without SPF, receivers may treat the domain's mail as spam.",
             };
         }
 
         if (senders.IsEmpty)
         {
-            return Unknown(record) with { Why = "DNS has no addresses of our own hosts to compare it with." };
+            return Unknown(record) with { Why = "Cannot check SPF: this server's host names do not resolve." };
         }
 
         foreach (var sender in senders)
@@ -141,8 +141,8 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
                 {
                     State = RecordState.Different,
                     Why = result == OriginResult.PermError
-                        ? "Receivers cannot evaluate it: a part cannot be read, is missing, or it asks for too much."
-                        : $"It does not allow {sender}, from which mail of the domain comes.",
+                        ? "The SPF record has a syntax error, refers to a missing record, or needs too many lookups."
+                        : $"The SPF record does not allow {sender}, which sends the domain's mail.",
                 };
             }
         }
@@ -160,8 +160,8 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
             return record.State == RecordState.Unknown ? record : record with
             {
                 Why = key.IsActive
-                    ? "Mail is signed with this key, and receivers cannot check it."
-                    : "The key can be used when the record is there.",
+                    ? "Mail is signed with this key, but receivers cannot verify it without this record."
+                    : "Publish this record before activating the key.",
             };
         }
 
@@ -169,16 +169,16 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         var published = TagList.WithoutWhite(Tag("p") ?? "");
         var kind = key.Algorithm == SigningKeys.Ed25519 ? "ed25519" : "rsa";
         var why =
-            found.Length > 1 ? "There are several records at this name: receivers may take any of them."
-            : (Tag("v") ?? "DKIM1") != "DKIM1" ? "It is no record of a key: it must begin with v=DKIM1."
-            : published.Length == 0 ? "It says that the key is not valid any more."
-            : published != SigningKeys.PublicKey(key) || (Tag("k") ?? "rsa") != kind ? "It has another key."
-            : !Allows(Tag("h"), "sha256") ? "It does not allow the hash of our signatures (h=)."
-            : !Allows(Tag("s"), "email") ? "It does not allow the key for mail (s=)."
-            : Allows(Tag("t") ?? "", "y") ? "It says that the domain only tests (t=y): signatures may not count."
+            found.Length > 1 ? "There are several records at this name, and receivers may use any of them."
+            : (Tag("v") ?? "DKIM1") != "DKIM1" ? "This is not a DKIM record: it must begin with v=DKIM1."
+            : published.Length == 0 ? "The record revokes the key (p= is empty)."
+            : published != SigningKeys.PublicKey(key) || (Tag("k") ?? "rsa") != kind ? "The record has another key."
+            : !Allows(Tag("h"), "sha256") ? "The record does not allow SHA-256 signatures (h=)."
+            : !Allows(Tag("s"), "email") ? "The record does not allow the key to be used for email (s=)."
+            : Allows(Tag("t") ?? "", "y") ? "The record is in test mode (t=y), so receivers may ignore signatures."
             : null;
         return why is null
-            ? record with { Why = "Receivers can check signatures of this key." }
+            ? record with { Why = "Receivers can verify signatures made with this key." }
             : record with { State = RecordState.Different, Why = why };
     }
 
@@ -216,17 +216,17 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         {
             return record.State == RecordState.Unknown ? record : record with
             {
-                Why = "Large receivers ask for it; p=none changes nothing but brings reports.",
+                Why = "Large providers require DMARC. With p=none you get reports, and delivery is not affected.",
             };
         }
 
         var policy = TagList.Find(found[0], "p")?.ToLowerInvariant();
         return found.Length > 1 ? Several(record)
             : policy is not (null or "none" or "quarantine" or "reject")
-                ? record with { State = RecordState.Different, Why = "Its policy is none, quarantine or reject." }
+                ? record with { State = RecordState.Different, Why = "p= must be none, quarantine or reject." }
             : policy is null or "none"
-                ? record with { Why = "It brings reports; with p=quarantine forged mail is put aside as well." }
-            : record with { Why = "Receivers know what to do with forged mail of the domain." };
+                ? record with { Why = "DMARC only monitors. Use p=quarantine to have forged mail treated as spam." }
+            : record with { Why = "The DMARC policy tells receivers how to handle forged mail." };
     }
 
     private ValueTask<(PublishedRecord Record, string[] Found)> PolicyOfAsync(
@@ -242,10 +242,10 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         return record.State switch
         {
             RecordState.Unknown => record,
-            RecordState.Missing => record with { Why = $"Not necessary. With it the domain {use}." },
+            RecordState.Missing => record with { Why = $"Optional. With this record the domain {use}." },
             _ when found.Length > 1 || string.IsNullOrEmpty(TagList.Find(found[0], tag)) => record with
             {
-                State = RecordState.Different, Why = $"There must be one record, with {tag}=.",
+                State = RecordState.Different, Why = $"There must be exactly one record, with {tag}=.",
             },
             _ => record with { Why = $"The domain {use}." },
         };
@@ -264,12 +264,12 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
             name, "SRV", FormattableString.Invariant($"0 1 {service.Port} {names[0]}."),
             string.Join(" | ", found.Select(static each => FormattableString.Invariant(
                 $"{each.Priority} {each.Weight} {each.Port} {each.Host}."))),
-            RecordState.Right, "Mail programs find the server by it.");
+            RecordState.Right, "Mail clients use this record to find the server.");
         if (found.IsEmpty)
         {
             return answer.Status == DnsStatus.Unavailable ? Unknown(record) : record with
             {
-                State = RecordState.Missing, Why = "Not necessary. Mail programs find the server by it (RFC 6186).",
+                State = RecordState.Missing, Why = "Optional. Mail clients use it to find the server (RFC 6186).",
             };
         }
 
@@ -278,7 +278,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         {
             State = RecordState.Different,
             Why = found[0].Host.Length == 0
-                ? "It says that there is no such server." : "It leads mail programs to another server.",
+                ? "The record disables the service." : "The record points to another server.",
         };
     }
 
@@ -311,11 +311,11 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
 
     private static PublishedRecord Several(PublishedRecord record) => record with
     {
-        State = RecordState.Different, Why = "There may be only one such record: receivers ignore them all.",
+        State = RecordState.Different, Why = "Only one such record is allowed; receivers ignore them all.",
     };
 
     private static PublishedRecord Unknown(PublishedRecord record) =>
-        record with { State = RecordState.Unknown, Why = "DNS gives no answer now." };
+        record with { State = RecordState.Unknown, Why = "The DNS lookup failed. Try again later." };
 
     /// <summary>Of both families; not known when DNS does not answer for one of them.</summary>
     private async ValueTask<(ImmutableArray<IPAddress> Addresses, bool AreKnown)> AddressesAsync(

@@ -12,7 +12,7 @@ namespace MailCluster.Remote.Signing;
 internal static class ForwardLoop
 {
     public static readonly OutgoingText.Unsuitable Found = new(
-        new RemoteReply(0, "5.4.6", "The address has forwarded this message before: it goes round in a loop"));
+        new RemoteReply(0, "5.4.6", "Mail forwarding loop: this address has already forwarded the message"));
 
     /// <summary>The addresses that a message has been to, as they compare.</summary>
     public static ImmutableArray<string> Read(MessageHeader header)

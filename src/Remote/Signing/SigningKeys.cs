@@ -35,7 +35,7 @@ public static class SigningKeys
         {
             Rsa => ("rsa", MakeRsa()),
             Ed25519 => ("ed", MakeEd25519()),
-            _ => throw new ArgumentException($"No such algorithm: {algorithm}.", nameof(algorithm)),
+            _ => throw new ArgumentException($"Unknown DKIM algorithm: {algorithm}.", nameof(algorithm)),
         };
         var selector = string.Create(CultureInfo.InvariantCulture, $"{kind}{now.UtcDateTime:yyyyMMdd-HHmmss}");
         return new SigningKey(DomainName.ToAscii(domain), selector, algorithm, key, now, IsActive: false);
@@ -83,11 +83,11 @@ public static class SigningKeys
         try
         {
             return PrivateKeyFactory.CreateKey(key.PrivateKey.ToArray()) as Ed25519PrivateKeyParameters
-                ?? throw new CryptographicException("Not a key for Ed25519.");
+                ?? throw new CryptographicException("The key is not an Ed25519 key.");
         }
         catch (Exception fault) when (fault is IOException or ArgumentException or SecurityUtilityException)
         {
-            throw new CryptographicException("Not a private key in PKCS #8.", fault);
+            throw new CryptographicException("The key is not a PKCS #8 private key.", fault);
         }
     }
 

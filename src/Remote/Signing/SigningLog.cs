@@ -6,6 +6,6 @@ internal static partial class SigningLog
 {
     [LoggerMessage(
         4300, LogLevel.Warning,
-        "Key {Selector} of {Domain} cannot be read: mail of the domain leaves without its signature.")]
+        "Could not read DKIM key {Selector} of {Domain}. The domain's mail is sent without this key's signature.")]
     public static partial void UnreadableKey(ILogger log, string domain, string selector, Exception fault);
 }

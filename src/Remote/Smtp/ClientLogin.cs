@@ -24,10 +24,10 @@ internal sealed class ClientLogin
         ["SCRAM-SHA-512", "SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN", "LOGIN", "NTLM", "CRAM-MD5"];
 
     private static readonly HostFault NoMechanism = new(
-        HostFailure.Login, new HostReply(0, "4.7.4", "The host offers no way to log in that can be used with it"));
+        HostFailure.Login, new HostReply(0, "4.7.4", "The remote server offers no usable AUTH mechanism"));
 
     private static readonly HostFault BadExchange =
-        new(HostFailure.Login, new HostReply(0, "4.7.0", "The host's part of the login makes no sense"));
+        new(HostFailure.Login, new HostReply(0, "4.7.0", "The remote server sent an invalid reply during AUTH"));
 
     private readonly SaslMechanism _mechanism;
     private readonly string? _first;

@@ -12,11 +12,11 @@ internal sealed class ConnectionOpener(
 {
     /// <summary>Behind it, nothing else of the host is asked for: it is a host that we will not speak to.</summary>
     private static readonly HostFault InputBeforeTls = new(
-        HostFailure.Protocol, new HostReply(0, "4.7.5", "The host sent more than its answer to STARTTLS in the clear"));
+        HostFailure.Protocol, new HostReply(0, "4.7.5", "The host sent extra plaintext after its reply to STARTTLS"));
 
     /// <summary>Counts as a failure of TLS, so that opportunistic mail is tried again in the clear.</summary>
     private static readonly HostFault NoAnswerToStartTls = new(
-        HostFailure.Tls, new HostReply(0, "4.7.5", "The host gave no valid answer to STARTTLS"));
+        HostFailure.Tls, new HostReply(0, "4.7.5", "The host sent no valid reply to STARTTLS"));
 
     private readonly HashSet<string> _ownNames =
         new([.. options.OwnNames, options.HostName], StringComparer.OrdinalIgnoreCase);

@@ -12,26 +12,26 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
         new(HostFailure.TimedOut, new HostReply(0, "4.4.1", "The host did not answer in time"));
 
     public static readonly HostFault Closed =
-        new(HostFailure.Closed, new HostReply(0, "4.4.2", "The connection broke"));
+        new(HostFailure.Closed, new HostReply(0, "4.4.2", "The connection was lost"));
 
     public static readonly HostFault Refused =
         new(HostFailure.Refused, new HostReply(0, "4.4.1", "The host refused the connection"));
 
     /// <summary>Known at once, as on a machine without IPv6: it says nothing of the host.</summary>
     public static readonly HostFault NoNetwork =
-        new(HostFailure.Refused, new HostReply(0, "4.4.1", "The host's network cannot be reached from here"));
+        new(HostFailure.Refused, new HostReply(0, "4.4.1", "The host's network is unreachable"));
 
     public static readonly HostFault NoTls =
-        new(HostFailure.Tls, new HostReply(0, "4.7.10", "The host offers no TLS, which is demanded for it"));
+        new(HostFailure.Tls, new HostReply(0, "4.7.10", "TLS is required, but the host does not offer it"));
 
     public static readonly HostFault HandshakeFailed =
-        new(HostFailure.Tls, new HostReply(0, "4.7.5", "TLS with the host failed"));
+        new(HostFailure.Tls, new HostReply(0, "4.7.5", "The TLS handshake with the host failed"));
 
     public static readonly HostFault WrongCertificate =
-        new(HostFailure.Certificate, new HostReply(0, "4.7.5", "The host's certificate is not the one demanded"));
+        new(HostFailure.Certificate, new HostReply(0, "4.7.5", "The host's certificate failed verification"));
 
     public static readonly HostFault Loop =
-        new(HostFailure.Loop, new HostReply(0, "5.4.6", "The host that takes mail of the domain is this one"));
+        new(HostFailure.Loop, new HostReply(0, "5.4.6", "Mail for the domain loops back to this server"));
 
     /// <summary>The same of a backup host: those before it may come back.</summary>
     public static readonly HostFault BackupLoop = Loop with { Reply = new HostReply(0, "4.4.6", Loop.Reply.Text) };
@@ -41,7 +41,7 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
 
     /// <summary>RFC 8689 §4.2.1: what a message with REQUIRETLS lacks.</summary>
     public static readonly HostReply EncryptionNeeded =
-        new(0, "5.7.10", "Encryption needed: no host of the domain has TLS that can be verified");
+        new(0, "5.7.10", "Encryption needed: no mail server of the domain offers verified TLS");
 
     /// <summary>REQUIRETLS can never be had from this host as it is: another attempt changes nothing.</summary>
     public bool IsUnmetRequirement =>
@@ -60,7 +60,7 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
         ReplyFault.NoCode => "The host answered without a reply code",
         ReplyFault.MixedCodes => "The host answered with several codes in one reply",
         ReplyFault.LineTooLong => "The host answered with a line that is too long",
-        _ => "The host answered without an end",
+        _ => "The host sent a reply that is too long",
     }));
 
     public static RemoteReply ReplyOf(in HostReply reply) =>

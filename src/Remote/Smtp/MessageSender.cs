@@ -294,7 +294,7 @@ internal sealed class MessageSender(
             : await source.ReadAsync(offset, piece[..wanted], cancellationToken).ConfigureAwait(false);
 
         // Half a message must never be ended as if it were a whole one.
-        return count == wanted ? count : throw new StoreUnavailableException("A body is shorter than it should be.");
+        return count == wanted ? count : throw new StoreUnavailableException("The message body is truncated.");
     }
 
     private TimeSpan TimeFor(ClientWait wait) => wait switch
@@ -326,18 +326,18 @@ internal sealed class MessageSender(
     {
         if (HasControl(transfer.Sender) || transfer.Recipients.Any(static recipient => HasControl(recipient.Address)))
         {
-            return new RemoteReply(0, "5.1.3", "An address has characters that would end its command");
+            return new RemoteReply(0, "5.1.3", "An address contains control characters");
         }
 
         if (needsUtf8 && !host.Offers(HostExtensions.SmtpUtf8))
         {
-            return new RemoteReply(0, "5.6.7", "An address or the header has UTF-8, which the host does not take");
+            return new RemoteReply(0, "5.6.7", "The message needs SMTPUTF8, which the host does not support");
         }
 
         return ready.Octets.Length > host.OctetsMax
             ? new RemoteReply(0, "5.3.4", string.Create(
                 System.Globalization.CultureInfo.InvariantCulture,
-                $"The message has {ready.Octets.Length} octets, and the host takes {host.OctetsMax}"))
+                $"The message size of {ready.Octets.Length} bytes exceeds the host's limit of {host.OctetsMax}"))
             : null;
     }
 

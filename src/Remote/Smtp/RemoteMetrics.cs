@@ -58,30 +58,30 @@ public sealed class RemoteMetrics
         var meter = meters.Create("MailCluster");
         _opened = meter.CreateCounter<long>(
             "mailcluster.outbound.connections_opened", "{connection}",
-            "Connections to hosts elsewhere that came to take mail, by TLS.")
+            "Outbound SMTP connections that were established, by use of TLS.")
             .WithSeries(("tls", ["clear", "encrypted"]));
         _reused = meter.CreateCounter<long>(
-            "mailcluster.outbound.connections_reused", "{transfer}", "Transfers that began on a kept connection.");
+            "mailcluster.outbound.connections_reused", "{transfer}", "Deliveries that reused a connection.");
         _failed = meter.CreateCounter<long>(
             "mailcluster.outbound.connections_failed", "{connection}",
-            "Connections to hosts elsewhere that did not come about or broke, by reason.")
+            "Outbound SMTP connections that could not be established or were lost, by reason.")
             .WithSeries(("reason", Reasons.Select(static reason => (string)reason.Value!)));
         _unknownEnds = meter.CreateCounter<long>(
             "mailcluster.outbound.unknown_ends", "{message}",
-            "Messages whose connection broke between their last octet and the reply: sent again, perhaps twice.")
+            "Messages whose connection was lost before the final reply. They are retried and may arrive twice.")
             .WithSeries();
         _open = meter.CreateUpDownCounter<long>(
             "mailcluster.outbound.connections_open", "{connection}",
-            "Connections to hosts elsewhere now, idle ones and those that are being opened included.");
+            "Open outbound SMTP connections, including idle ones and those being established.");
         var advice = new InstrumentAdvice<double>
         {
             HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 600],
         };
         _opening = meter.CreateHistogram(
-            "mailcluster.outbound.opening_duration", "s", "From TCP to the answer to EHLO, TLS and login included.",
+            "mailcluster.outbound.opening_duration", "s", "Time to connect, including EHLO, TLS and AUTH.",
             advice: advice);
         _transaction = meter.CreateHistogram(
-            "mailcluster.outbound.transaction_duration", "s", "From MAIL to the last reply of a message.",
+            "mailcluster.outbound.transaction_duration", "s", "Time from MAIL to the final reply.",
             advice: advice);
     }
 

@@ -13,9 +13,9 @@ namespace MailCluster.Remote.Smtp;
 public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
 {
     private static readonly RemoteReply Congested =
-        new(0, "4.4.5", "All connections that may be open to the host were in use");
+        new(0, "4.4.5", "The outbound connection limit was reached");
 
-    private static readonly RemoteReply Draining = new(0, "4.3.2", "This node is going down");
+    private static readonly RemoteReply Draining = new(0, "4.3.2", "This node is shutting down");
 
     private readonly IRouteFinder _routes;
     private readonly IOutgoingMail _mail;

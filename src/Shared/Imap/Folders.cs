@@ -52,7 +52,7 @@ internal static class Folders
             if (keyword.Length > FolderBook.KeywordLengthMax
                 && session.Selection?.View.Keywords.Contains(keyword) != true)
             {
-                session.No("LIMIT", $"A keyword has at most {FolderBook.KeywordLengthMax} characters");
+                session.No("LIMIT", $"A keyword can have at most {FolderBook.KeywordLengthMax} characters");
                 return true;
             }
         }
@@ -65,17 +65,17 @@ internal static class Folders
         switch (outcome)
         {
             case ChangeOutcome.Conflict:
-                session.No("EXPUNGEISSUED", "It was changed by somebody else meanwhile");
+                session.No("EXPUNGEISSUED", "Another session has changed the mailbox; try again");
                 break;
             case ChangeOutcome.LimitReached:
-                session.No("LIMIT", "There are too many already");
+                session.No("LIMIT", "The limit on mailboxes, keywords or UIDs has been reached");
                 break;
             case ChangeOutcome.OverQuota:
                 session.No("OVERQUOTA", "The mailbox is full");
                 break;
             case ChangeOutcome.Unknown:
                 // NO says that nothing was changed (RFC 9051 §6.3.12); who gets no answer looks before it tries again.
-                session.End(ConnectionEndReason.ServerFault, "[UNAVAILABLE] It is not known whether that was done");
+                session.End(ConnectionEndReason.ServerFault, "[UNAVAILABLE] The result of the command is unknown");
                 break;
             default:
                 session.No("UNAVAILABLE", "Try again later");

@@ -52,7 +52,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         }
         else if (octets < 0)
         {
-            session.End(ConnectionEndReason.ProtocolErrors, "No literal is that long");
+            session.End(ConnectionEndReason.ProtocolErrors, "Invalid literal size");
         }
         else if (_isRefused)
         {
@@ -65,7 +65,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         }
         else if (octets > options.MaxLiteralSize || _text.Length + octets > CommandOctetsMax(session))
         {
-            Refuse(session, octets, isWaiting, "Too much for one command");
+            Refuse(session, octets, isWaiting, "The command is too large");
         }
         else
         {
@@ -137,7 +137,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         if (octets == 0)
         {
             // RFC 3502 §3: so the client cancels what it has begun.
-            Refuse(session, octets, isWaiting, "A message has octets");
+            Refuse(session, octets, isWaiting, "An empty message cannot be appended");
             return;
         }
 
@@ -205,7 +205,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         }
         else if (IsBeyondSkipping(octets))
         {
-            session.End(ConnectionEndReason.ProtocolErrors, "Too much for one command");
+            session.End(ConnectionEndReason.ProtocolErrors, "The command is too large");
         }
         else
         {

@@ -41,7 +41,7 @@ internal sealed class ImapLogin
         else if (!SaslBase64.TryDecode(line, out var response))
         {
             _exchange = null;
-            session.Bad("Not base64");
+            session.Bad("The response is not valid base64");
         }
         else
         {
@@ -102,7 +102,7 @@ internal sealed class ImapLogin
                 session.Bad("Malformed response");
                 break;
             default:
-                session.No("UNAVAILABLE", "Logins cannot be checked now");
+                session.No("UNAVAILABLE", "Authentication is temporarily unavailable");
                 break;
         }
     }
@@ -112,7 +112,7 @@ internal sealed class ImapLogin
         {
             if (opening.IsInUse)
             {
-                session.No("LIMIT", "Too many connections of this user");
+                session.No("LIMIT", "Too many connections for this user");
                 return;
             }
 

@@ -14,8 +14,8 @@ internal static class ImapResponses
         var isFull = view.Keywords.Length == KeywordSet.Capacity && KeywordSet.All
             == view.Messages().Aggregate(default(KeywordSet), static (all, message) => all.Union(message.AllKeywords));
         output.Say($"* FLAGS ({names})\r\n* OK [PERMANENTFLAGS (");
-        output.Say(selection.IsReadOnly ? ")] Nothing can be changed\r\n"
-            : $"{names}{(isFull ? "" : @" \*")})] Flags are kept\r\n");
+        output.Say(selection.IsReadOnly ? ")] Read-only mailbox\r\n"
+            : $"{names}{(isFull ? "" : @" \*")})] Flags can be stored\r\n");
     }
 
     /// <summary>The response that ends a command (RFC 9051 §7.1).</summary>
@@ -35,7 +35,7 @@ internal static class ImapResponses
     public static string Bye(ConnectionEndReason why) => why switch
     {
         ConnectionEndReason.Inactivity => "Logged out for inactivity",
-        ConnectionEndReason.ConnectionTimeout => "The connection's time is over",
+        ConnectionEndReason.ConnectionTimeout => "Maximum connection time exceeded",
         ConnectionEndReason.Draining => "[UNAVAILABLE] The server is going down; try again in a moment",
         ConnectionEndReason.LimitExceeded => "[LIMIT] Too many connections",
         ConnectionEndReason.ServerFault => "[SERVERBUG] Internal error; try again later",

@@ -162,7 +162,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Demand(ImapExpects.Line);
         Begin(effects);
         CommandName = ImapCommandTable.UnknownName;
-        _input.TakeFault(this, fault == Wire.LineFault.TooLong ? "Line too long" : "Lines end in CRLF");
+        _input.TakeFault(this, fault == Wire.LineFault.TooLong ? "Line too long" : "Lines must end in CRLF");
         Flush();
     }
 
@@ -171,7 +171,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     {
         Demand(ImapExpects.Answer);
         Begin(effects);
-        var then = answer is OutOfTime ? _ => No("LIMIT", "The search takes too long") : _then!;
+        var then = answer is OutOfTime ? _ => No("LIMIT", "The search timed out") : _then!;
         _then = null;
         if (answer is OpenedFolder opened)
         {
@@ -331,7 +331,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         (Tag, _hasReadFolder) = (tag, false);
         if (!isTagged)
         {
-            Bad("A command begins with a tag");
+            Bad("Missing or invalid command tag");
             return;
         }
 
@@ -348,7 +348,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         }
         else if ((_row.States & State) == 0)
         {
-            Bad(State == ImapStates.NotAuthenticated ? "Log in first" : "Not in this state");
+            Bad(State == ImapStates.NotAuthenticated ? "Log in first" : "Command not allowed in this state");
         }
         else if (HasNews && (isUid || _row.ReadsView))
         {

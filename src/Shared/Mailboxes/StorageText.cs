@@ -15,7 +15,7 @@ public static class StorageText
     {
         if (octets < 1024)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"{octets} octets");
+            return string.Create(CultureInfo.InvariantCulture, $"{octets} bytes");
         }
 
         var size = octets / 1024.0;

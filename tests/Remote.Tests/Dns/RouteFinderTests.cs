@@ -67,7 +67,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     {
         _dns.AddExchanger("example.test", 0, "");
 
-        await RefusedAsync("example.test", "5.1.10", "takes no mail");
+        await RefusedAsync("example.test", "5.1.10", "does not accept mail");
     }
 
     [Fact]

@@ -46,7 +46,7 @@ public sealed class SignatureTests
         var message = SignedMessages.ByKind[kind];
         var author = message.LastIndexOf("ann@example.com", StringComparison.Ordinal);
         var verdicts = await CheckAsync(message[..author] + "eve" + message[(author + 3)..]);
-        Assert.All(verdicts, x => Assert.Equal((OriginResult.Fail, "signature does not fit"), (x.Code, x.Reason)));
+        Assert.All(verdicts, x => Assert.Equal((OriginResult.Fail, "signature did not verify"), (x.Code, x.Reason)));
         verdicts = await CheckAsync(message + "more\r\n");
         Assert.All(verdicts, x => Assert.Equal((OriginResult.Fail, "body has changed"), (x.Code, x.Reason)));
     }
@@ -77,16 +77,16 @@ public sealed class SignatureTests
         var verdict = (await CheckAsync(message + "Buy this!\r\n")).Single();
         Assert.Equal((OriginResult.Policy, "part of the body is not signed"), (verdict.Code, verdict.Reason));
         verdict = (await CheckAsync(message[..^9])).Single();
-        Assert.Equal((OriginResult.Fail, "body is shorter than signed"), (verdict.Code, verdict.Reason));
+        Assert.Equal((OriginResult.Fail, "body is shorter than l="), (verdict.Code, verdict.Reason));
     }
 
     [Theory]
     [InlineData("v=DKIM1; p=", OriginResult.PermError, "key revoked")]
-    [InlineData("v=DKIM2; p=AAAA", OriginResult.PermError, "no key record")]
+    [InlineData("v=DKIM2; p=AAAA", OriginResult.PermError, "invalid key record")]
     [InlineData("p=AAAA", OriginResult.PermError, "malformed key")]
-    [InlineData("k=rsa; h=sha1; p=AAAA", OriginResult.PermError, "key for another use")]
-    [InlineData("s=other; p=AAAA", OriginResult.PermError, "key for another use")]
-    [InlineData("k=ed25519; p=AAAA", OriginResult.PermError, "unknown kind of key")]
+    [InlineData("k=rsa; h=sha1; p=AAAA", OriginResult.PermError, "key does not allow email or SHA-256")]
+    [InlineData("s=other; p=AAAA", OriginResult.PermError, "key does not allow email or SHA-256")]
+    [InlineData("k=ed25519; p=AAAA", OriginResult.PermError, "unsupported key type")]
     public async Task A_key_that_cannot_be_used_says_why(string record, OriginResult result, string reason)
     {
         var key = await new DkimKeys(new Zone().Txt("s._domainkey.example.com", record), default)

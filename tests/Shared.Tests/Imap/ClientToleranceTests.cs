@@ -123,7 +123,7 @@ public sealed class ClientToleranceTests
         var literal = "{40000+}\r\n" + new string('x', 40_000);
 
         Assert.Equal(["S: a BAD Line too long"], Send($"LOGIN alice {new string('x', 16 * 1024)}"));
-        Assert.Equal(["S: a NO Too much for one command"], Send($"LOGIN {literal} {literal}"));
+        Assert.Equal(["S: a NO The command is too large"], Send($"LOGIN {literal} {literal}"));
     }
 
     private IReadOnlyList<string> Run(params string[] commands)

@@ -43,7 +43,7 @@ public sealed class NestedInputTests
     [InlineData("()")]
     [InlineData("ALL NOT")]
     public void An_incomplete_search_is_refused(string program) =>
-        AssertBad("SEARCH " + program, "This search cannot be read");
+        AssertBad("SEARCH " + program, "Invalid search criteria");
 
     [Fact]
     public void Flattening_does_not_change_what_a_random_search_finds()

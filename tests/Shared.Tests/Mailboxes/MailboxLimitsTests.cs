@@ -63,8 +63,8 @@ public sealed class MailboxLimitsTests
     }
 
     [Theory]
-    [InlineData(0L, "0 octets")]
-    [InlineData(1023L, "1023 octets")]
+    [InlineData(0L, "0 bytes")]
+    [InlineData(1023L, "1023 bytes")]
     [InlineData(1024L, "1 KiB")]
     [InlineData(1536L * 1024 * 1024, "1.5 GiB")]
     [InlineData(MailboxLimits.StorageOctetsMax, "4 EiB")]

@@ -29,13 +29,13 @@ internal static class Append
         if (!arguments.TryTakeFolder(session.IsUtf8, out var name)
             || !TryTakeMessages(session, ref arguments, out var messages))
         {
-            session.Bad("APPEND takes a mailbox and messages");
+            session.Bad("APPEND expects a mailbox name and one or more messages");
             return;
         }
 
         if (session.Arrived.Any(static message => message.IsRefused))
         {
-            session.No("UNAVAILABLE", "The message could not be kept");
+            session.No("UNAVAILABLE", "The message could not be stored");
             return;
         }
 

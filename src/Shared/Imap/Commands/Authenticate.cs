@@ -15,7 +15,7 @@ internal static class Authenticate
     {
         if (!arguments.TryTakeAtom(out var name))
         {
-            session.Bad("AUTHENTICATE takes a mechanism");
+            session.Bad("AUTHENTICATE expects a mechanism name");
             return;
         }
 
@@ -36,16 +36,16 @@ internal static class Authenticate
             offered => offered.Equals(name, StringComparison.OrdinalIgnoreCase));
         if (mechanism is null)
         {
-            session.No(null, "There is no such mechanism");
+            session.No(null, "Unsupported authentication mechanism");
         }
         else if (!session.Options.AllowsMechanism(mechanism, session.Channel))
         {
-            session.No("PRIVACYREQUIRED", "Begin TLS first");
+            session.No("PRIVACYREQUIRED", "TLS is required; use STARTTLS first");
         }
         else
         {
             var exchange = session.Options.CreateSaslExchange(mechanism, session.Binding)
-                ?? throw new InvalidOperationException($"{mechanism} is offered and cannot be made.");
+                ?? throw new InvalidOperationException($"{mechanism} is advertised but not implemented.");
             session.Login.Begin(session, exchange, initialResponse);
         }
     }

@@ -9,11 +9,11 @@ internal static class Compress
     {
         if (!arguments.TryTakeWord("DEFLATE"u8) || !arguments.IsAtEnd)
         {
-            session.Bad("COMPRESS takes DEFLATE");
+            session.Bad("COMPRESS supports only DEFLATE");
         }
         else if (session.IsCompressed)
         {
-            session.Bad("DEFLATE is active already");
+            session.Bad("DEFLATE is already active");
         }
         else
         {

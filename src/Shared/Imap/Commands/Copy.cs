@@ -20,14 +20,14 @@ internal static class Copy
         if (!arguments.TryTakeSet(out var set) || !arguments.TryTakeSpace()
             || !arguments.TryTakeFolder(session.IsUtf8, out var name) || !arguments.IsAtEnd)
         {
-            session.Bad("A set of messages and a mailbox are wanted");
+            session.Bad("Expected a message set and a mailbox name");
             return;
         }
 
         var selection = session.Selection!;
         if (isMove && selection.IsReadOnly)
         {
-            session.No("CANNOT", "The mailbox was opened to be read only");
+            session.No("CANNOT", "The mailbox is open read-only");
         }
         else if (!isUid && !set.IsWithin(selection.View))
         {
@@ -74,7 +74,7 @@ internal static class Copy
         var verb = isMove ? "MOVE" : "COPY";
         if (messages.IsEmpty)
         {
-            session.Ok($"{verb} completed, of nothing");
+            session.Ok($"{verb} completed, no messages matched");
             return;
         }
 

@@ -16,20 +16,20 @@ internal static class Create
         if (!arguments.TryTakeFolder(session.IsUtf8, out var said)
             || (arguments.TryTakeSpace() && !TryTakeUse(ref arguments, out use)) || !arguments.IsAtEnd)
         {
-            session.Bad("CREATE takes a mailbox, and what it is for");
+            session.Bad("CREATE expects a mailbox name and an optional USE list");
             return;
         }
 
         if (use is not null && !SpecialUses.All.Contains(use, StringComparer.OrdinalIgnoreCase))
         {
-            session.No("USEATTR", "Mailboxes are not for that here");
+            session.No("USEATTR", "Unsupported special-use attribute");
             return;
         }
 
         var name = FolderName.Normalize(said?.TrimEnd(FolderName.Separator) ?? "");
         if (!FolderName.IsValid(name))
         {
-            session.No("CANNOT", "A mailbox cannot have this name");
+            session.No("CANNOT", "Invalid mailbox name");
             return;
         }
 
@@ -37,7 +37,7 @@ internal static class Create
         {
             if (folders.Find(name) is not null)
             {
-                session.No("ALREADYEXISTS", "There is such a mailbox");
+                session.No("ALREADYEXISTS", "The mailbox already exists");
                 return;
             }
 

@@ -11,7 +11,7 @@ internal static class Delete
     {
         if (!arguments.TryTakeFolder(session.IsUtf8, out var name) || !arguments.IsAtEnd)
         {
-            session.Bad("DELETE takes a mailbox");
+            session.Bad("DELETE expects a mailbox name");
             return;
         }
 

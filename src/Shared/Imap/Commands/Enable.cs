@@ -12,7 +12,7 @@ internal static class Enable
         {
             if (!arguments.TryTakeAtom(out var name))
             {
-                session.Bad("ENABLE takes capabilities");
+                session.Bad("ENABLE expects capability names");
                 return;
             }
 

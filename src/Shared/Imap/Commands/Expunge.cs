@@ -22,7 +22,7 @@ internal static class Expunge
     {
         if (!arguments.IsAtEnd)
         {
-            session.Bad("EXPUNGE takes nothing");
+            session.Bad("EXPUNGE takes no arguments");
         }
         else if (IsAllowed(session))
         {
@@ -34,7 +34,7 @@ internal static class Expunge
     {
         if (!arguments.TryTakeSet(out var set) || !arguments.IsAtEnd)
         {
-            session.Bad("UID EXPUNGE takes UIDs");
+            session.Bad("UID EXPUNGE expects a UID set");
         }
         else if (IsAllowed(session))
         {
@@ -84,7 +84,7 @@ internal static class Expunge
     {
         if (session.Selection!.IsReadOnly)
         {
-            session.No("CANNOT", "The mailbox was opened to be read only");
+            session.No("CANNOT", "The mailbox is open read-only");
         }
 
         return !session.Selection.IsReadOnly;

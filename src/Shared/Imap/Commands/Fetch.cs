@@ -52,7 +52,7 @@ internal static class Fetch
         if (!arguments.TryTakeSet(out var set) || !arguments.TryTakeSpace() || arguments.Rest.Length > ItemOctetsMax
             || !reader.TryRead(ref arguments, SectionsMost) || !arguments.IsAtEnd)
         {
-            session.Bad("FETCH takes a set of messages and a list of items");
+            session.Bad("FETCH expects a message set and a list of data items");
             return;
         }
 
@@ -67,7 +67,7 @@ internal static class Fetch
         var plan = reader.Plan(isUid);
         if (plan.WithRemoved && !(isUid && session.IsQresync))
         {
-            session.Bad("VANISHED is for UID FETCH, after ENABLE QRESYNC");
+            session.Bad("VANISHED requires UID FETCH and ENABLE QRESYNC");
             return;
         }
 

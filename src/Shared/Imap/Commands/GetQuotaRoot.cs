@@ -9,7 +9,7 @@ internal static class GetQuotaRoot
     {
         if (!arguments.TryTakeFolder(session.IsUtf8, out var name) || !arguments.IsAtEnd)
         {
-            session.Bad("GETQUOTAROOT takes a mailbox");
+            session.Bad("GETQUOTAROOT expects a mailbox name");
             return;
         }
 

@@ -17,7 +17,7 @@ internal static class Idle
         }
         else
         {
-            session.Bad("DONE ends IDLE");
+            session.Bad("Expected DONE to end IDLE");
         }
     }
 
@@ -51,7 +51,7 @@ internal static class Idle
     {
         if (!arguments.IsAtEnd)
         {
-            session.Bad("IDLE takes nothing");
+            session.Bad("IDLE takes no arguments");
             return;
         }
 

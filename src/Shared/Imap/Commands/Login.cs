@@ -9,7 +9,7 @@ internal static class Login
     {
         if (!session.Options.AllowsPassword(session.IsTlsActive))
         {
-            session.No("PRIVACYREQUIRED", "Begin TLS first");
+            session.No("PRIVACYREQUIRED", "TLS is required; use STARTTLS first");
         }
         else if (!arguments.TryTakeText(out var user) || !arguments.TryTakeSpace()
             || !arguments.TryTakeText(out var password) || !arguments.IsAtEnd)

@@ -15,14 +15,14 @@ internal static class Rename
         if (!arguments.TryTakeFolder(session.IsUtf8, out var from) || !arguments.TryTakeSpace()
             || !arguments.TryTakeFolder(session.IsUtf8, out var said) || !arguments.IsAtEnd)
         {
-            session.Bad("RENAME takes two mailboxes");
+            session.Bad("RENAME expects two mailbox names");
             return;
         }
 
         var to = FolderName.Normalize(said?.TrimEnd(FolderName.Separator) ?? "");
         if (from is null || !FolderName.IsValid(to))
         {
-            session.No("CANNOT", "A mailbox cannot have this name");
+            session.No("CANNOT", "Invalid mailbox name");
             return;
         }
 
@@ -42,7 +42,7 @@ internal static class Rename
         }
         else if (folders.Find(to) is not null || (FolderName.IsBelow(to, from) && from != FolderName.Inbox))
         {
-            session.No("ALREADYEXISTS", "The new name is taken, or below the old one");
+            session.No("ALREADYEXISTS", "The new name already exists or is a child of the old name");
         }
         else if (from == FolderName.Inbox)
         {
@@ -64,7 +64,7 @@ internal static class Rename
             var rename = new MailboxChange.RenameFolders([.. renamed]);
             if (!rename.Folders.All(static each => FolderName.IsValid(each.Name)))
             {
-                session.No("CANNOT", "A name below it would be too long or too deep");
+                session.No("CANNOT", "A child mailbox's name would be too long or too deeply nested");
                 return;
             }
 

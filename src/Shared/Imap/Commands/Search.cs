@@ -39,7 +39,7 @@ internal static class Search
     {
         if (!TryTakeResults(ref arguments, out var results))
         {
-            session.Bad("SEARCH returns MIN, MAX, ALL and COUNT");
+            session.Bad("Invalid RETURN options; use MIN, MAX, ALL, COUNT or SAVE");
             return;
         }
 
@@ -92,7 +92,7 @@ internal static class Search
         _ = arguments.TryTakeSpace();
         if (!arguments.TryTakeText(out var charset) || !arguments.TryTakeSpace())
         {
-            session.Bad("The name of a charset is missing");
+            session.Bad("Expected a charset name and search keys");
             return false;
         }
 
@@ -106,7 +106,7 @@ internal static class Search
             ? Encoding.Latin1 : CodePagesEncodingProvider.Instance.GetEncoding(charset);
         if (encoding is null)
         {
-            session.No("BADCHARSET (US-ASCII UTF-8)", "Search in UTF-8");
+            session.No("BADCHARSET (US-ASCII UTF-8)", "Unsupported charset; use UTF-8");
         }
 
         return encoding is not null;
@@ -125,7 +125,7 @@ internal static class Search
         var reader = new SearchReader(session.Now, session.Selection!, charset);
         if (reader.ReadAll(ref arguments) is not { } keys || !arguments.IsAtEnd)
         {
-            session.Bad(reader.IsTooLarge ? "This search has too many keys or levels" : "This search cannot be read");
+            session.Bad(reader.IsTooLarge ? "This search has too many keys or levels" : "Invalid search criteria");
             return null;
         }
 

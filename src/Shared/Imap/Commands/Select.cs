@@ -17,13 +17,13 @@ internal static class Select
             || (arguments.TryTakeSpace() && !Resync.TryTake(session, ref arguments, out resync))
             || !arguments.IsAtEnd)
         {
-            session.Bad("A mailbox is missing, or its parameters are wrong");
+            session.Bad("Missing mailbox name or invalid parameters");
             return;
         }
 
         if (session.Selection is not null)
         {
-            session.Output.Say("* OK [CLOSED] The mailbox before is closed\r\n");
+            session.Output.Say("* OK [CLOSED] Previous mailbox closed\r\n");
         }
 
         session.Leave();
@@ -89,12 +89,12 @@ internal static class Select
             unseen++;
             if (!message.IsSeen)
             {
-                output.Say($"* OK [UNSEEN {unseen}] The first that is not seen\r\n");
+                output.Say($"* OK [UNSEEN {unseen}] First unseen message\r\n");
                 break;
             }
         }
 
-        output.Say($"* OK [MAILBOXID ({ObjectIds.Of(view.Folder, view.UidValidity)})] It keeps this name\r\n");
+        output.Say($"* OK [MAILBOXID ({ObjectIds.Of(view.Folder, view.UidValidity)})] Permanent mailbox ID\r\n");
         output.Say($"* OK [UIDVALIDITY {view.UidValidity.Value}] UIDs are valid\r\n");
         output.Say($"* OK [UIDNEXT {view.UidNext.Value}] Predicted next UID\r\n");
         ImapResponses.HighestModSeq(output, view);

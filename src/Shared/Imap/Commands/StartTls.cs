@@ -9,7 +9,7 @@ internal static class StartTls
     {
         if (!session.Options.OffersStartTls || session.IsTlsActive)
         {
-            session.Bad("TLS is not offered here, or active already");
+            session.Bad("TLS is not available or is already active");
             return;
         }
 

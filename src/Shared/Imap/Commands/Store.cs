@@ -22,14 +22,14 @@ internal static class Store
             || !TryTakeModifier(ref arguments, out var unchangedSince)
             || TryTakeChange(ref arguments, out var isSilent) is not { } change)
         {
-            session.Bad("STORE takes a set of messages, FLAGS and a list of flags");
+            session.Bad("STORE expects a message set, FLAGS and a list of flags");
             return;
         }
 
         var selection = session.Selection!;
         if (selection.IsReadOnly)
         {
-            session.No("CANNOT", "The mailbox was opened to be read only");
+            session.No("CANNOT", "The mailbox is open read-only");
             return;
         }
 
@@ -148,7 +148,7 @@ internal static class Store
         }
 
         session.OkAtOnce(
-            failed.Length == 0 ? "STORE completed" : "Some have been changed by others",
+            failed.Length == 0 ? "STORE completed" : "Some messages were modified by another session",
             failed.Length == 0 ? null
                 : "MODIFIED " + SequenceSet.Of(failed.Select(
                     message => isUid ? message.Uid.Value : (uint)old.IndexOf(message.Uid) + 1)));

@@ -14,11 +14,11 @@ internal static class Subscribe
     {
         if (!arguments.TryTakeFolder(session.IsUtf8, out var name) || !arguments.IsAtEnd)
         {
-            session.Bad("A mailbox is missing");
+            session.Bad("Expected a mailbox name");
         }
         else if (name is null || !FolderName.IsValid(FolderName.Normalize(name)))
         {
-            session.No("CANNOT", "No mailbox can have this name");
+            session.No("CANNOT", "Invalid mailbox name");
         }
         else
         {
