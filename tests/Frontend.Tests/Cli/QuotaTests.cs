@@ -30,7 +30,7 @@ public sealed class QuotaTests(RunningNode node) : IClassFixture<RunningNode>
 
         var shown = (await RunAsync("quota", "show", "ann@quota.test")).Output;
         Assert.Contains("Storage\t10 GiB (10,737,418,240 octets)\ttenant\n", shown, StringComparison.Ordinal);
-        Assert.Contains("Used\t0 octets, 0 %", shown, StringComparison.Ordinal);
+        Assert.Contains("Used\t0 bytes, 0 %", shown, StringComparison.Ordinal);
         Assert.Contains("Warning\tnone\t", (await RunAsync("quota", "set", "quota.test", "--warning", "none")).Code == 0
             ? (await RunAsync("quota", "show", "quota.test")).Output : "", StringComparison.Ordinal);
         Assert.Contains("Quota\t10,737,418,240 octets, 0 % used",
