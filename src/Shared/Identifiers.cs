@@ -100,7 +100,7 @@ public readonly record struct SourceKey(bool IsIPv6, ulong Value)
         {
             4 => new(false, System.Buffers.Binary.BinaryPrimitives.ReadUInt32BigEndian(octets)),
             16 => new(true, System.Buffers.Binary.BinaryPrimitives.ReadUInt64BigEndian(octets)),
-            _ => throw new ArgumentException("An address has 4 or 16 octets.", nameof(octets)),
+            _ => throw new ArgumentException("An IP address must be 4 or 16 bytes long.", nameof(octets)),
         };
     }
 }

@@ -23,7 +23,7 @@ public static class ScramSha256
     {
         if (!PasswordText.TryPrepareBoth(password, out var normal, out var typed))
         {
-            throw new ArgumentException("Empty, too long or with control characters.", nameof(password));
+            throw new ArgumentException("The password is empty, too long or malformed.", nameof(password));
         }
 
         var (storedKey, serverKey) = DeriveForm(typed, salt, iterations);
@@ -114,7 +114,7 @@ public static class ScramSha256
     {
         if (!PasswordText.TryPrepare(password, out var prepared))
         {
-            throw new ArgumentException("Not a password.", nameof(password));
+            throw new ArgumentException("The password is empty, too long or malformed.", nameof(password));
         }
 
         Span<byte> salted = stackalloc byte[KeyOctets];

@@ -71,7 +71,7 @@ internal sealed class Pop3Login
                 effects.Add(Pop3Replies.LoginUnavailable);
                 break;
             default:
-                throw new InvalidOperationException($"{answer} does not answer OpenMaildrop.");
+                throw new InvalidOperationException($"{answer} is not a valid answer to OpenMaildrop.");
         }
     }
 

@@ -32,7 +32,7 @@ public static class Pop3Replies
     internal static readonly Pop3Effect.Reply Syntax = Bad("Syntax error in arguments");
     internal static readonly Pop3Effect.Reply NoArgumentsWanted = Bad("Command takes no arguments");
     internal static readonly Pop3Effect.Reply LineTooLong = Bad("Line too long");
-    internal static readonly Pop3Effect.Reply BareLineFeed = Bad("Lines end in CRLF");
+    internal static readonly Pop3Effect.Reply BareLineFeed = Bad("Lines must end with CRLF");
     internal static readonly Pop3Effect.Reply TooManyErrors = Bad("Too many errors, closing connection");
 
     internal static readonly Pop3Effect.Reply NoSuchMessage = Bad("No such message");
@@ -46,7 +46,7 @@ public static class Pop3Replies
     internal static readonly Pop3Effect.Reply UserFirst = Bad("USER first");
     internal static readonly Pop3Effect.Reply LoginFailed = Bad("[AUTH] Login failed");
     internal static readonly Pop3Effect.Reply LoginUnavailable = Bad("[SYS/TEMP] Login is not possible now");
-    internal static readonly Pop3Effect.Reply MaildropInUse = Bad("[IN-USE] Too many sessions of this user");
+    internal static readonly Pop3Effect.Reply MaildropInUse = Bad("[IN-USE] Too many sessions for this user");
     internal static readonly Pop3Effect.Reply UnknownMechanism = Bad("Unknown authentication mechanism");
     internal static readonly Pop3Effect.Reply MechanismRefused = Bad("Mechanism is not permitted on this connection");
     internal static readonly Pop3Effect.Reply AuthenticationCancelled = Bad("Authentication cancelled");

@@ -162,7 +162,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
                 Login.Forget();
                 break;
             default:
-                throw new InvalidOperationException($"{answer} does not answer {question}.");
+                throw new InvalidOperationException($"{answer} is not a valid answer to {question}.");
         }
     }
 

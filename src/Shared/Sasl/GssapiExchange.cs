@@ -86,7 +86,7 @@ internal sealed class GssapiExchange(SaslContext context) : ISaslExchange
                 _stage = Stage.Over;
                 return _name!.Conclude(answer, _authorizationIdentity);
             default:
-                throw new InvalidOperationException($"Nothing was asked that {answer} answers.");
+                throw new InvalidOperationException($"The SASL exchange does not expect {answer} at this stage.");
         }
     }
 

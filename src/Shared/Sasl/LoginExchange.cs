@@ -33,5 +33,5 @@ internal sealed class LoginExchange : ISaslExchange
     }
 
     public SaslStep Answer(SaslAnswer answer) =>
-        PasswordCheck.Conclude(_question ?? throw new InvalidOperationException("Nothing was asked."), answer);
+        PasswordCheck.Conclude(_question ?? throw new InvalidOperationException("No answer is expected now."), answer);
 }

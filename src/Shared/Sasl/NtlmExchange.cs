@@ -62,7 +62,7 @@ internal sealed class NtlmExchange(SaslContext context) : ISaslExchange
                 _stage = Stage.Over;
                 return _name!.Conclude(answer, string.Empty);
             default:
-                throw new InvalidOperationException($"Nothing was asked that {answer} answers.");
+                throw new InvalidOperationException($"The SASL exchange does not expect {answer} at this stage.");
         }
     }
 

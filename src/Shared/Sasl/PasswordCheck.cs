@@ -12,6 +12,6 @@ public static class PasswordCheck
             new SaslStep.Succeeded(accepted.Identity),
         SaslAnswer.PasswordAccepted or SaslAnswer.PasswordRefused => new SaslStep.Failed(SaslFailure.BadCredentials),
         SaslAnswer.Unavailable => new SaslStep.Failed(SaslFailure.Temporary),
-        _ => throw new InvalidOperationException("Keys do not answer a question for a password."),
+        _ => throw new InvalidOperationException("The answer is not a valid result of a password check."),
     };
 }

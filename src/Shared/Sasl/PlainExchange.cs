@@ -20,7 +20,7 @@ internal sealed class PlainExchange : ISaslExchange
     }
 
     public SaslStep Answer(SaslAnswer answer) =>
-        PasswordCheck.Conclude(_question ?? throw new InvalidOperationException("Nothing was asked."), answer);
+        PasswordCheck.Conclude(_question ?? throw new InvalidOperationException("No answer is expected now."), answer);
 
     private static bool TryParse(ReadOnlySpan<byte> message, out SaslStep.CheckPassword question)
     {

@@ -50,7 +50,7 @@ internal sealed record PrincipalName(string User, string Realm, string Text)
             new SaslStep.Succeeded(identity),
         SaslAnswer.Account => new SaslStep.Failed(SaslFailure.BadCredentials),
         SaslAnswer.Unavailable => new SaslStep.Failed(SaslFailure.Temporary),
-        _ => throw new InvalidOperationException("A question for an account is answered by an account."),
+        _ => throw new InvalidOperationException("FindAccount must be answered with Account or Unavailable."),
     };
 
     private static PrincipalName? Of(string user, string realm, string text) =>

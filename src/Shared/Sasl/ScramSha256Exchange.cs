@@ -47,7 +47,7 @@ internal sealed class ScramSha256Exchange(SaslContext context, bool isPlus) : IS
     {
         if (_first is null || _keys is not null)
         {
-            throw new InvalidOperationException("Nothing was asked.");
+            throw new InvalidOperationException("No answer is expected now.");
         }
 
         switch (answer)
@@ -61,7 +61,7 @@ internal sealed class ScramSha256Exchange(SaslContext context, bool isPlus) : IS
             case SaslAnswer.Unavailable:
                 return new SaslStep.Failed(SaslFailure.Temporary);
             default:
-                throw new InvalidOperationException("A question for keys is answered by keys.");
+                throw new InvalidOperationException("FindKeys must be answered with Keys or Unavailable.");
         }
     }
 

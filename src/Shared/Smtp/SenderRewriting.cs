@@ -62,7 +62,7 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 
     private readonly ImmutableArray<ReadOnlyMemory<byte>> _secrets = secrets is { IsDefaultOrEmpty: false }
-        ? secrets : throw new ArgumentException("A secret is needed.", nameof(secrets));
+        ? secrets : throw new ArgumentException("At least one SRS secret is required.", nameof(secrets));
 
     /// <summary>The reverse-path of a forwarded copy.</summary>
     /// <param name="sender">As the wire has it.</param>

@@ -454,7 +454,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
 
     private void Emit(SmtpEffect effect)
     {
-        Debug.Assert(_effects is not null, "Effects come from a step only.");
+        Debug.Assert(_effects is not null, "Effects can be emitted only between Begin and Finish.");
         _effects.Add(effect);
     }
 }

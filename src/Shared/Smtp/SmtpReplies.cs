@@ -25,7 +25,7 @@ internal static class SmtpReplies
 
     // Syntax and sequence: counted (OXSMTP-EV-11)
     public static readonly SmtpEffect.Reply LineTooLong = Of(500, "5.5.2", "Line too long");
-    public static readonly SmtpEffect.Reply BareLineFeed = Of(500, "5.5.2", "Lines end in CRLF");
+    public static readonly SmtpEffect.Reply BareLineFeed = Of(500, "5.5.2", "Lines must end with CRLF");
     public static readonly SmtpEffect.Reply BadSyntax = Of(500, "5.5.2", "Syntax error");
     public static readonly SmtpEffect.Reply UnknownCommand = Of(500, "5.5.1", "Command not recognized");
     public static readonly SmtpEffect.Reply SaslLineTooLong =

@@ -20,7 +20,7 @@ public ref struct TraceBlockReader
         _start = start.ToUnixTimeMilliseconds();
         if (octets.IsEmpty || octets[0] != TraceBlockWriter.Version)
         {
-            throw new NotSupportedException("A block of the message trace was written by another version.");
+            throw new NotSupportedException("A message trace block was written in an unsupported format version.");
         }
 
         _rest = octets[1..];

@@ -48,7 +48,7 @@ internal static class Auth
         }
 
         var exchange = session.Options.CreateSaslExchange(mechanism, session.Binding)
-            ?? throw new InvalidOperationException($"{mechanism} is offered and cannot be made.");
+            ?? throw new InvalidOperationException($"The advertised SASL mechanism {mechanism} could not be created.");
         session.Login.Begin(session, exchange, initialResponse, effects);
     }
 

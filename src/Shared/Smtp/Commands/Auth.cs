@@ -130,7 +130,7 @@ internal static class Auth
 
     private static void Follow(SmtpContext context, ISaslExchange exchange, SaslStep step)
     {
-        Debug.Assert(ReferenceEquals(context.Exchange, exchange), "One exchange at a time.");
+        Debug.Assert(ReferenceEquals(context.Exchange, exchange), "Only one SASL exchange can be active.");
         switch (step)
         {
             case SaslStep.Challenge { Octets.IsEmpty: true }:
