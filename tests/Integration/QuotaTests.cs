@@ -105,7 +105,7 @@ public sealed class QuotaTests
             new MemoryStream(notice.Octets), TestContext.Current.CancellationToken);
         Assert.Equal("postmaster@example.test", Assert.Single(read.From.Mailboxes).Address);
         Assert.Equal(Node.User(1), Assert.Single(read.To.Mailboxes).Address);
-        Assert.Contains("of the 20 KiB that it may hold", notice.Text, StringComparison.Ordinal);
+        Assert.Contains("of its 20 KiB quota", notice.Text, StringComparison.Ordinal);
 
         // Below, and above once more.
         using (Dialogue pop3 = Dialogue.Pop3(again.Pop3, Node.User(1), Node.Password(1)))

@@ -20,22 +20,22 @@ public sealed class AccountMetrics
     {
         var meter = meters.Create("MailCluster");
         _names = meter.CreateCounter<long>(
-            "mailcluster.accounts.names", "{name}", "Names looked up, by whether the cache had them.")
+            "mailcluster.accounts.names", "{name}", "Address lookups, by whether the result was cached.")
             .WithSeries(("cached", ["yes", "no"]));
         _aliasTargets = meter.CreateCounter<long>(
             "mailcluster.accounts.alias_targets_unresolved", "{address}",
-            "Targets of aliases, met while expanding, that lead to no mailbox.");
+            "Alias targets that did not resolve to a mailbox during alias expansion.");
         _aliasLimits = meter.CreateCounter<long>(
             "mailcluster.accounts.alias_limits_exceeded", "{recipient}",
             "Recipients refused with 451 because their alias is nested too deeply or has too many targets.");
         _checks = meter.CreateCounter<long>(
             "mailcluster.accounts.password_checks", "{check}",
-            "Passwords checked, by result and by whether one was remembered.")
+            "Password checks, by result and by whether the login cache answered them.")
             .WithSeries(("result", ["accepted"]), ("cached", ["yes", "no"]))
             .WithSeries(("result", ["refused", "unavailable"]), ("cached", ["no"]));
         _derivations = meter.CreateHistogram<double>(
             "mailcluster.accounts.derivation.duration", "s",
-            "From the question to the answer of a password derivation.",
+            "Time to hash a password, including the wait in the hashing queue.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5],

@@ -38,21 +38,22 @@ public sealed class DeliveryMetrics
     {
         var meter = meters.Create("MailCluster");
         _messages = meter.CreateCounter<long>(
-            "mailcluster.delivery.messages", "{message}", "Messages whose commit was asked for, by verdict.")
+            "mailcluster.delivery.messages", "{message}", "Received messages that were submitted to the store, by verdict.")
             .WithSeries(("verdict", ["committed", "spooled", "unavailable", "out_of_resources"]));
         _forwarded = meter.CreateCounter<long>(
             "mailcluster.delivery.forwarded", "{message}",
-            "Messages that went to another node, the home of all their mailboxes, by verdict.")
+            "Messages forwarded to the node that owns all their recipient mailboxes, by verdict.")
             .WithSeries(("verdict", ["delivered", "returned", "unknown"]));
         _vanished = meter.CreateCounter<long>(
             "mailcluster.delivery.recipients_vanished", "{mailbox}",
-            "Recipients that were accepted and removed before the commit; the others got the message.");
+            "Recipients whose mailbox was deleted between RCPT and the commit. The other recipients got the message.");
         _retries = meter.CreateCounter<long>(
-            "mailcluster.delivery.retries", "{unit}", "Commit units made again because a mailbox could not take part.");
+            "mailcluster.delivery.retries", "{unit}",
+            "Delivery writes that were retried because a mailbox could not take part.");
         _imported = meter.CreateCounter<long>(
             "mailcluster.delivery.imported", "{message}", "Messages imported from other servers.");
         _duration = meter.CreateHistogram<double>(
-            "mailcluster.delivery.duration", "s", "From the received message to the verdict.",
+            "mailcluster.delivery.duration", "s", "Time from receiving a message to the result of storing it.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10],

@@ -98,7 +98,7 @@ public sealed class ElsewhereRows(
             .. rows.Select(static row => row with
             {
                 NextAttempt = null,
-                LastError = "held: its sender exceeds the recipients that one user may send to",
+                LastError = "held: the sender has exceeded the recipient limit per user",
                 Remote = row.Remote! with { Marks = row.Remote.Marks | SpoolMarks.HeldByLimit },
             }),
         ];

@@ -34,7 +34,7 @@ internal sealed class SpoolCourier(
     private const string Removed = "the mailbox was removed";
     private const string Silent = "the mailbox did not answer in time";
     private const string Refused = "the mailbox could not take the message";
-    private static readonly RemoteReply Delivered = new(0, "2.0.0", "It is in the mailbox");
+    private static readonly RemoteReply Delivered = new(0, "2.0.0", "Delivered to the mailbox");
 
     /// <param name="works">It took messages just now: what would wait for a later attempt goes with them.</param>
     /// <exception cref="StoreUnavailableException">The rows cannot be read.</exception>
@@ -101,7 +101,7 @@ internal sealed class SpoolCourier(
     private static string Text(AskFailure why) => why switch
     {
         AskFailure.DeadlinePassed => Silent,
-        AskFailure.MailboxFull => "too much waits for the mailbox already",
+        AskFailure.MailboxFull => "too many requests are queued for the mailbox",
         _ => "the mailbox could not be loaded",
     };
 

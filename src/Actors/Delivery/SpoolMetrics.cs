@@ -37,13 +37,13 @@ public sealed class SpoolMetrics
             .WithSeries(("verdict", ["delivered", "deferred", "parked"]));
         _early = _meter.CreateCounter<long>(
             "mailcluster.spool.acknowledged_early", "{message}",
-            "Messages that were acknowledged, durable, before they were in all their mailboxes.");
+            "Messages that were safely spooled and acknowledged before they reached all their mailboxes.");
         _told = _meter.CreateCounter<long>(
             "mailcluster.spool.handed_over", "{row}",
-            "Copies that were put into the spool for mailboxes of other nodes, which were told of them.");
+            "Message copies spooled for mailboxes that other nodes own. Those nodes were notified.");
         _waits = _meter.CreateHistogram<double>(
             "mailcluster.spool.acknowledgement.wait", "s",
-            "From the received message to its acknowledgement, of those that were spooled, by what ended the wait.",
+            "Time from receiving a spooled message to acknowledging it, by the reason why the wait ended.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.25, 0.5, 1, 2.5, 5, 10, 15, 20, 25, 30, 45, 60],
@@ -62,12 +62,12 @@ public sealed class SpoolMetrics
     {
         _meter.CreateObservableGauge(
             "mailcluster.spool.length", length, "{message}",
-            "Copies of messages that are not in their mailbox yet, those that were given up too.");
+            "Spooled message copies that are not in their mailbox yet, including those whose delivery was given up.");
         _meter.CreateObservableGauge(
             "mailcluster.spool.waiters", waiters, "{session}", "Sessions that wait for a delivery from the spool.");
         _meter.CreateObservableGauge(
             "mailcluster.spool.oldest.age", () => Oldest is { } oldest ? (time.GetUtcNow() - oldest).TotalSeconds : 0,
-            "s", "Age of the oldest message that waits in the spool, as of the last sweep; 0: none waits.");
+            "s", "Age of the oldest message waiting in the spool at the last scan, or 0 if there is none.");
     }
 
     internal void Told(int rows) => _told.Add(rows);

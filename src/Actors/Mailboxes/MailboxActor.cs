@@ -82,7 +82,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     }
 
     protected override void OnReceive(object message) =>
-        throw new InvalidOperationException("A mailbox is in one of its states from its start on.");
+        throw new InvalidOperationException("The mailbox actor received a message before it entered a state.");
 
     private void Loading(object message)
     {

@@ -19,17 +19,18 @@ public sealed class MailboxMetrics
     {
         var meter = meters.Create("MailCluster");
         _added = meter.CreateCounter<long>(
-            "mailcluster.mailbox.messages_added", "{message}", "Messages committed into mailboxes, one per mailbox.");
+            "mailcluster.mailbox.messages_added", "{message}", "Messages added to mailboxes, counted once per mailbox.");
         _removed = meter.CreateCounter<long>(
-            "mailcluster.mailbox.messages_removed", "{message}", "Messages removed from mailboxes, committed.");
+            "mailcluster.mailbox.messages_removed", "{message}", "Messages removed from mailboxes.");
         _abandoned = meter.CreateCounter<long>(
-            "mailcluster.mailbox.writes_abandoned", "{write}", "Writes that did not commit; their ids stay a gap.");
+            "mailcluster.mailbox.writes_abandoned", "{write}", "Writes that did not commit. Their ids are not reused.");
         _reloads = meter.CreateCounter<long>(
-            "mailcluster.mailbox.reloads", "{reload}", "Times a mailbox gave up its state for that of the store.");
+            "mailcluster.mailbox.reloads", "{reload}", "Times a mailbox dropped its state and was reloaded from the store.");
         _fences = meter.CreateCounter<long>(
-            "mailcluster.mailbox.fences", "{fence}", "Loads that waited for writes of an earlier instance to end.");
+            "mailcluster.mailbox.fences", "{fence}",
+            "Mailbox loads that had to wait for pending writes of a previous mailbox actor.");
         _loads = meter.CreateHistogram<double>(
-            "mailcluster.mailbox.load.duration", "s", "Loading a mailbox from the store, by result.",
+            "mailcluster.mailbox.load.duration", "s", "Time to load a mailbox from the store, by result.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5],

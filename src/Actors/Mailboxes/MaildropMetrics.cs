@@ -20,16 +20,20 @@ public sealed class MaildropMetrics
         var meter = meters.Create("MailCluster");
         _opened = meter.CreateCounter<long>(
             "mailcluster.maildrop.remote.opened", "{snapshot}",
-            "Snapshots got from other nodes, by result: sessions held it still, it came whole, or as a stream.")
+            "Mailbox snapshots requested from other nodes, by result: held (already in memory), whole (received in "
+                + "one reply) or stream (received in parts).")
             .WithSeries(("result", ["held", "whole", "stream"]));
         _messages = meter.CreateCounter<long>(
-            "mailcluster.maildrop.streams.messages", "{message}", "Messages listed in streams that were received.");
+            "mailcluster.maildrop.streams.messages", "{message}",
+            "Messages listed in the mailbox snapshots that were streamed from other nodes.");
         _octets = meter.CreateCounter<long>(
-            "mailcluster.maildrop.streams.sent", "By", "Octets of streams sent to other nodes.");
+            "mailcluster.maildrop.streams.sent", "By", "Bytes of mailbox snapshots streamed to other nodes.");
         _givenUp = meter.CreateCounter<long>(
-            "mailcluster.maildrop.streams.given_up", "{stream}", "Streams that nobody read to their end.");
+            "mailcluster.maildrop.streams.given_up", "{stream}",
+            "Mailbox snapshot streams that were abandoned before the other node had read them completely.");
         meter.CreateObservableGauge(
-            "mailcluster.maildrop.streams", () => _streams(), "{stream}", "Snapshots on their way to other nodes.");
+            "mailcluster.maildrop.streams", () => _streams(), "{stream}",
+            "Mailbox snapshots that are being streamed to other nodes.");
     }
 
     internal void Observe(Func<int> streams) => _streams = streams;

@@ -1,3 +1,3 @@
 namespace MailCluster.Actors.Mailboxes;
 
-internal sealed class NoInboxException() : Exception("The store has the mailbox, but no INBOX in it.");
+internal sealed class NoInboxException() : Exception("The mailbox exists in the store but has no INBOX.");

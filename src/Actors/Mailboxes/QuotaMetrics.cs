@@ -15,10 +15,10 @@ public sealed class QuotaMetrics
     {
         var meter = meters.Create("MailCluster");
         _refused = meter.CreateCounter<long>(
-            "mailcluster.quota.recipients_refused", "{recipient}", "Recipients whose mailboxes have no room, by reply.")
+            "mailcluster.quota.recipients_refused", "{recipient}", "Recipients refused as over quota, by reply.")
             .WithSeries(("reply", ["temporary", "permanent"]));
         _notices = meter.CreateCounter<long>(
-            "mailcluster.quota.notices", "{message}", "Notices put into mailboxes that are nearly full.");
+            "mailcluster.quota.notices", "{message}", "Quota warnings delivered to nearly full mailboxes.");
         _expired = meter.CreateCounter<long>(
             "mailcluster.retention.messages_removed", "{message}", "Messages removed because of their age.");
     }

@@ -32,10 +32,10 @@ public static class QuotaNotice
                 ContentTransferEncoding = ContentEncoding.EightBit,
                 Text = $"""
                     The mailbox {address}
-                    holds {StorageText.Size(used)} of the {StorageText.Size(storage)} that it may hold ({percent} %).
+                    is using {StorageText.Size(used)} of its {StorageText.Size(storage)} quota ({percent} %).
 
-                    When it is full, new mail to it is refused. To make room, delete
-                    messages that you no longer need; it counts at once.
+                    When it is full, new mail will be refused. To make room, delete
+                    messages that you no longer need. The space is freed immediately.
 
                     """,
             },

@@ -51,7 +51,7 @@ internal sealed class OutboundCourier(
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMinutes(10);
 
     private static readonly RemoteReply LocalFault =
-        new(0, "4.3.0", "This server could not read or send the message; its log says why");
+        new(0, "4.3.0", "This server could not read or send the message; see the server log");
 
     private readonly RowsInTransfer _inTransfer = new();
 
@@ -87,7 +87,7 @@ internal sealed class OutboundCourier(
             GuardOf(rows.First().Remote!.Queue.Domain) is { } guard
                 ? CommitAsync(guard, [
                     .. rows.Select(row => new StoreOperation.DeferSpooled(
-                        row.Id, row.Attempts, next, "its host has it and has not answered yet")),
+                        row.Id, row.Attempts, next, "sent, waiting for the reply of the remote server")),
                 ])
                 : Task.CompletedTask));
     }

@@ -43,23 +43,23 @@ public sealed class OutboundMetrics
         _meter = meters.Create("MailCluster");
         _recipients = _meter.CreateCounter<long>(
             "mailcluster.outbound.recipients", "{recipient}",
-            "Attempts to give mail to hosts elsewhere, once for each recipient, by verdict, reason (what the enhanced "
-                + "status is about) and whose host it is.")
+            "Outbound delivery attempts, counted per recipient, by verdict, reason (the subject of the enhanced "
+                + "status code) and destination (the mail provider).")
             .WithSeries(
                 ("verdict", Verdicts), ("reason", ["other"]), ("destination", [OtherHosts]));
         _twice = _meter.CreateCounter<long>(
             "mailcluster.outbound.perhaps_twice", "{recipient}",
-            "Recipients whose host took the message while that could not be written: they may get it twice.");
+            "Recipients who may get a message twice because its successful delivery could not be recorded.");
         _held = _meter.CreateCounter<long>(
             "mailcluster.outbound.held", "{recipient}",
-            "Recipients whose copies are held since their sender exceeds what one user may send.");
+            "Recipients whose mail was held because the sender exceeded the sending limit per user.");
         _reports = _meter.CreateCounter<long>(
-            "mailcluster.outbound.reports", "{report}", "Delivery reports made for senders, by action.")
+            "mailcluster.outbound.reports", "{report}", "Bounces and other DSNs created, by action.")
             .WithSeries(("action", Actions));
     }
 
     internal void Observe(Func<int> underWay) => _meter.CreateObservableGauge(
-        "mailcluster.outbound.under_way", underWay, "{message}", "Messages that are sent to hosts elsewhere now.");
+        "mailcluster.outbound.under_way", underWay, "{message}", "Messages currently being sent to remote servers.");
 
     internal void Ended(string host, TransferVerdict verdict, RemoteReply reply, int recipients) => _recipients.Add(
         recipients,

@@ -4,9 +4,9 @@ namespace MailCluster.Actors.Tracing;
 
 internal static partial class TraceLog
 {
-    [LoggerMessage(2020, LogLevel.Warning, "The message trace cannot be written; it is tried again.")]
+    [LoggerMessage(2020, LogLevel.Warning, "Could not write the message trace to the store. Retrying.")]
     public static partial void NotWritten(ILogger log, Exception failure);
 
-    [LoggerMessage(2021, LogLevel.Warning, "A block of the message trace is damaged and was left out: {Block}.")]
+    [LoggerMessage(2021, LogLevel.Warning, "Skipped damaged block {Block} of the message trace.")]
     public static partial void Damaged(ILogger log, long block);
 }

@@ -14,10 +14,11 @@ public sealed class TraceMetrics
     {
         var meter = meters.Create("MailCluster");
         _events = meter.CreateCounter<long>(
-            "mailcluster.trace.events", "{event}", "Events of the message trace that were written to the store.");
+            "mailcluster.trace.events", "{event}", "Message trace events written to the store.");
         _dropped = meter.CreateCounter<long>(
             "mailcluster.trace.events_dropped", "{event}",
-            "Events of the message trace that were dropped: too many waited for the store, or came from one source.")
+            "Message trace events dropped, by cause: store (too many were waiting to be written) or source (one "
+                + "client IP address caused too many).")
             .WithSeries(("why", ["store", "source"]));
     }
 

@@ -37,7 +37,7 @@ public static class TracePacking
         BinaryPrimitives.WriteInt32BigEndian(packed, octets.Length);
         return BrotliEncoder.TryCompress(octets, packed.AsSpan(sizeof(int)), out var written, Quality, WindowBits)
             ? packed[..(sizeof(int) + written)]
-            : throw new InvalidOperationException("The longest result has room.");
+            : throw new InvalidOperationException("The buffer for the compressed trace block is too small.");
     }
 
     /// <summary>Adds the events that the filter takes. False: the block is damaged.</summary>

@@ -52,19 +52,19 @@ public sealed class ForeignHashTests
         Assert.Equal(password, Assert.IsType<ForeignPassword.Clear>(ForeignPassword.Parse(text, out _)).Password);
 
     [Theory]
-    [InlineData("{DES-CRYPT}Cnw2A.zW3Kl4c", "{DES-CRYPT} is not taken. Taken are PLAIN, SCRAM-SHA-256, ARGON2ID")]
-    [InlineData("{CRAM-MD5}00", "{CRAM-MD5} is not taken")]
-    [InlineData("{SHA256.B32}00", "{SHA256.B32} is not taken")]
-    [InlineData("Cnw2A.zW3Kl4c", "it begins neither with {SCHEME} nor as crypt(3) has it")]
-    [InlineData("{CRYPT}Cnw2A.zW3Kl4c", "what follows {CRYPT} is not")]
-    [InlineData("{SSHA256}zaG8JiQaY9LKITN2n", "what follows {SSHA256} is not")]
-    [InlineData("{SHA256-CRYPT}$6$a$b", "what follows {SHA256-CRYPT} is not")]
+    [InlineData("{DES-CRYPT}Cnw2A.zW3Kl4c", "{DES-CRYPT} is not supported. Supported schemes: PLAIN, SCRAM-SHA-256, ARGON2ID")]
+    [InlineData("{CRAM-MD5}00", "{CRAM-MD5} is not supported")]
+    [InlineData("{SHA256.B32}00", "{SHA256.B32} is not supported")]
+    [InlineData("Cnw2A.zW3Kl4c", "the hash has no {SCHEME} prefix and no known crypt(3) prefix")]
+    [InlineData("{CRYPT}Cnw2A.zW3Kl4c", "the value after {CRYPT} is not")]
+    [InlineData("{SSHA256}zaG8JiQaY9LKITN2n", "the value after {SSHA256} is not")]
+    [InlineData("{SHA256-CRYPT}$6$a$b", "the value after {SHA256-CRYPT} is not")]
     [InlineData("{SCRAM-SHA-256}1000,AAAA,AAAA,AAAA", "less than 4096 iterations")]
     [InlineData("$2y$31$oQF4dCOSVf8x79h0TGls7.AnA9wJ7MEQscUvuFTVi/dPMcEbAcTDm", "its cost is above 14")]
     [InlineData("$5$rounds=99999999$saltstring$5B8vYYiY.CVt1RlTTf8KbXBH3hsxY/GNooZaBBGWEc8", "1000000 rounds")]
     [InlineData("$argon2id$v=19$m=4194304,t=3,p=1$c29tZXNhbHQ$CTFhFdXPJO1aFaMaO6Mm5c8y7cJHAph8", "more than 256 MiB")]
-    [InlineData("{PLAIN}", "what follows {PLAIN}")]
-    [InlineData("", "it begins neither")]
+    [InlineData("{PLAIN}", "the value after {PLAIN}")]
+    [InlineData("", "the hash has no {SCHEME} prefix")]
     public void What_cannot_be_taken_is_named(string text, string reason)
     {
         Assert.Null(ForeignPassword.Parse(text, out var fault));

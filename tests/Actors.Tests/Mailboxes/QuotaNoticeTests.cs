@@ -34,7 +34,7 @@ public sealed class QuotaNoticeTests
         Assert.Equal("auto-generated", message.Headers[HeaderId.AutoSubmitted]);
         Assert.Equal("utf-8", message.Body!.ContentType.Charset);
         Assert.StartsWith(
-            $"The mailbox {address}\r\nholds 9 MiB of the 10 MiB that it may hold (90 %).\r\n\r\n",
+            $"The mailbox {address}\r\nis using 9 MiB of its 10 MiB quota (90 %).\r\n\r\n",
             message.TextBody!.ReplaceLineEndings("\r\n"), StringComparison.Ordinal);
     }
 

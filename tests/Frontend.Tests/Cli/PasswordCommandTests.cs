@@ -39,7 +39,7 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
 
         Assert.Equal(ExitCode.Refused, unknown.Code);
         Assert.Contains(
-            "{CRAM-MD5} is not taken. Taken are PLAIN, SCRAM-SHA-256", unknown.Error, StringComparison.Ordinal);
+            "{CRAM-MD5} is not supported. Supported schemes: PLAIN, SCRAM-SHA-256", unknown.Error, StringComparison.Ordinal);
         Assert.Equal(ExitCode.Usage, both.Code);
     }
 
@@ -97,7 +97,7 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
     [InlineData("address,password\nann@f.test,a\nANN@f.test,b\n", "line 3: the user ANN@f.test stands in line 2 already")]
     [InlineData("address,password\nann@f.test,a\nbob@f.te", "line 3: it has 1 columns, the row of column names has 2")]
     [InlineData("address,password\nann@f.test,a\nx@taken.test,b\n", "line 3: the domain taken.test belongs to another tenant, Theirs")]
-    [InlineData("address,password\nann@f.test,{SHA257}a\n", "line 2: the password of ann@f.test: {SHA257} is not taken")]
+    [InlineData("address,password\nann@f.test,{SHA257}a\n", "line 2: the password of ann@f.test: {SHA257} is not supported")]
     [InlineData("address,password\na b@f.test,x\n", "line 2: the address a b@f.test")]
     [InlineData("address,targets\ninfo@f.test,x y@f.test\n", "line 2: x has no domain")]
     public async Task A_file_with_a_fault_changes_nothing_and_names_the_line(string text, string reason)

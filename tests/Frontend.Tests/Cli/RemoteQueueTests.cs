@@ -86,7 +86,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
 
         // An attempt at a silent host takes minutes, during which the next one is overdue.
         Assert.Equal(
-            "No server of dead.test has accepted mail since 2026-01-01 00:00 UTC (30 attempts). mx.dead.test was tried last: "
+            "No server of dead.test has accepted mail since 2026-01-01 00:00 UTC (30 attempts). Failure at mx.dead.test: "
                 + "No answer. Next attempt now.",
             QueueReason.Of(row, trouble, isOn: true, trouble.NextAttempt.AddMinutes(1)));
     }

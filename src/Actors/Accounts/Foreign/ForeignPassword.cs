@@ -37,7 +37,7 @@ public abstract record ForeignPassword
         fault = "";
         if (text.Length > LengthMax)
         {
-            fault = string.Create(CultureInfo.InvariantCulture, $"a hash has at most {LengthMax} characters");
+            fault = string.Create(CultureInfo.InvariantCulture, $"the hash exceeds {LengthMax} characters");
             return null;
         }
 
@@ -47,7 +47,7 @@ public abstract record ForeignPassword
             value = text;
             if (scheme.Length == 0)
             {
-                fault = $"it begins neither with {{SCHEME}} nor as crypt(3) has it. {HashSchemes.Taken}";
+                fault = $"the hash has no {{SCHEME}} prefix and no known crypt(3) prefix. {HashSchemes.Taken}";
                 return null;
             }
         }
@@ -57,14 +57,14 @@ public abstract record ForeignPassword
         var name = dot < 0 ? scheme : scheme[..dot];
         if (!HashSchemes.IsKnown(name) || encoding is not ("" or "HEX" or "B64" or "BASE64"))
         {
-            fault = $"{{{scheme}}} is not taken. {HashSchemes.Taken}";
+            fault = $"{{{scheme}}} is not supported. {HashSchemes.Taken}";
             return null;
         }
 
         var password = Read(name, encoding, value, $"{{{scheme}}}{value}");
         if (password is null)
         {
-            fault = $"what follows {{{scheme}}} is not what that scheme writes{HashSchemes.BoundOf(name)}";
+            fault = $"the value after {{{scheme}}} is not valid for that scheme{HashSchemes.BoundOf(name)}";
         }
 
         return password;

@@ -61,7 +61,7 @@ internal static class HashSchemes
 
     /// <summary>The supported schemes, for the error message about an unknown one.</summary>
     public static string Taken { get; } =
-        "Taken are PLAIN, SCRAM-SHA-256, ARGON2ID, ARGON2I, BLF-CRYPT ($2a$, $2b$, $2y$), SHA512-CRYPT ($6$), "
+        "Supported schemes: PLAIN, SCRAM-SHA-256, ARGON2ID, ARGON2I, BLF-CRYPT ($2a$, $2b$, $2y$), SHA512-CRYPT ($6$), "
         + "SHA256-CRYPT ($5$), MD5-CRYPT ($1$), CRYPT, PBKDF2, SSHA512, SSHA256, SSHA, SHA512, SHA256, SHA, SMD5, MD5, "
         + "PLAIN-MD5, LDAP-MD5 and NTLM.";
 

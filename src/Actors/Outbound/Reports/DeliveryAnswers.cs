@@ -14,8 +14,8 @@ namespace MailCluster.Actors.Outbound.Reports;
 /// <param name="responder">Null: no automatic replies.</param>
 public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? responder, Spool spool, TimeProvider time)
 {
-    private static readonly RemoteReply Delivered = new(0, "2.0.0", "It is in the mailbox");
-    private static readonly RemoteReply Expanded = new(0, "2.0.0", "It was passed on to several addresses");
+    private static readonly RemoteReply Delivered = new(0, "2.0.0", "Delivered to the mailbox");
+    private static readonly RemoteReply Expanded = new(0, "2.0.0", "Forwarded to several addresses");
 
     /// <summary>Before the 250: who gets it gets the report as well.</summary>
     /// <param name="isSpooled">It is on its way still: who brings it into a mailbox reports that.</param>

@@ -26,7 +26,7 @@ public static class DeliveryReport
     {
         if (recipients.IsDefaultOrEmpty || message.Sender.Length == 0)
         {
-            throw new ArgumentException("A report needs recipients to report on and a sender to hear it.");
+            throw new ArgumentException("A DSN needs at least one recipient and a non-empty sender address.");
         }
 
         recipients = WithinBudget(recipients);

@@ -18,7 +18,7 @@ internal static class ReportText
             ReportedAction.Failed => "Not delivered",
             ReportedAction.Delayed => "Not delivered yet",
             ReportedAction.Delivered => "Delivered",
-            _ => "Passed on",
+            _ => "Forwarded",
         };
         return subject.Length == 0 ? $"{what}: your message" : $"{what}: {subject}";
     }
@@ -27,8 +27,8 @@ internal static class ReportText
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"""
-            This is an automatic report of the mail server {message.HostName}.
-            It is about your message of {Time(message.Arrived)}
+            This is an automatic report from the mail server {message.HostName}.
+            It concerns the message that you sent on {Time(message.Arrived)}
 
             """);
         text.Append(subject.Length == 0 ? "without a subject.\n" : $"with the subject \"{subject}\".\n");
@@ -38,7 +38,7 @@ internal static class ReportText
             Write(text, recipient);
         }
 
-        text.Append("\nThe rest of this report is for programs. At its end is your message, or its header.\n");
+        text.Append("\nTechnical details follow. Your message, or its header, is attached.\n");
         return text.ToString();
     }
 
@@ -50,21 +50,22 @@ internal static class ReportText
         {
             case ReportedAction.Failed:
                 text.Append("Your message could not be delivered to").Append(address)
-                    .Append(Reason(recipient, host)).Append("Nobody will try again.\n");
+                    .Append(Reason(recipient, host)).Append("No further attempts will be made.\n");
                 break;
             case ReportedAction.Delayed:
-                text.Append("Your message could not be delivered yet to").Append(address)
-                    .Append(Reason(recipient, host)).Append("You need not send it again: it is tried again");
+                text.Append("Your message has not yet been delivered to").Append(address)
+                    .Append(Reason(recipient, host))
+                    .Append("You do not need to resend it. The server will keep trying");
                 text.Append(recipient.TriedUntil is { } until ? $"\nuntil {Time(until)}.\n" : ".\n");
                 break;
             case ReportedAction.Relayed:
-                text.Append("The host ").Append(host ?? "of the domain").Append(" has taken your message for")
-                    .Append(address).Append("It does not report deliveries: you will only hear of the message\n")
-                    .Append("if something goes wrong.\n");
+                text.Append("The server ").Append(host ?? "of the recipient").Append(" accepted your message for")
+                    .Append(address).Append("That server does not confirm delivery. You will be notified\n")
+                    .Append("only if delivery fails.\n");
                 break;
             case ReportedAction.Expanded:
-                text.Append("Your message was passed on to several addresses that stand behind").Append(address)
-                    .Append("You will hear if one of them cannot be reached.\n");
+                text.Append("Your message was forwarded to several addresses by the alias").Append(address)
+                    .Append("You will be notified if delivery to one of them fails.\n");
                 break;
             default:
                 text.Append("Your message was delivered to").Append(address);
@@ -77,7 +78,8 @@ internal static class ReportText
     {
         var reply = ForeignText.OneLine(recipient.Reply.ToString()).Trim();
         return reply.Length == 0 ? string.Empty
-            : recipient.Reply.Code != 0 ? $"because the host {host ?? "of the domain"} said:\n\n{Wrapped(reply)}\n\n"
+            : recipient.Reply.Code != 0
+                ? $"because the server {host ?? "of the recipient"} said:\n\n{Wrapped(reply)}\n\n"
             : $"because:\n\n{Wrapped(reply)}\n\n";
     }
 

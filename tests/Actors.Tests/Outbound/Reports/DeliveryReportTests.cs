@@ -66,11 +66,11 @@ public sealed class DeliveryReportTests
         Assert.Equal("delivery-status", Assert.IsType<MultipartReport>(report.Body).ReportType);
         var text = report.TextBody!.ReplaceLineEndings("\n");
         Assert.Contains(
-            "could not be delivered to\n\n    bob@elsewhere.test\n\nbecause the host mx.elsewhere.test said:\n\n"
-            + "    550 5.1.1 User unknown\n\nNobody will try again.\n", text, StringComparison.Ordinal);
+            "could not be delivered to\n\n    bob@elsewhere.test\n\nbecause the server mx.elsewhere.test said:\n\n"
+            + "    550 5.1.1 User unknown\n\nNo further attempts will be made.\n", text, StringComparison.Ordinal);
         Assert.Contains(
-            "    carol@far.test\n\nbecause:\n\n    No host of far.test answers\n\nYou need not send it again: "
-            + "it is tried again\nuntil 23 November 2026, 12:00 UTC.\n", text, StringComparison.Ordinal);
+            "    carol@far.test\n\nbecause:\n\n    No host of far.test answers\n\nYou do not need to resend it. "
+            + "The server will keep trying\nuntil 23 November 2026, 12:00 UTC.\n", text, StringComparison.Ordinal);
 
         Assert.Equal(
             """
@@ -261,7 +261,8 @@ public sealed class DeliveryReportTests
         Assert.Equal(
             ["text/plain", "message/delivery-status", "message/rfc822"],
             root.GetProperty("types").EnumerateArray().Select(x => x.GetString()!));
-        Assert.Contains("Nobody will try again.", root.GetProperty("text").GetString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "No further attempts will be made.", root.GetProperty("text").GetString(), StringComparison.Ordinal);
         var groups = root.GetProperty("status").EnumerateArray().ToArray();
         Assert.Equal("dns; mx.example.test", groups[0].GetProperty("Reporting-MTA").GetString());
         Assert.Equal("failed", groups[1].GetProperty("Action").GetString());
