@@ -1,27 +1,27 @@
 namespace MailCluster.Shared;
 
-/// <summary>Why a connection ended: one name for the log field, the metric's tag and the test's assertion.</summary>
+/// <summary>The reason why a connection ended. Logs, metric labels and tests use the same names.</summary>
 public enum ConnectionEndReason
 {
-    /// <summary>The client said QUIT.</summary>
+    /// <summary>The client sent QUIT.</summary>
     Quit,
 
-    /// <summary>The client closed or reset without QUIT.</summary>
+    /// <summary>The client closed or reset the connection without sending QUIT.</summary>
     ClientClosed,
 
-    /// <summary>No input for the inactivity time-out (OXSMTP-EV-02, STANXPOP3-V0002).</summary>
+    /// <summary>The client sent nothing within the inactivity timeout (OXSMTP-EV-02, STANXPOP3-V0002).</summary>
     Inactivity,
 
-    /// <summary>The connection's whole time was used up (OXSMTP-EV-01).</summary>
+    /// <summary>The connection reached its maximum total duration (OXSMTP-EV-01).</summary>
     ConnectionTimeout,
 
-    /// <summary>The client did not read what it asked for.</summary>
+    /// <summary>The client did not read the server's response in time.</summary>
     WriteTimeout,
 
-    /// <summary>More protocol errors than MaxProtocolErrors (OXSMTP-EV-11).</summary>
+    /// <summary>The client made more protocol errors than MaxProtocolErrors allows (OXSMTP-EV-11).</summary>
     ProtocolErrors,
 
-    /// <summary>More failed logins than MaxLogonFailures (OXSMTP-EV-11).</summary>
+    /// <summary>The client failed to log in more often than MaxLogonFailures allows (OXSMTP-EV-11).</summary>
     LogonFailures,
 
     /// <summary>The TLS handshake failed.</summary>
@@ -30,16 +30,16 @@ public enum ConnectionEndReason
     /// <summary>The PROXY header was missing, malformed or late.</summary>
     ProxyHeader,
 
-    /// <summary>A connection or rate limit refused it (OXSMTP-EV-08, EV-15, EV-16).</summary>
+    /// <summary>A connection limit or rate limit was exceeded (OXSMTP-EV-08, EV-15, EV-16).</summary>
     LimitExceeded,
 
-    /// <summary>The binding does not accept this address or user (OXSMTP-EV-14, EV-17).</summary>
+    /// <summary>The listener does not allow this IP address or user (OXSMTP-EV-14, EV-17).</summary>
     NotAllowed,
 
-    /// <summary>The node drains.</summary>
+    /// <summary>The node is draining before it shuts down.</summary>
     Draining,
 
-    /// <summary>A fault of ours; the log has it.</summary>
+    /// <summary>An internal error occurred. The details are in the log.</summary>
     ServerFault,
 
     /// <summary>The logged-in user, or the user's domain or tenant, was suspended or removed.</summary>

@@ -1,19 +1,19 @@
 namespace MailCluster.Shared;
 
 /// <summary>
-/// Names a queue: what one tenant has waiting for one domain of other hosts. One tenant's flood does not stand
-/// before another's mail. All queues of a domain have one home.
+/// Identifies an outbound queue, which holds one tenant's mail for one remote domain. Separate queues keep a flood from
+/// one tenant from delaying the others. One node owns all queues of a domain.
 /// </summary>
-/// <param name="Domain">With A-labels in lower case, or an address literal such as "[192.0.2.1]".</param>
-/// <param name="Tenant">Whose user sent or forwards it; 0: nobody's, such as a report of ours.</param>
+/// <param name="Domain">The domain in lower-case A-labels, or an address literal such as "[192.0.2.1]".</param>
+/// <param name="Tenant">The tenant that sent or forwarded the mail; 0 for system mail such as bounces.</param>
 public readonly record struct QueueKey(string Domain, TenantId Tenant)
 {
-    /// <summary>0 to <see cref="MailboxId.Shards"/> - 1.</summary>
+    /// <summary>The queue's shard, from 0 to <see cref="MailboxId.Shards"/> - 1.</summary>
     public int Shard => ShardOf(Domain);
 
     /// <summary>
-    /// The same in every process and version, since it is stored: FNV-1a of the name's octets, spread as numbers of
-    /// mailboxes are.
+    /// Computes a domain's shard: the FNV-1a hash of its name, spread in the same way as mailbox ids. The value is
+    /// stored, so the formula must never change.
     /// </summary>
     public static int ShardOf(string domain)
     {

@@ -5,22 +5,28 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Shared.Accounts;
 
 /// <summary>
-/// How a password is written before it is hashed, as SASLprep (RFC 4013 §2) has it: other spaces become SPACE, soft
-/// hyphens and their like go, the rest is normalized, control characters are refused. What else SASLprep forbids is
-/// taken: clients that follow it do not send it.
+/// Prepares a password for hashing with SASLprep (RFC 4013 §2). Non-ASCII spaces become U+0020, soft hyphens and
+/// similar characters are removed, the rest is normalized, and control characters are rejected. The other characters
+/// that SASLprep forbids are accepted, because conforming clients never send them.
 /// </summary>
 public static class PasswordText
 {
-    /// <summary>UTF-16 code units; far above any password, far below a burden.</summary>
+    /// <summary>
+    /// The maximum length in UTF-16 code units. It is ample for real passwords and still cheap to hash.
+    /// </summary>
     public const int LengthMax = 1024;
 
-    /// <summary>False: empty, too long, not well-formed UTF-16 or with a control character (RFC 4013 §2.3).</summary>
-    /// <param name="prepared">"m²" is "m2" here.</param>
+    /// <summary>
+    /// Returns false if the password is empty, too long, not well-formed UTF-16, or contains a control character
+    /// (RFC 4013 §2.3).
+    /// </summary>
+    /// <param name="prepared">The normalized password. For example, "m²" becomes "m2".</param>
     public static bool TryPrepare(string password, out string prepared) =>
         TryPrepareBoth(password, out prepared, out _);
 
     /// <param name="typed">
-    /// Without normalization, "m²" as it is: for clients that send what was typed, and for keys of earlier versions.
+    /// The password without normalization, so "m²" stays "m²". This form is needed for clients that do not normalize
+    /// and for credentials stored by earlier versions.
     /// </param>
     public static bool TryPrepareBoth(string password, out string prepared, out string typed)
     {
@@ -35,7 +41,7 @@ public static class PasswordText
             return true;
         }
 
-        // RFC 3454 has the zero width space among the spaces (C.1.2) and among what goes (B.1); spaces come first.
+        // RFC 3454 lists the zero width space both as a space (C.1.2) and as removed (B.1). The former wins.
         if (!TryMap(password, out typed) || !TryMap(password.Replace('\u200B', ' '), out prepared))
         {
             return false;
@@ -45,7 +51,9 @@ public static class PasswordText
         return typed.Length > 0;
     }
 
-    /// <summary>C0, DEL or C1 (RFC 3454 tables C.2.1 and C.2.2).</summary>
+    /// <summary>
+    /// Whether the text contains a C0, DEL or C1 control character (RFC 3454 tables C.2.1 and C.2.2).
+    /// </summary>
     public static bool HasControl(ReadOnlySpan<char> text)
     {
         foreach (var character in text)

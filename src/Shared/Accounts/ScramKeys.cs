@@ -3,15 +3,16 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Accounts;
 
 /// <summary>
-/// What is kept of a password (RFC 5802 §3, RFC 7677): never the password, never a key that logs in by itself.
+/// The stored SCRAM credentials of a password (RFC 5802 §3, RFC 7677). They contain neither the password nor any key
+/// that is sufficient to log in.
 /// </summary>
 /// <param name="Iterations">
-/// The PBKDF2 count that this verifier was made with; the stored count wins over the setting.
+/// The PBKDF2 iteration count used for these credentials. It takes precedence over the configured count.
 /// </param>
-/// <param name="StoredKey">Of the password as it was typed.</param>
+/// <param name="StoredKey">The StoredKey of the password as typed, without normalization.</param>
 /// <param name="ServerKey">
-/// Of the password as it was typed. Where normalization changes the password, the StoredKey and ServerKey of its normal
-/// form stand behind it: some clients normalize and some do not.
+/// The ServerKey of the password as typed. If normalization changes the password, the StoredKey and ServerKey of the
+/// normalized form are appended, because only some clients normalize.
 /// </param>
 public sealed record ScramKeys(
     ImmutableArray<byte> Salt, int Iterations, ImmutableArray<byte> StoredKey, ImmutableArray<byte> ServerKey);

@@ -6,18 +6,18 @@ namespace MailCluster.Shared.Accounts;
 /// <summary>The keys and proofs of SCRAM-SHA-256 (RFC 5802 §3, RFC 7677 §3).</summary>
 public static class ScramSha256
 {
-    /// <summary>RFC 7677 §4 asks for at least so many.</summary>
+    /// <summary>The minimum iteration count that RFC 7677 §4 recommends.</summary>
     public const int IterationsMin = 4096;
 
-    /// <summary>Octets of a digest, a key, a signature and a proof.</summary>
+    /// <summary>The length in bytes of a digest, key, signature or proof.</summary>
     public const int KeyOctets = SHA256.HashSizeInBytes;
 
     /// <summary>
-    /// One PBKDF2 derivation of <paramref name="iterations"/> rounds, two for a password that normalization changes:
-    /// milliseconds, so never on a path that must be quick.
+    /// Hashes a password with <paramref name="iterations"/> rounds of PBKDF2, twice if normalization changes it. This
+    /// takes milliseconds, so do not call it on a latency-sensitive path.
     /// </summary>
     /// <exception cref="ArgumentException">
-    /// The password is one that <see cref="PasswordText.TryPrepare(string, out string)"/> refuses.
+    /// <see cref="PasswordText.TryPrepare(string, out string)"/> rejects the password.
     /// </exception>
     public static ScramKeys Derive(string password, ReadOnlySpan<byte> salt, int iterations)
     {
@@ -37,12 +37,15 @@ public static class ScramSha256
     }
 
     /// <summary>
-    /// Is this the password that the keys were made of? How long it takes depends on the password alone.
+    /// Checks a password against stored credentials. The running time does not depend on whether it matches.
     /// </summary>
     public static bool Matches(ScramKeys keys, string password) => IndexOfMatch([keys], password) == 0;
 
-    /// <summary>Which of these keys are the password's? One derivation for all; -1: none.</summary>
-    /// <param name="keys">At least one, all with the same salt and iterations.</param>
+    /// <summary>
+    /// Returns the index of the credentials that match the password, or -1. The password is not hashed again for each
+    /// entry.
+    /// </summary>
+    /// <param name="keys">One or more credentials, all with the same salt and iteration count.</param>
     public static int IndexOfMatch(ReadOnlySpan<ScramKeys> keys, string password)
     {
         if (!PasswordText.TryPrepareBoth(password, out var normal, out var typed))
@@ -67,9 +70,10 @@ public static class ScramSha256
     }
 
     /// <summary>
-    /// The same keys with those of the normal form, which earlier versions did not make; null: nothing is missing.
+    /// Adds the keys of the normalized password, which earlier versions did not store. Returns null if no keys are
+    /// missing.
     /// </summary>
-    /// <param name="password">One that <see cref="Matches"/>.</param>
+    /// <param name="password">A password that <see cref="Matches"/> has accepted.</param>
     public static ScramKeys? Complete(ScramKeys keys, string password)
     {
         if (keys.ServerKey.Length > KeyOctets || !PasswordText.TryPrepareBoth(password, out var normal, out var typed)
@@ -83,10 +87,11 @@ public static class ScramSha256
     }
 
     /// <summary>
-    /// H(ClientProof XOR HMAC(StoredKey, AuthMessage)) = StoredKey, compared in constant time (RFC 5802 §3).
+    /// Checks in constant time that H(ClientProof XOR HMAC(StoredKey, AuthMessage)) = StoredKey (RFC 5802 §3).
     /// </summary>
     /// <param name="serverSignature">
-    /// HMAC(ServerKey, AuthMessage): shows the client that we know its keys too. Empty after a wrong proof.
+    /// HMAC(ServerKey, AuthMessage), which proves to the client that the server has its credentials. Empty if the
+    /// client's proof is wrong.
     /// </param>
     public static bool VerifyProof(
         ScramKeys keys, ReadOnlySpan<byte> authMessage, ReadOnlySpan<byte> clientProof, out byte[] serverSignature)
@@ -108,7 +113,7 @@ public static class ScramSha256
         return serverSignature.Length > 0;
     }
 
-    /// <summary>The client's half, for clients of ours: ClientKey XOR HMAC(H(ClientKey), AuthMessage).</summary>
+    /// <summary>Computes the proof that a SCRAM client sends: ClientKey XOR HMAC(H(ClientKey), AuthMessage).</summary>
     public static byte[] ClientProof(
         string password, ReadOnlySpan<byte> salt, int iterations, ReadOnlySpan<byte> authMessage)
     {

@@ -5,12 +5,14 @@ using System.Text;
 namespace MailCluster.Shared.Accounts;
 
 /// <summary>
-/// Password hashes of crypt(3) that are made of a digest: $1$ (MD5, FreeBSD), $5$ and $6$ (SHA-256 and SHA-512, Ulrich
-/// Drepper's "Unix crypt using SHA-256 and SHA-512"). Only to check what other servers have stored.
+/// Verifies the digest-based crypt(3) password hashes: $1$ (MD5, FreeBSD), and $5$ and $6$ (Ulrich Drepper's "Unix
+/// crypt using SHA-256 and SHA-512"). It is used only for hashes imported from other servers.
 /// </summary>
 public static class UnixCrypt
 {
-    /// <summary>The specification allows 999,999,999: hours. This is about a second.</summary>
+    /// <summary>
+    /// This many rounds take about a second. The specification's maximum of 999,999,999 is far too slow.
+    /// </summary>
     public const int RoundsMax = 1_000_000;
 
     private const int RoundsMin = 1000;
@@ -18,7 +20,10 @@ public static class UnixCrypt
     private const string RoundsPrefix = "rounds=";
     private const string Digits = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
-    /// <summary>Positions of the octets of three, the highest first; -1: none. Three octets are four digits.</summary>
+    /// <summary>
+    /// The order in which the digest's bytes are encoded. Each group of three indexes, most significant first, yields
+    /// four digits; -1 is padding.
+    /// </summary>
     private static readonly int[] Md5Order = [0, 6, 12, 1, 7, 13, 2, 8, 14, 3, 9, 15, 4, 10, 5, -1, -1, 11];
 
     private static readonly int[] Sha256Order =
@@ -36,10 +41,12 @@ public static class UnixCrypt
 
     private delegate int Digest(ReadOnlySpan<byte> source, Span<byte> destination);
 
-    /// <summary>False: another scheme, a wrong length, or more rounds than <see cref="RoundsMax"/>.</summary>
+    /// <summary>
+    /// Returns false for another scheme, a wrong length, or more rounds than <see cref="RoundsMax"/>.
+    /// </summary>
     public static bool IsHash(string text) => TryParse(text, out _);
 
-    /// <param name="hash">One that <see cref="IsHash"/>.</param>
+    /// <param name="hash">A hash that <see cref="IsHash"/> accepts.</param>
     public static bool Matches(string hash, ReadOnlySpan<byte> password)
     {
         if (!TryParse(hash, out var parts))
@@ -95,7 +102,7 @@ public static class UnixCrypt
 
     private static byte[] Md5(ReadOnlySpan<byte> password, ReadOnlySpan<byte> salt)
     {
-#pragma warning disable CA5351 // the scheme is MD5's; the first login replaces the hash
+#pragma warning disable CA5351 // The $1$ scheme requires MD5. The hash is replaced at the first login.
         var inner = MD5.HashData([.. password, .. salt, .. password]);
         List<byte> first = [.. password, .. "$1$"u8, .. salt];
         for (var left = password.Length; left > 0; left -= inner.Length)
@@ -133,7 +140,7 @@ public static class UnixCrypt
         return Repeat(digest, start, passwordOctets, Fill(repeated, salt.Length), rounds);
     }
 
-    /// <summary>What makes it slow, the same in all three.</summary>
+    /// <summary>Runs the rounds that make the hash slow. All three schemes share this loop.</summary>
     private static byte[] Repeat(
         Digest digest, byte[] state, ReadOnlySpan<byte> password, ReadOnlySpan<byte> salt, int rounds)
     {
@@ -167,7 +174,7 @@ public static class UnixCrypt
         return state;
     }
 
-    /// <summary>The octets again and again, up to that length.</summary>
+    /// <summary>Repeats the bytes until the given length is filled.</summary>
     private static byte[] Fill(ReadOnlySpan<byte> octets, int length)
     {
         var filled = new byte[length];

@@ -19,7 +19,9 @@ internal sealed class AddressField
     private readonly List<AddressToken> _tokens;
     private readonly List<WrittenAddress> _addresses = [];
 
-    /// <summary>For each token: only a display name lies between it and the next opening angle bracket.</summary>
+    /// <summary>
+    /// For each token, whether only a display name lies between it and the next opening angle bracket.
+    /// </summary>
     private readonly bool[] _leadsToBracket;
 
     /// <summary>The first token that is not part of an address yet.</summary>
@@ -80,11 +82,14 @@ internal sealed class AddressField
 
     private ReadOnlySpan<AddressToken> Range(int start, int end) => CollectionsMarshal.AsSpan(_tokens)[start..end];
 
-    /// <summary>As in "Radio 10:30 &lt;a@b&gt;".</summary>
+    /// <summary>Whether the colon is part of a display name, as in "Radio 10:30 &lt;a@b&gt;".</summary>
     private bool IsColonOfName(int at) =>
         _leadsToBracket[at] && !_tokens[at + 1].FollowsSpace && !_tokens[at + 1].Is('<');
 
-    /// <summary>As in "Smith, John &lt;a@b&gt;". A word in lower case, such as "root", is a local address.</summary>
+    /// <summary>
+    /// Whether the comma is part of a display name, as in "Smith, John &lt;a@b&gt;". A single word in lower case, such
+    /// as "root", is treated as a local address instead.
+    /// </summary>
     private bool IsCommaOfName(int at) =>
         at > _start && !_followsBracket && _leadsToBracket[_start] && !_tokens[at + 1].Is('<')
         && (_tokens[_start].Kind != AddressTokenKind.Word || !char.IsAsciiLetterLower(_tokens[_start].Text[0])
@@ -146,7 +151,7 @@ internal sealed class AddressField
             var end = EndOfWord(tokens, at, out var hasAt);
             if (hasAt)
             {
-                // "address (name)" is the form of RFC 822 times.
+                // "address (name)" is the legacy form from RFC 822.
                 end += end < tokens.Length && tokens[end].Kind == AddressTokenKind.Comment ? 1 : 0;
                 var comment = tokens[end - 1].Kind == AddressTokenKind.Comment ? tokens[(end - 1)..end] : [];
                 Add(Phrase(tokens[named..at]) ?? Phrase(comment), null, tokens[at..end]);

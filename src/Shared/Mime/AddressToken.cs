@@ -13,23 +13,28 @@ internal enum AddressTokenKind
 }
 
 /// <summary>A token of an address field. A word is any run of other characters, including @ and dots.</summary>
-/// <param name="Text">Without the quotes or parentheses around it.</param>
+/// <param name="Text">The token's text without the surrounding quotes or parentheses.</param>
 internal readonly record struct AddressToken(AddressTokenKind Kind, string Text, bool FollowsSpace)
 {
     private static readonly SearchValues<char> LiteralEnds = SearchValues.Create("[] <>,");
 
-    /// <summary>An @ inside an encoded word is text (RFC 2047 §5).</summary>
+    /// <summary>
+    /// Whether the token is a word with an @. An @ inside an encoded word does not count (RFC 2047 §5).
+    /// </summary>
     public bool HasAt =>
         Kind == AddressTokenKind.Word && Text.Contains('@') && Text is not ['=', '?', .., '?', '='];
 
     public bool Is(char mark) => Kind == AddressTokenKind.Mark && Text[0] == mark;
 
-    /// <summary>Never fails: an unclosed quote is skipped, and an unclosed parenthesis is part of a word.</summary>
+    /// <summary>
+    /// Splits a field into tokens and never fails. An unclosed quote is skipped, and an unclosed parenthesis becomes
+    /// part of a word.
+    /// </summary>
     public static List<AddressToken> Split(string field)
     {
         var tokens = new List<AddressToken>();
 
-        // After an unclosed opener the later ones are not searched to the end again, which keeps the time linear.
+        // After an unclosed quote or parenthesis, later ones are not matched. This keeps the running time linear.
         var (hasQuotes, hasComments, followsSpace) = (true, true, false);
         for (var rest = field.AsSpan(); !rest.IsEmpty;)
         {
@@ -81,7 +86,10 @@ internal readonly record struct AddressToken(AddressTokenKind Kind, string Text,
         return at;
     }
 
-    /// <summary>Returns the length of a unit in which commas and colons separate nothing, or 0.</summary>
+    /// <summary>
+    /// Returns the length of the encoded word, domain literal or ISO-2022-JP text at the start, or 0. Commas and colons
+    /// inside these are not separators.
+    /// </summary>
     private static int UnitLength(ReadOnlySpan<char> text) => text switch
     {
         ['=', '?', ..] => EncodedWordLength(text),

@@ -4,10 +4,12 @@ namespace MailCluster.Shared.Mime;
 
 /// <summary>
 /// A field with parameters, such as Content-Type (RFC 2045 §5.1) or Content-Disposition (RFC 2183 §2), split without
-/// validation. An irregular parameter neither gets lost nor takes the others with it.
+/// validation. A malformed parameter is kept and does not affect the others.
 /// </summary>
 /// <param name="Value">The text before the parameters, without quotes and comments.</param>
-/// <param name="Parameters">In the order written and without quotes. The forms of RFC 2231 are not resolved.</param>
+/// <param name="Parameters">
+/// The parameters in their original order, without quotes. RFC 2231 continuations and encodings are not resolved.
+/// </param>
 internal sealed record ContentField(string Value, IReadOnlyList<(string Name, string Value)> Parameters)
 {
     private static readonly SearchValues<char> NameEnds = SearchValues.Create(" \t;,=\"()/");
@@ -37,7 +39,7 @@ internal sealed record ContentField(string Value, IReadOnlyList<(string Name, st
         return new(FieldText.Trim(value.Replace("\"", "", StringComparison.Ordinal).TrimEnd(',')), parameters);
     }
 
-    /// <summary>Returns the length up to the next semicolon, or up to a parameter that lacks one.</summary>
+    /// <summary>Returns the length up to the next semicolon, or up to a parameter whose semicolon is missing.</summary>
     private static int LengthBeforeParameter(ReadOnlySpan<char> text)
     {
         var at = 0;

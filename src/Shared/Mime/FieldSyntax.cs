@@ -11,8 +11,8 @@ internal static class FieldSyntax
     private static ReadOnlySpan<byte> Months => "JanFebMarAprMayJunJulAugSepOctNovDec"u8;
 
     /// <summary>
-    /// date-time (RFC 5322 §3.3, §4.3) of a day that exists. A wrong day of the week is tolerated, and so is an unknown
-    /// zone name, which §4.3 tells readers to take as -0000.
+    /// Whether the value is a date-time (RFC 5322 §3.3, §4.3) on a day that exists. A wrong day of the week is
+    /// tolerated, and so is an unknown zone name, which §4.3 tells readers to treat as -0000.
     /// </summary>
     public static bool IsDate(ReadOnlySpan<byte> value)
     {
@@ -44,7 +44,7 @@ internal static class FieldSyntax
         return hasZone && text.IsAtEnd();
     }
 
-    /// <summary>Exactly one msg-id (RFC 5322 §3.6.4, §4.5.4).</summary>
+    /// <summary>Whether the value is exactly one msg-id (RFC 5322 §3.6.4, §4.5.4).</summary>
     public static bool IsMessageId(ReadOnlySpan<byte> value)
     {
         var text = new Tokens(value);

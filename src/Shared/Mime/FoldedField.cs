@@ -1,9 +1,14 @@
 namespace MailCluster.Shared.Mime;
 
-/// <summary>A header field goes on over the lines that begin with white space (RFC 5322 §2.2.3).</summary>
+/// <summary>
+/// Measures folded header fields, which continue on lines that begin with white space (RFC 5322 §2.2.3).
+/// </summary>
 public static class FoldedField
 {
-    /// <summary>Octets of the first field with its line ends; a bare LF ends a line, as the last octet does.</summary>
+    /// <summary>
+    /// Returns the length in bytes of the first field, including its line endings. A bare LF or the end of the input
+    /// also ends a line.
+    /// </summary>
     public static int Length(ReadOnlySpan<byte> header)
     {
         var length = 0;

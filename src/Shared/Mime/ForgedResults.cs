@@ -3,19 +3,19 @@ using System.Text;
 namespace MailCluster.Shared.Mime;
 
 /// <summary>
-/// Leaves out the fields Authentication-Results: that a stranger wrote in our name (RFC 8601 §5), while the octets of
-/// the message stream by in any split. All others pass as they are.
+/// A streaming filter that removes Authentication-Results fields that falsely claim to come from this server
+/// (RFC 8601 §5). All other fields pass unchanged. The input may be split at any byte.
 /// </summary>
 /// <remarks>
-/// Give octets with <see cref="Add"/>, and take with <see cref="Read"/> what may be kept until nothing comes. At the
-/// end of the message <see cref="End"/> lets go of what was held back. From <see cref="IsOver"/> on octets can pass by.
-/// The header ends at the first empty line, even when a line before it is no field: other readers may go on there.
+/// Pass input to <see cref="Add"/>, then call <see cref="Read"/> until it returns 0. At the end of the message,
+/// <see cref="End"/> releases any buffered bytes. Once <see cref="IsOver"/> is true, the rest can bypass the filter.
+/// Only an empty line ends the header, because other parsers may read past a line that is not a field.
 /// </remarks>
 public sealed class ForgedResults : IHeaderFilter
 {
     /// <summary>
-    /// Of a field that may be one of these, octets held back before it is judged. One that has not named its author by
-    /// then was written to hide him, and is left out too.
+    /// The maximum number of bytes of a field that are buffered before the filter decides. A field whose authserv-id
+    /// has not appeared by then is assumed to be hiding it, and is removed too.
     /// </summary>
     private const int HeldMax = 1024;
 
@@ -23,7 +23,7 @@ public sealed class ForgedResults : IHeaderFilter
     private readonly byte[] _held = new byte[HeldMax];
     private int _heldLength;
 
-    /// <summary>Of the value in what is held; 0: the name is not over.</summary>
+    /// <summary>The offset of the field's value in the buffer; 0 while the field name is still being read.</summary>
     private int _valueAt;
 
     private byte[] _ready = [];
@@ -32,7 +32,9 @@ public sealed class ForgedResults : IHeaderFilter
     private long _position;
     private Place _place;
 
-    /// <param name="authservId">Ours, as we write it into the same field.</param>
+    /// <param name="authservId">
+    /// The authserv-id that this server writes in its own Authentication-Results fields.
+    /// </param>
     public ForgedResults(string authservId)
     {
         _authservId = Encoding.UTF8.GetBytes(authservId);
@@ -42,13 +44,13 @@ public sealed class ForgedResults : IHeaderFilter
     {
         LineStart,
 
-        /// <summary>A CR began the line: with an LF the header is over.</summary>
+        /// <summary>The line began with a CR. If an LF follows, the header ends.</summary>
         LineStartCr,
 
-        /// <summary>In a field that is held back.</summary>
+        /// <summary>Inside a field that is being buffered.</summary>
         Held,
 
-        /// <summary>Behind a line of it: a blank continues the field (RFC 5322 §2.2.3).</summary>
+        /// <summary>After a line of the buffered field. A space or tab continues the field (RFC 5322 §2.2.3).</summary>
         HeldLineStart,
         Kept,
         Forged,
@@ -56,17 +58,19 @@ public sealed class ForgedResults : IHeaderFilter
         Over,
     }
 
-    /// <summary>The header is over, and all that was kept of it was read.</summary>
+    /// <summary>Whether the header has ended and all output has been read.</summary>
     public bool IsOver => _place == Place.Over && _readyLength == 0;
 
-    /// <summary>Fields that were left out.</summary>
+    /// <summary>The number of fields that were removed.</summary>
     public int Fields { get; private set; }
 
     private static ReadOnlySpan<byte> NameEnds => " \t\r\n;"u8;
 
     private static ReadOnlySpan<byte> FieldName => "authentication-results"u8;
 
-    /// <summary>Editors write it before a text; what stands behind it is the first field all the same.</summary>
+    /// <summary>
+    /// Some editors put a byte order mark before a text. The first header field then begins after it.
+    /// </summary>
     private static ReadOnlySpan<byte> ByteOrderMark => [0xEF, 0xBB, 0xBF];
 
     public void Add(ReadOnlySpan<byte> octets)
@@ -77,7 +81,7 @@ public sealed class ForgedResults : IHeaderFilter
             var length = 1;
             if (_place is Place.Kept or Place.Forged or Place.Over)
             {
-                // Nothing in there matters but its end.
+                // In these states, only the end of the line matters.
                 var lineFeed = _place == Place.Over ? -1 : octets.IndexOf((byte)'\n');
                 length = lineFeed < 0 ? octets.Length : lineFeed + 1;
                 Keep(_place == Place.Forged ? [] : octets[..length]);
@@ -93,7 +97,7 @@ public sealed class ForgedResults : IHeaderFilter
         }
     }
 
-    /// <returns>Octets written; 0: there are no more for now.</returns>
+    /// <returns>The number of bytes written; 0 when the filter needs more input.</returns>
     public int Read(Span<byte> destination)
     {
         var length = Math.Min(destination.Length, _readyLength);
@@ -103,7 +107,7 @@ public sealed class ForgedResults : IHeaderFilter
         return length;
     }
 
-    /// <summary>The message is over, whether its header was or not.</summary>
+    /// <summary>Marks the end of the message, even if its header is incomplete.</summary>
     public void End()
     {
         Reserve(_heldLength);
@@ -184,7 +188,10 @@ public sealed class ForgedResults : IHeaderFilter
         }
     }
 
-    /// <summary>White space before the colon is obsolete and read all the same (RFC 5322 §4.5.8).</summary>
+    /// <summary>
+    /// Whether the buffered bytes still match the field name. The obsolete white space before the colon is accepted
+    /// (RFC 5322 §4.5.8).
+    /// </summary>
     private bool IsName(byte octet)
     {
         if (_heldLength <= FieldName.Length)
@@ -196,7 +203,7 @@ public sealed class ForgedResults : IHeaderFilter
         return octet is (byte)':' or (byte)' ' or (byte)'\t';
     }
 
-    /// <returns>True: it was left out.</returns>
+    /// <returns>True if the buffered field was removed.</returns>
     private bool Judge(bool isWhole)
     {
         var author = _valueAt == 0 ? default : AuthorOf(_held.AsSpan(_valueAt, _heldLength - _valueAt));
@@ -212,8 +219,8 @@ public sealed class ForgedResults : IHeaderFilter
         return isForged;
     }
 
-    /// <summary>[CFWS] authserv-id, a token or a quoted string (RFC 8601 §2.2).</summary>
-    /// <returns>Not read: the text ended before the name did.</returns>
+    /// <summary>Reads the authserv-id, a token or quoted string after optional CFWS (RFC 8601 §2.2).</summary>
+    /// <returns>The authserv-id. IsRead is false if the text ended before the id did.</returns>
     private static (byte[]? Name, bool IsRead) AuthorOf(ReadOnlySpan<byte> value)
     {
         var name = new List<byte>();

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace MailCluster.Shared.Mime;
 
-/// <summary>Fields by which a header is known to be one: nearly every mail has the first three.</summary>
+/// <summary>Common fields that show that a text is a mail header. Nearly every message has the first three.</summary>
 [Flags]
 internal enum KnownFields
 {
@@ -20,11 +20,11 @@ internal enum KnownFields
     ContentType = 1024,
     ContentTransferEncoding = 2048,
 
-    /// <summary>"X-" and anything: programs put them there for other programs.</summary>
+    /// <summary>Any field whose name begins with "X-".</summary>
     Private = 4096,
 }
 
-/// <summary>What was found in a header section.</summary>
+/// <summary>The results of scanning a header section.</summary>
 internal struct HeaderFindings
 {
     public int ReceivedFields;
@@ -33,7 +33,7 @@ internal struct HeaderFindings
 
     public readonly bool Has(KnownFields field) => (Known & field) != 0;
 
-    /// <summary>Other fields of a mail than before.</summary>
+    /// <summary>Whether a known field, other than an X- field, has been found since the earlier findings.</summary>
     public readonly bool HasMoreThan(in HeaderFindings before) =>
         (Known & ~before.Known & ~KnownFields.Private) != 0;
 

@@ -5,19 +5,21 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Mime;
 
 /// <summary>
-/// Reads the header section of a message (RFC 5322 §2.2) while its octets stream by, in any split, in bounded memory:
-/// what the limits, the submission fix-ups and our own fields before it have to know. Lines end in CRLF or, as nobody
-/// counts hops by looking away, in a bare LF.
+/// Scans the header section of a streamed message (RFC 5322 §2.2) in bounded memory; the input may be split at any
+/// byte. The results are used to enforce limits, to repair submitted messages and to prepend this server's own fields.
+/// A bare LF also ends a line, so that it cannot hide a Received field from the hop count.
 /// </summary>
 /// <remarks>
-/// A line that is no field ends the section before it, for scripts leave the empty line out or send a text without a
-/// header; <see cref="MissingAt"/> says where it belongs. Only when the next lines are fields of a mail up to an empty
-/// line it was the rest of a broken line, which lacks its blank (RFC 7103 §7.2). Fields that no mail has (ERROR: disk
-/// full) are no header without an empty line.
+/// A line that is not a field ends the header, because scripts often omit the empty line or send text without a header.
+/// <see cref="MissingAt"/> then gives the position of the missing empty line. However, if more known fields and an
+/// empty line follow, the line is treated as a folded line that lacks its leading space (RFC 7103 §7.2). Lines that
+/// only look like fields, such as "ERROR: disk full", count as a header only if an empty line follows.
 /// </remarks>
 public sealed class HeaderScanner
 {
-    /// <summary>A longer run without a colon is no field name (RFC 5322 §2.1.1 limits the whole line to 998).</summary>
+    /// <summary>
+    /// The maximum length of a field name. RFC 5322 §2.1.1 limits only the whole line, to 998 characters.
+    /// </summary>
     private const int FieldNameOctetsMax = 256;
 
     private readonly ImmutableArray<byte[]> _localHosts;
@@ -40,7 +42,9 @@ public sealed class HeaderScanner
 
     private const long None = -1;
 
-    /// <param name="localHostNames">Names that our own nodes write behind "by" in Received:.</param>
+    /// <param name="localHostNames">
+    /// The host names that the cluster's nodes write after "by" in Received fields.
+    /// </param>
     public HeaderScanner(ImmutableArray<string> localHostNames)
     {
         _localHosts = [.. localHostNames.Select(Encoding.UTF8.GetBytes)];
@@ -60,27 +64,31 @@ public sealed class HeaderScanner
         Done,
     }
 
-    /// <summary>The end of the header section was seen; further octets change nothing.</summary>
+    /// <summary>Whether the header section has ended. Any further input is ignored.</summary>
     public bool IsComplete => _place == Place.Done;
 
-    /// <summary>Up to and with the empty line; while there was none, everything so far.</summary>
+    /// <summary>
+    /// The header's length in bytes, including the empty line. Until that line arrives, it is the length so far.
+    /// </summary>
     public long HeaderOctets => End.HeaderOctets;
 
     /// <summary>
-    /// At the beginning, and no part of the message: a byte-order mark, the postmark of an mbox ("From " and a date).
+    /// The number of leading bytes that are not part of the message: a byte order mark or an mbox "From " line.
     /// </summary>
     public long LeadOctets => End.LeadOctets;
 
-    /// <summary>Where <see cref="Missing"/> is missing; null: nowhere.</summary>
+    /// <summary>
+    /// The offset at which <see cref="Missing"/> must be inserted; null if the header needs no repair.
+    /// </summary>
     public long? MissingAt => End.MissingAt;
 
-    /// <summary>The empty line, or the blank of a folded line.</summary>
+    /// <summary>The bytes that repair the header: the empty line, or the leading space of a folded line.</summary>
     public ReadOnlySpan<byte> Missing => End.IsFold ? " "u8 : "\r\n"u8;
 
-    /// <summary>RFC 5321 §6.3.</summary>
+    /// <summary>The number of Received fields, which is used to detect mail loops (RFC 5321 §6.3).</summary>
     public int ReceivedFields => End.Findings.ReceivedFields;
 
-    /// <summary>Received: fields whose "by" names one of our own nodes (OXSMTP-EV-06).</summary>
+    /// <summary>The number of Received fields whose "by" clause names a node of this cluster (OXSMTP-EV-06).</summary>
     public int LocalReceivedFields => End.Findings.LocalReceivedFields;
 
     public bool HasDate => End.Findings.Has(KnownFields.Date);
@@ -89,12 +97,12 @@ public sealed class HeaderScanner
 
     public bool HasFrom => End.Findings.Has(KnownFields.From);
 
-    /// <summary>Octets above 127 in the header (RFC 6532), whatever charset they are in.</summary>
+    /// <summary>Whether the header contains bytes above 127 (RFC 6532), in any charset.</summary>
     public bool HasNonAscii => _firstNonAscii < End.OwnOctets;
 
     private HeaderEnd End => _place == Place.Done ? _end : EndHere();
 
-    /// <param name="octets">The next octets of the message, without dot-stuffing.</param>
+    /// <param name="octets">The next bytes of the message, without dot-stuffing.</param>
     public void Add(ReadOnlySpan<byte> octets)
     {
         var before = _position;
@@ -113,7 +121,7 @@ public sealed class HeaderScanner
         {
             if (_place == Place.Value)
             {
-                // Nothing in such a value matters but its end.
+                // This field's value is not needed, so skip to the end of the line.
                 var lineFeed = octets[i..].IndexOf((byte)'\n');
                 var skipped = lineFeed < 0 ? octets.Length - i : lineFeed;
                 _position += skipped;
@@ -171,7 +179,7 @@ public sealed class HeaderScanner
                 EndByEmptyLine();
                 break;
             case (byte)' ' or (byte)'\t' when _lineStart > _start:
-                // Folding white space (RFC 5322 §2.2.3): the value of the line before goes on.
+                // Folding white space continues the value from the previous line (RFC 5322 §2.2.3).
                 _place = _isInReceived ? Place.Received : Place.Value;
                 break;
             case 0xEF when _position == 1:
@@ -186,7 +194,7 @@ public sealed class HeaderScanner
         }
     }
 
-    /// <summary>EF BB BF, as editors write it before a text.</summary>
+    /// <summary>Reads the UTF-8 byte order mark (EF BB BF) that some editors put before a text.</summary>
     private void StepByteOrderMark(byte octet)
     {
         if (octet != (_position == 2 ? 0xBB : 0xBF))
@@ -203,7 +211,7 @@ public sealed class HeaderScanner
     {
         if (octet != (byte)'\n')
         {
-            // Of a longer line there is no end in the buffer, and so no date.
+            // A line that overflows the buffer is truncated, and is then not accepted as an mbox "From " line.
             _word[Math.Min(_wordLength++, _word.Length - 1)] = octet;
         }
         else if (_wordLength < _word.Length && Postmark.HasDate(_word.AsSpan(0, _wordLength)))
@@ -216,7 +224,7 @@ public sealed class HeaderScanner
         }
     }
 
-    /// <summary>Names in UTF-8 are against RFC 6532 §3.2 and come all the same.</summary>
+    /// <summary>Reads a field name. Names in UTF-8 violate RFC 6532 §3.2, but they occur and are accepted.</summary>
     private void StepName(byte octet)
     {
         if (octet == (byte)':' && _wordLength > 0)
@@ -264,8 +272,8 @@ public sealed class HeaderScanner
     }
 
     /// <summary>
-    /// Words of Received: (RFC 5321 §4.4) outside of comments and quoted strings, until one follows "by" or the date
-    /// begins.
+    /// Reads the words of a Received field (RFC 5321 §4.4), skipping comments and quoted strings, until it finds the
+    /// host name after "by" or the start of the date.
     /// </summary>
     private void StepReceived(byte octet)
     {
@@ -366,7 +374,7 @@ public sealed class HeaderScanner
         return false;
     }
 
-    /// <summary>The header begins here; what was before it is forgotten.</summary>
+    /// <summary>Starts the header at the current position, after a byte order mark or an mbox "From " line.</summary>
     private void EndLead()
     {
         EndLine();
@@ -384,7 +392,10 @@ public sealed class HeaderScanner
         ? EndOfText(_stray, _beforeStray)
         : new(_position, _start, _findings, _stray == None ? null : _stray, IsFold: _stray != None));
 
-    /// <summary>This line is no field. What it is instead, the lines behind it tell; a second one settles it.</summary>
+    /// <summary>
+    /// Handles a line that is not a field. The following lines decide whether it is body text or a broken fold. A
+    /// second such line means that the body began at the first.
+    /// </summary>
     private void MeetNoField(byte octet)
     {
         if (_lineStart == _start || _stray != None)
@@ -402,7 +413,7 @@ public sealed class HeaderScanner
         }
     }
 
-    /// <summary>As if the message ended here, without an empty line.</summary>
+    /// <summary>Computes the result as if the message ended here, without an empty line.</summary>
     private HeaderEnd EndHere()
     {
         if (_stray != None)
@@ -416,7 +427,7 @@ public sealed class HeaderScanner
             : EndOfText(isInField ? _position : _lineStart, _findings);
     }
 
-    /// <param name="at">Where the text begins, if there is a header before it.</param>
+    /// <param name="at">The offset at which the body begins, if a header precedes it.</param>
     private HeaderEnd EndOfText(long at, in HeaderFindings before) => _position == 0 ? default
         : before.Known == KnownFields.None ? new(at, 0, default, 0, IsFold: false)
         : new(at, _start, before, at, IsFold: false);
@@ -427,11 +438,11 @@ public sealed class HeaderScanner
         _place = Place.Done;
     }
 
-    /// <param name="MissingAt">Null: nothing is missing.</param>
+    /// <param name="MissingAt">The offset of a missing empty line or folding space; null if nothing is missing.</param>
     private readonly record struct HeaderEnd(
         long HeaderOctets, long LeadOctets, HeaderFindings Findings, long? MissingAt, bool IsFold)
     {
-        /// <summary>Without lines that only look like fields.</summary>
+        /// <summary>The length of the header, excluding body lines that only look like fields.</summary>
         public long OwnOctets => IsFold ? HeaderOctets : MissingAt ?? HeaderOctets;
     }
 }

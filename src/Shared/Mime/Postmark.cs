@@ -3,18 +3,19 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Mime;
 
 /// <summary>
-/// The line before a message in an mbox (RFC 4155): "From root Mon Nov 14 23:42 UTC 2016". Cron and old mailers send it
-/// along, sometimes as mailboxes quote it (">From").
+/// Recognizes the line that precedes a message in an mbox file (RFC 4155), such as "From root Mon Nov 14 23:42 UTC
+/// 2016". Cron and old mailers send it with the message, sometimes quoted as ">From".
 /// </summary>
 internal static class Postmark
 {
     private const string Months = "JanFebMarAprMayJunJulAugSepOctNovDec";
 
-    /// <param name="word">The first of the line.</param>
+    /// <param name="word">The first word of the line.</param>
     public static bool IsBegin(ReadOnlySpan<byte> word) => word.TrimStart((byte)'>').SequenceEqual("From"u8);
 
     /// <summary>
-    /// A month, a time and a year among the words: what tells it from a sentence that begins with "From".
+    /// Whether the line contains a month, a time and a year. This distinguishes it from a sentence that begins with
+    /// "From".
     /// </summary>
     public static bool HasDate(ReadOnlySpan<byte> line)
     {

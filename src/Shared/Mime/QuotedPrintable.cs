@@ -10,7 +10,9 @@ internal static class QuotedPrintable
 {
     /// <summary>Returns the number of bytes written, which is at most the length of the input.</summary>
     /// <param name="isLast">False if more input follows.</param>
-    /// <param name="consumed">The rest of the input depends on what follows it and must be passed again.</param>
+    /// <param name="consumed">
+    /// The number of input bytes that were decoded. The caller must pass the rest again with the next input.
+    /// </param>
     public static int Decode(ReadOnlySpan<byte> input, Span<byte> output, bool isLast, out int consumed)
     {
         consumed = isLast ? input.Length : DecidedLength(input);

@@ -18,9 +18,9 @@ internal enum ResentFields
 }
 
 /// <summary>
-/// Removes the fields that must not leave with a submitted message: Bcc and Resent-Bcc (RFC 5322 §3.6.3), Return-Path
-/// and Content-Length (the default of Postfix's message_drop_headers), and a Date or Message-ID that is invalid or
-/// repeated (RFC 6409 §8.2, §8.3). <see cref="Smtp.SubmissionFields"/> then adds what is missing.
+/// Removes the fields that must not be sent on with a submitted message: Bcc and Resent-Bcc (RFC 5322 §3.6.3),
+/// Return-Path and Content-Length (the default of Postfix's message_drop_headers), and a Date or Message-ID that is
+/// invalid or repeated (RFC 6409 §8.2, §8.3). <see cref="Smtp.SubmissionFields"/> then adds missing fields.
 /// </summary>
 /// <remarks>
 /// Like <see cref="HeaderScanner"/>, the filter ends the header at an empty line, at a first line that is not a field,

@@ -3,18 +3,18 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Shared.Pop3;
 
-/// <summary>Greeting and CAPA of a binding, rendered once for each case.</summary>
+/// <summary>Builds and caches a listener's greeting and CAPA responses.</summary>
 internal sealed class Pop3Announcements(Pop3SessionOptions options)
 {
     private readonly Pop3Effect.Reply?[] _capabilities = new Pop3Effect.Reply?[6];
 
-    /// <summary>Without a timestamp: there is no APOP (STANXPOP3-V0012).</summary>
+    /// <summary>The greeting. It has no timestamp, because APOP is not supported (STANXPOP3-V0012).</summary>
     public Pop3Effect.Reply Greeting { get; } =
         new(new Pop3Reply(true, OneLine(options.Banner.Replace('<', '(').Replace('>', ')'))));
 
-    /// <param name="channel">Of the connection.</param>
-    /// <param name="isAuthenticated">In the TRANSACTION state.</param>
-    /// <param name="shortestRetention">In days; null: nothing is removed by age.</param>
+    /// <param name="channel">The connection's TLS state.</param>
+    /// <param name="isAuthenticated">Whether the session is in the TRANSACTION state.</param>
+    /// <param name="shortestRetention">The shortest retention period in days; null if messages never expire.</param>
     public Pop3Effect.Reply Capabilities(SaslChannel channel, bool isAuthenticated, int? shortestRetention) =>
         shortestRetention is { } days
             ? new(Render(channel, isAuthenticated, days))
@@ -22,10 +22,10 @@ internal sealed class Pop3Announcements(Pop3SessionOptions options)
                 ??= new(Render(channel, isAuthenticated, null));
 
     /// <summary>
-    /// RFC 2449 §6. What a command brings comes from its row. EXPIRE NEVER: nothing is removed that was not marked
-    /// (I5); with retention the least of all mailboxes, which is what the server promises to each of them (§6.7; USER
-    /// before login: it may be more for some). LOGIN-DELAY 0: polling as often as one likes is no error. Otherwise the
-    /// list is the same in both states but for IMPLEMENTATION (§6.9 allows that).
+    /// Builds the capability list (RFC 2449 §6) from the command table and some fixed entries. EXPIRE is NEVER if only
+    /// marked messages are removed (invariant I5). Otherwise it is the shortest retention of any mailbox, with USER
+    /// before login because some users may have a longer one (§6.7). LOGIN-DELAY 0 lets clients poll as often as they
+    /// like. IMPLEMENTATION is listed only after login, which §6.9 allows.
     /// </summary>
     private Pop3Reply Render(SaslChannel channel, bool isAuthenticated, int? shortestRetention)
     {

@@ -3,8 +3,8 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Pop3;
 
 /// <summary>
-/// What follows a keyword: words between runs of SP and TAB (RFC 1939 §3 with STANXPOP3-NV-2.1.1). How long a word may
-/// be is not asked here, only how long the line may be (NV-2.1.2).
+/// Reads a command's arguments, which are separated by spaces and tabs (RFC 1939 §3, STANXPOP3-NV-2.1.1). Only the
+/// length of the whole line is limited, not that of an argument (NV-2.1.2).
 /// </summary>
 internal ref struct Pop3Arguments(ReadOnlySpan<byte> text)
 {
@@ -12,7 +12,9 @@ internal ref struct Pop3Arguments(ReadOnlySpan<byte> text)
 
     public readonly bool IsEmpty => _cursor.Rest.IndexOfAnyExcept((byte)' ', (byte)'\t') < 0;
 
-    /// <summary>All that follows, its first separator included: what PASS reads (STANXPOP3-V0011).</summary>
+    /// <summary>
+    /// The unread text, including its leading separator. PASS reads its password from it (STANXPOP3-V0011).
+    /// </summary>
     public readonly ReadOnlySpan<byte> Verbatim => _cursor.Rest;
 
     public bool TryTakeWord(out ReadOnlySpan<byte> word)
@@ -27,7 +29,8 @@ internal ref struct Pop3Arguments(ReadOnlySpan<byte> text)
     }
 
     /// <summary>
-    /// 1*DIGIT. A number too large for the type becomes the largest one: no maildrop has so many messages or lines.
+    /// Reads a decimal number. A value that overflows becomes int.MaxValue, which exceeds any real message or line
+    /// count.
     /// </summary>
     public bool TryTakeNumber(out int value)
     {

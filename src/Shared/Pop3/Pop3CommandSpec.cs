@@ -2,40 +2,41 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Shared.Pop3;
 
-/// <summary>The states of RFC 1939 §3, and the two moments between them.</summary>
+/// <summary>The session states of RFC 1939 §3, plus one for a SASL exchange and one for a closed session.</summary>
 [Flags]
 public enum Pop3States
 {
     None = 0,
     Authorization = 1,
 
-    /// <summary>Between AUTH and its outcome: a line is a SASL response (RFC 5034 §4).</summary>
+    /// <summary>An AUTH exchange is in progress, so the next line is a SASL response (RFC 5034 §4).</summary>
     Sasl = 2,
     Transaction = 4,
 
-    /// <summary>QUIT was said and the marked messages are being removed.</summary>
+    /// <summary>The client sent QUIT, and the marked messages are being removed.</summary>
     Update = 8,
     Closed = 16,
 }
 
-/// <summary>Rules of a command that are not states.</summary>
+/// <summary>Preconditions of a command, other than the session state.</summary>
 [Flags]
 internal enum Pop3CommandTraits
 {
     None = 0,
 
-    /// <summary>-ERR when anything but white space follows the keyword.</summary>
+    /// <summary>The command fails with -ERR if anything but white space follows the keyword.</summary>
     NoArguments = 1,
 
     /// <summary>
-    /// -ERR where the password may not cross the connection (STANXPOP3-V0010), whatever the arguments are.
+    /// The command fails with -ERR, whatever its arguments, if the connection does not allow plaintext passwords
+    /// (STANXPOP3-V0010).
     /// </summary>
     SendsPassword = 2,
 }
 
 internal delegate void Pop3Executor(Pop3Session session, Pop3Arguments arguments, List<Pop3Effect> effects);
 
-/// <summary>The line of CAPA that a command brings in these circumstances; null: none.</summary>
+/// <summary>Returns the CAPA line that advertises a command on this connection, or null if there is none.</summary>
 internal delegate string? Pop3Capability(Pop3SessionOptions options, SaslChannel channel);
 
 /// <summary>One row of the command table.</summary>

@@ -4,7 +4,7 @@ using MailCluster.Shared.Pop3.Commands;
 
 namespace MailCluster.Shared.Pop3;
 
-/// <summary>THE list of commands. Start reading here. CAPA's lines come in this order.</summary>
+/// <summary>The table of all POP3 commands, and a good place to start reading. CAPA lists them in this order.</summary>
 internal static class Pop3CommandTable
 {
     public const string UnknownName = "unknown";
@@ -39,8 +39,8 @@ internal static class Pop3CommandTable
     public static Pop3CommandSpec? Find(ReadOnlySpan<byte> keyword) => ByKey.GetValueOrDefault(KeyOf(keyword));
 
     /// <summary>
-    /// The letters of a keyword in upper case, one octet each; 0 for what cannot be a keyword. A digit loses the same
-    /// bit, which makes it none of the letters.
+    /// Packs a keyword into a number, one byte per character in upper case. Returns 0 if it cannot be a keyword.
+    /// Clearing the case bit also changes digits, but never turns them into letters.
     /// </summary>
     private static uint KeyOf(ReadOnlySpan<byte> keyword)
     {

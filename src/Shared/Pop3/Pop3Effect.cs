@@ -5,9 +5,9 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Shared.Pop3;
 
 /// <summary>
-/// Everything a step may ask of the shell, in the order in which it is to happen. Effects that carry a question
-/// (Authenticate, OpenMaildrop, SendMessage, Update, StartTls) are the last of their step: the session takes no command
-/// until the answer has come in through Pop3Session.Answer.
+/// An action that the session requests from its driver, which does the I/O and executes the effects in order. An effect
+/// that needs an answer (Authenticate, OpenMaildrop, SendMessage, Update, StartTls) is always the last in its list. The
+/// session accepts no command until the driver passes the answer to Pop3Session.Answer.
 /// </summary>
 public abstract record Pop3Effect
 {
@@ -15,38 +15,42 @@ public abstract record Pop3Effect
     {
     }
 
-    /// <summary>To be copied out before the session's next input (see <see cref="Pop3Reply.Wire"/>).</summary>
+    /// <summary>
+    /// Sends a reply. The driver must copy it before the session's next input (see <see cref="Pop3Reply.Wire"/>).
+    /// </summary>
     public sealed record Reply(Pop3Reply Value) : Pop3Effect;
 
     /// <summary>
-    /// A question of a SASL mechanism, or of PASS (CheckPassword). Answer: <see cref="Pop3Answer.Sasl"/>.
+    /// Runs a credential check for a SASL mechanism or for PASS. The answer is <see cref="Pop3Answer.Sasl"/>.
     /// </summary>
     public sealed record Authenticate(SaslStep.Question Question) : Pop3Effect;
 
     /// <summary>
-    /// The snapshot of this account's INBOX. Answer: <see cref="Pop3Answer.MaildropOpened"/> or
+    /// Requests a snapshot of the account's INBOX. The answer is <see cref="Pop3Answer.MaildropOpened"/>, InUse or
     /// <see cref="Pop3Answer.Unavailable"/>.
     /// </summary>
     public sealed record OpenMaildrop(AccountId Account) : Pop3Effect;
 
     /// <summary>
-    /// A scan listing or unique-id listing of all messages that are not marked. The shell writes it straight from the
-    /// snapshot with Pop3Session.NewListing, in pieces, so that 100,000 lines need no memory of their own.
+    /// Sends the LIST or UIDL listing of all unmarked messages. The driver writes it in pieces straight from the
+    /// snapshot, using Pop3Session.NewListing, so even 100,000 lines need no extra memory.
     /// </summary>
     public sealed record SendListing(Pop3ListingKind Kind) : Pop3Effect;
 
     /// <summary>
-    /// "+OK" (Pop3Session.MessageFollows), the message dot-stuffed with every line ended by CRLF, the final dot; with
-    /// <paramref name="BodyLines"/> only so many lines after the header (TOP). A message that is gone: -ERR from
-    /// <see cref="Pop3Answer.MessageSent"/>. Answer: <see cref="Pop3Answer.MessageSent"/>.
+    /// Sends "+OK" (Pop3Session.MessageFollows), the dot-stuffed message with CRLF line endings, and the final dot. For
+    /// TOP, <paramref name="BodyLines"/> limits the number of body lines. The answer is
+    /// <see cref="Pop3Answer.MessageSent"/>; if it reports that the message is gone, the session replies -ERR.
     /// </summary>
     public sealed record SendMessage(MessageEntry Entry, int? BodyLines) : Pop3Effect;
 
-    /// <summary>QUIT in TRANSACTION: remove these in one commit. Answer: <see cref="Pop3Answer.Updated"/>.</summary>
+    /// <summary>
+    /// Removes these messages in one commit after QUIT. The answer is <see cref="Pop3Answer.Updated"/>.
+    /// </summary>
     public sealed record Update(MailboxId Mailbox, ImmutableArray<MessageNumber> Numbers) : Pop3Effect;
 
     /// <summary>
-    /// After the flush of +OK: drop pipelined input, then TLS (RFC 2595 §4). Answer:
+    /// Flushes the +OK, discards pipelined input and starts the TLS handshake (RFC 2595 §4). The answer is
     /// <see cref="Pop3Answer.TlsStarted"/>.
     /// </summary>
     public sealed record StartTls : Pop3Effect
@@ -54,32 +58,32 @@ public abstract record Pop3Effect
         public static readonly StartTls Instance = new();
     }
 
-    /// <summary>Flush, close. The last effect of a session.</summary>
+    /// <summary>Flushes the output and closes the connection. This is the last effect of a session.</summary>
     public sealed record End(ConnectionEndReason Reason) : Pop3Effect;
 }
 
 public enum Pop3ListingKind
 {
-    /// <summary>LIST: number and octets.</summary>
+    /// <summary>The LIST listing, which has each message's number and size.</summary>
     Scan,
 
-    /// <summary>UIDL: number and unique-id.</summary>
+    /// <summary>The UIDL listing, which has each message's number and unique-id.</summary>
     UniqueId,
 }
 
-/// <summary>How a SendMessage ended.</summary>
+/// <summary>The outcome of a SendMessage effect.</summary>
 public enum SendVerdict
 {
     Sent,
 
-    /// <summary>Deleted by someone else: -ERR (STANXPOP3-C0004).</summary>
+    /// <summary>Another session deleted the message. The reply is -ERR (STANXPOP3-C0004).</summary>
     Gone,
 
-    /// <summary>-ERR [SYS/TEMP]; nothing of the message was written.</summary>
+    /// <summary>The message could not be read, and none of it was sent. The reply is -ERR [SYS/TEMP].</summary>
     Unavailable,
 }
 
-/// <summary>Answers of the shell, inputs of the session.</summary>
+/// <summary>The result of an effect, which the driver passes back to the session.</summary>
 public abstract record Pop3Answer
 {
     private Pop3Answer()
@@ -90,7 +94,7 @@ public abstract record Pop3Answer
 
     public sealed record MaildropOpened(MaildropSnapshot Snapshot) : Pop3Answer;
 
-    /// <summary>The mailbox or the store cannot be asked: -ERR [SYS/TEMP].</summary>
+    /// <summary>The mailbox or the store is unavailable. The reply is -ERR [SYS/TEMP].</summary>
     public sealed record Unavailable : Pop3Answer
     {
         public static readonly Unavailable Instance = new();
@@ -102,17 +106,17 @@ public abstract record Pop3Answer
     }
 
     /// <summary>
-    /// The user has MaxConnectionsPerUser sessions already: OpenMaildrop ends in -ERR [IN-USE] (RFC 2449 §8.1.1).
+    /// The user already has MaxConnectionsPerUser sessions. The reply is -ERR [IN-USE] (RFC 2449 §8.1.1).
     /// </summary>
     public sealed record InUse : Pop3Answer
     {
         public static readonly InUse Instance = new();
     }
 
-    /// <param name="Removed">False: nothing was removed, QUIT answers -ERR.</param>
+    /// <param name="Removed">False if the messages could not be removed. QUIT then replies -ERR.</param>
     public sealed record Updated(bool Removed) : Pop3Answer;
 
-    /// <param name="Binding">For the -PLUS mechanisms; null: they are not offered.</param>
+    /// <param name="Binding">The TLS channel binding. If it is null, the -PLUS mechanisms are not offered.</param>
     public sealed record TlsStarted(ChannelBinding? Binding = null) : Pop3Answer
     {
         public static readonly TlsStarted Instance = new();

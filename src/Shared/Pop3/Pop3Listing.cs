@@ -4,13 +4,13 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Shared.Pop3;
 
 /// <summary>
-/// The lines of LIST or UIDL without argument, and the final dot (RFC 1939 §5, §7): "n octets" or "n unique-id" with
-/// nothing after it (STANXPOP3-V0005, C0007). Marked messages are left out. Written in pieces, so that a listing of any
-/// length needs one buffer; the session takes no input in between.
+/// Writes the multi-line response to LIST or UIDL (RFC 1939 §5, §7). Each unmarked message gets a line with only its
+/// number and its size or unique-id (STANXPOP3-V0005, C0007). The listing is written in pieces, so one buffer is enough
+/// for any length. The session must receive no input between the pieces.
 /// </summary>
 public struct Pop3Listing
 {
-    /// <summary>Octets that always hold one more line: a number, a space, a unique-id, CRLF.</summary>
+    /// <summary>The buffer size in bytes that fits any single line: a number, a space, a unique-id and CRLF.</summary>
     public const int DestinationOctetsMin = 10 + 1 + ForeignUniqueId.OctetsMax + 2;
 
     private readonly Pop3Maildrop? _maildrop;
@@ -24,8 +24,8 @@ public struct Pop3Listing
         _kind = kind;
     }
 
-    /// <param name="destination">At least <see cref="DestinationOctetsMin"/> octets.</param>
-    /// <returns>True: the final dot is written, the listing is complete.</returns>
+    /// <param name="destination">A buffer of at least <see cref="DestinationOctetsMin"/> bytes.</param>
+    /// <returns>True if the listing is complete, including the final dot.</returns>
     public bool Write(Span<byte> destination, out int written)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(destination.Length, DestinationOctetsMin, nameof(destination));

@@ -3,14 +3,15 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Shared.Pop3;
 
 /// <summary>
-/// From USER or AUTH to the open maildrop (RFC 1939 §4, RFC 5034 §4). A failure leaves nothing behind.
+/// Handles a login, from USER or AUTH until the maildrop is open (RFC 1939 §4, RFC 5034 §4). A failed attempt leaves no
+/// state behind.
 /// </summary>
 internal sealed class Pop3Login
 {
     private ISaslExchange? _exchange;
     private SaslIdentity? _identity;
 
-    /// <summary>What USER said; null before, and again after each PASS (RFC 1939 §7).</summary>
+    /// <summary>The name from the USER command. It is null before USER and after each PASS (RFC 1939 §7).</summary>
     public string? User { get; set; }
 
     /// <summary>Begins a SASL exchange; <paramref name="initialResponse"/> is null when there was none.</summary>
@@ -22,12 +23,14 @@ internal sealed class Pop3Login
         Take(session, exchange.Begin(initialResponse), effects);
     }
 
-    /// <summary>PASS: one question, no exchange.</summary>
+    /// <summary>Requests the password check for PASS, which needs no SASL exchange.</summary>
     public static void AskPassword(Pop3Session session, string user, string password, List<Pop3Effect> effects) =>
         session.Ask(
             new Pop3Effect.Authenticate(new SaslStep.CheckPassword(string.Empty, user, password)), effects);
 
-    /// <summary>A response, or "*" (RFC 5034 §4); blanks at its end are no part of it, as in SMTP.</summary>
+    /// <summary>
+    /// Handles a SASL response, or "*" to cancel (RFC 5034 §4). Trailing white space is ignored, as in SMTP.
+    /// </summary>
     public void Respond(Pop3Session session, ReadOnlySpan<byte> line, List<Pop3Effect> effects)
     {
         line = line.TrimEnd(" \t"u8);
@@ -75,7 +78,7 @@ internal sealed class Pop3Login
         }
     }
 
-    /// <summary>An exchange under way ends; nothing else changes.</summary>
+    /// <summary>Aborts the SASL exchange, if one is in progress.</summary>
     public void Cancel(Pop3Session session)
     {
         _exchange = null;
@@ -85,7 +88,7 @@ internal sealed class Pop3Login
         }
     }
 
-    /// <summary>After TLS nothing is known that was said before (RFC 2595 §4).</summary>
+    /// <summary>Discards the login state from before the TLS handshake (RFC 2595 §4).</summary>
     public void Forget()
     {
         _exchange = null;

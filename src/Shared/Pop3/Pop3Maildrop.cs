@@ -4,8 +4,8 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Shared.Pop3;
 
 /// <summary>
-/// A snapshot and what this session has marked in it. The snapshot is shared by sessions and never moves
-/// (STANXPOP3-C0004); the marks are one bit each, and there are none before the first DELE.
+/// A mailbox snapshot and this session's deletion marks. The snapshot is immutable and shared between sessions
+/// (STANXPOP3-C0004). The marks are a bitmap that is allocated at the first DELE.
 /// </summary>
 internal sealed class Pop3Maildrop
 {
@@ -30,13 +30,17 @@ internal sealed class Pop3Maildrop
 
     public int RemainingCount => Count - MarkedCount;
 
-    /// <summary>The sum of what LIST shows (STANXPOP3-NV-2.1.4, NV-2.1.5).</summary>
+    /// <summary>The total size of the unmarked messages, as LIST reports them (STANXPOP3-NV-2.1.4, NV-2.1.5).</summary>
     public long RemainingOctets => _octets - _markedOctets;
 
-    /// <summary>What RETR sends: clients stop reading there (RFC 1939 §11).</summary>
+    /// <summary>
+    /// Returns the exact size that RETR sends, because some clients stop reading at that size (RFC 1939 §11).
+    /// </summary>
     public long OctetsOf(int index) => Snapshot.Messages.ItemRef(index).WireOctets;
 
-    /// <summary>Empty: the message's number is its unique-id.</summary>
+    /// <summary>
+    /// Returns the unique-id imported from another server. If it is empty, the message's number is used.
+    /// </summary>
     public ReadOnlySpan<byte> ForeignUniqueIdOf(int index) => Snapshot.ForeignUniqueIds is { } foreign
         ? foreign.Of(Snapshot.Messages[index].Number)
         : default;

@@ -1,19 +1,19 @@
 namespace MailCluster.Shared.Pop3;
 
 /// <summary>
-/// All texts of the server. Fixed per case, so that nothing of the client's input and nothing of the server's inside is
-/// ever repeated. Response codes: RFC 2449 §8, RFC 3206, RFC 6856 §5.
+/// The POP3 server's replies. The texts are constants, so they never echo client input or reveal internal details. The
+/// response codes are defined in RFC 2449 §8, RFC 3206 and RFC 6856 §5.
 /// </summary>
 public static class Pop3Replies
 {
-    /// <summary>Instead of the greeting: the node drains.</summary>
+    /// <summary>Sent instead of the greeting while the node is draining.</summary>
     public static readonly Pop3Reply Draining = new(false, "[SYS/TEMP] Server is going down, closing connection");
 
-    /// <summary>Instead of the greeting: a limit of connections is reached.</summary>
+    /// <summary>Sent instead of the greeting when a connection limit is reached.</summary>
     public static readonly Pop3Reply TooManyConnections =
         new(false, "[SYS/TEMP] Too many connections, closing connection");
 
-    /// <summary>Instead of the greeting: whether a limit is reached cannot be told now.</summary>
+    /// <summary>Sent instead of the greeting when the connection limits cannot be checked.</summary>
     public static readonly Pop3Reply NotAvailable = new(false, "[SYS/TEMP] Not available now, closing connection");
 
     internal static readonly Pop3Effect.Reply Ok = Good(string.Empty);
@@ -63,7 +63,8 @@ public static class Pop3Replies
     private static readonly Pop3Effect.Reply LimitClosing = new(TooManyConnections);
 
     /// <summary>
-    /// The last line of a session that is ended from outside (STANXPOP3-V0003); null when nobody can read one.
+    /// Returns the last reply when the server ends a session (STANXPOP3-V0003), or null if the client could not read
+    /// it.
     /// </summary>
     internal static Pop3Effect.Reply? ForEnd(ConnectionEndReason why) => why switch
     {

@@ -4,22 +4,21 @@ using System.Text;
 namespace MailCluster.Shared.Pop3;
 
 /// <summary>
-/// A response (RFC 1939 §3) with its wire octets, rendered once. A status line is at most 512 octets with its CRLF
-/// (STANXPOP3-C0001); a longer text is cut. Responses that never vary are constants, so that saying one allocates
-/// nothing.
+/// A POP3 response (RFC 1939 §3), encoded once. A status line is truncated to 512 bytes including CRLF
+/// (STANXPOP3-C0001). Fixed responses are constants, so sending them allocates nothing.
 /// </summary>
 public sealed class Pop3Reply
 {
     public const int OctetsMax = 512;
 
-    /// <summary>"+OK ", two 64-bit numbers with their space, CRLF.</summary>
+    /// <summary>Room for "+OK ", two 64-bit numbers separated by a space, and CRLF.</summary>
     private const int NumbersOctetsMax = 48;
 
     private readonly byte[] _octets;
     private int _length;
 
     /// <param name="text">
-    /// What follows "+OK " or "-ERR "; may begin with a response code such as "[SYS/TEMP]" (RFC 2449 §8).
+    /// The text after "+OK " or "-ERR ". It may begin with a response code such as "[SYS/TEMP]" (RFC 2449 §8).
     /// </param>
     public Pop3Reply(bool isOk, string text)
         : this(isOk, StatusLine(isOk, text))
@@ -36,13 +35,15 @@ public sealed class Pop3Reply
     public bool IsOk { get; }
 
     /// <summary>
-    /// All lines with their CRLF. The octets of a session's STAT, LIST n, UIDL n and RETR replies are that session's
-    /// own and are written anew by its next input: copy them out before that.
+    /// The encoded lines, each with its CRLF. A session reuses one buffer for its STAT, LIST n, UIDL n and RETR
+    /// replies, so copy these bytes before passing the next input to the session.
     /// </summary>
     public ReadOnlyMemory<byte> Wire => _octets.AsMemory(0, _length);
 
-    /// <summary>A multi-line response: status line, the lines dot-stuffed, the final dot (RFC 1939 §3).</summary>
-    /// <param name="lines">Without line ends.</param>
+    /// <summary>
+    /// Builds a multi-line response: the status line, the dot-stuffed lines and the final dot (RFC 1939 §3).
+    /// </summary>
+    /// <param name="lines">The lines, without line endings.</param>
     public static Pop3Reply MultiLine(string text, params ReadOnlySpan<string> lines)
     {
         var wire = new StringBuilder(Encoding.UTF8.GetString(StatusLine(true, text)));
@@ -66,7 +67,7 @@ public sealed class Pop3Reply
 
     public override string ToString() => Encoding.UTF8.GetString(Wire.Span);
 
-    /// <summary>A "+OK" whose octets <see cref="Render"/> writes over and over.</summary>
+    /// <summary>Creates a reusable "+OK" reply, which each call to <see cref="Render"/> overwrites.</summary>
     internal static Pop3Reply ForNumbers()
     {
         var octets = new byte[NumbersOctetsMax];
@@ -74,7 +75,7 @@ public sealed class Pop3Reply
         return new Pop3Reply(true, octets);
     }
 
-    /// <summary>"+OK n m" and nothing after it (STANXPOP3-V0004).</summary>
+    /// <summary>Overwrites the reply with "+OK n m". No text follows the numbers (STANXPOP3-V0004).</summary>
     internal void Render(long first, long second)
     {
         _length = "+OK ".Length;
@@ -84,7 +85,7 @@ public sealed class Pop3Reply
         Append("\r\n"u8);
     }
 
-    /// <summary>"+OK n octets".</summary>
+    /// <summary>Overwrites the reply with "+OK n octets".</summary>
     internal void RenderOctets(long octets)
     {
         _length = "+OK ".Length;

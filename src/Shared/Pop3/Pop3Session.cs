@@ -5,13 +5,13 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Shared.Pop3;
 
-/// <summary>What the session can take next.</summary>
+/// <summary>The kind of input that the session accepts next.</summary>
 public enum Pop3Expects
 {
-    /// <summary>Line, LineFault, TimedOut or Drain.</summary>
+    /// <summary>The caller may call Line, LineFault, TimedOut or Drain.</summary>
     Line,
 
-    /// <summary>The answer to the last effect, TimedOut or Drain.</summary>
+    /// <summary>The session waits for the answer to its last effect. TimedOut and Drain are also allowed.</summary>
     Answer,
 
     /// <summary>The session has ended.</summary>
@@ -19,12 +19,12 @@ public enum Pop3Expects
 }
 
 /// <summary>
-/// One POP3 server session (RFC 1939 §3): lines and answers in, effects out, in the order in which they are to happen.
-/// Deterministic; the caller carries out and clears the effects between two inputs.
+/// The state machine of a POP3 server session (RFC 1939 §3). It is deterministic and does no I/O. Each input, a line or
+/// an answer, appends effects to a list, which the caller executes in order and clears before the next input.
 /// </summary>
 public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, ChannelBinding? binding = null)
 {
-    /// <summary>Of a SASL response with its CRLF (STANXPOP3-E0006).</summary>
+    /// <summary>The maximum length of a SASL response line, including CRLF (STANXPOP3-E0006).</summary>
     public const int SaslLineOctetsMax = 65_536 + 2;
 
     private Pop3Maildrop? _maildrop;
@@ -35,41 +35,42 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         ? Pop3Expects.Nothing
         : _question is null ? Pop3Expects.Line : Pop3Expects.Answer;
 
-    /// <summary>Limit of the next line with its CRLF.</summary>
+    /// <summary>The maximum length of the next line, including CRLF.</summary>
     public int LineOctetsMax => State == Pop3States.Sasl ? SaslLineOctetsMax : options.MaxCommandSize;
 
-    /// <summary>Exactly one state.</summary>
+    /// <summary>The current state. Exactly one flag is set.</summary>
     public Pop3States State { get; private set; } = Pop3States.Authorization;
 
     public bool IsTlsActive { get; private set; } = isTlsActive;
 
-    /// <summary>For the -PLUS mechanisms; null: they are not offered.</summary>
+    /// <summary>The TLS channel binding. If it is null, the -PLUS mechanisms are not offered.</summary>
     internal ChannelBinding? Binding { get; private set; } = binding;
 
     internal SaslChannel Channel =>
         !IsTlsActive ? SaslChannel.Clear : Binding is null ? SaslChannel.Tls : SaslChannel.BoundTls;
 
     /// <summary>
-    /// The maildrop is open: the longer inactivity timer holds (STANXPOP3-V0002), and a drain waits (I7).
+    /// Whether the maildrop is open. If so, the longer inactivity timeout applies (STANXPOP3-V0002), and a drain waits
+    /// for the session (invariant I7).
     /// </summary>
     public bool IsAuthenticated => _maildrop is not null;
 
-    /// <summary>Who logged in; null before.</summary>
+    /// <summary>The logged-in user; null before login.</summary>
     public SaslIdentity? Identity { get; private set; }
 
-    /// <summary>Of the open maildrop.</summary>
+    /// <summary>The mailbox that the session has open.</summary>
     public MailboxId Mailbox => Maildrop.Snapshot.Mailbox;
 
     /// <summary>
-    /// Of the last line: a verb of the command table, "SASL" for a response, otherwise "unknown". A closed set, for
-    /// metrics.
+    /// The last line's command, as a metric label: a verb from the command table, "SASL" for a SASL response, or
+    /// "unknown".
     /// </summary>
     public string CommandName { get; private set; } = Pop3CommandTable.UnknownName;
 
-    /// <summary>Unknown commands, wrong states, bad arguments, too long and badly ended lines so far.</summary>
+    /// <summary>The number of unknown or misplaced commands, bad arguments and malformed lines so far.</summary>
     public int ProtocolErrors { get; private set; }
 
-    /// <summary>Failed logins so far.</summary>
+    /// <summary>The number of failed logins so far.</summary>
     public int LogonFailures { get; private set; }
 
     internal Pop3SessionOptions Options => options;
@@ -79,26 +80,26 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
     internal bool IsDraining { get; private set; }
 
     /// <summary>
-    /// Days that any mailbox of the server keeps its messages at least; null: none loses messages by age. To be said
-    /// before a line.
+    /// The shortest retention period of any mailbox, in days; null if messages never expire. Set it before calling
+    /// Line.
     /// </summary>
     public int? ShortestRetention { internal get; set; }
 
-    /// <summary>The client said UTF8 (RFC 6856 §2.1); forgotten with all else when TLS begins.</summary>
+    /// <summary>Whether the client has sent UTF8 (RFC 6856 §2.1). Starting TLS resets it.</summary>
     internal bool IsUtf8 { get; set; }
 
-    /// <summary>Messages with UTF-8 in their header are to be shown with one in US-ASCII (RFC 6858).</summary>
+    /// <summary>Whether UTF-8 headers must be downgraded to ASCII for this client (RFC 6858).</summary>
     public bool WantsSurrogates => !IsUtf8 && options.Utf8Messages == Pop3Utf8Messages.Surrogate;
 
     internal Pop3Login Login { get; } = new();
 
-    /// <summary>The reply whose octets the session owns, so that a polling client costs no memory.</summary>
+    /// <summary>A reusable reply buffer for this session, so that polling allocates no memory.</summary>
     private Pop3Effect.Reply Numbers => field ??= new(Pop3Reply.ForNumbers());
 
-    /// <summary>The greeting (RFC 1939 §4).</summary>
+    /// <summary>Sends the greeting (RFC 1939 §4).</summary>
     public void Start(List<Pop3Effect> effects) => effects.Add(options.Announcements.Greeting);
 
-    /// <param name="line">Without CRLF, at most <see cref="LineOctetsMax"/> with it.</param>
+    /// <param name="line">The line without its CRLF. With it, the line must fit in <see cref="LineOctetsMax"/>.</param>
     public void Line(ReadOnlySpan<byte> line, List<Pop3Effect> effects)
     {
         Demand(Pop3Expects.Line);
@@ -120,7 +121,8 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
     }
 
     /// <summary>
-    /// The line was skipped to its end, so the session is in sync; an authentication under way is over.
+    /// Rejects a line that is too long or ends in a bare LF, and aborts any SASL exchange. The caller has skipped the
+    /// whole line, so the session stays in sync.
     /// </summary>
     public void LineFault(LineFault fault, List<Pop3Effect> effects)
     {
@@ -167,8 +169,8 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
     }
 
     /// <summary>
-    /// Ends the session from outside, with a line that says so (STANXPOP3-V0003) where one can be read. Nothing is
-    /// removed: no Update is asked for. An answer that is still under way is dropped.
+    /// Ends the session on the server's initiative, with an error reply if the client can still read it
+    /// (STANXPOP3-V0003). Marked messages are not removed, and a pending answer is no longer awaited.
     /// </summary>
     public void TimedOut(ConnectionEndReason why, List<Pop3Effect> effects)
     {
@@ -179,9 +181,9 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
     }
 
     /// <summary>
-    /// The node drains (I7): an open maildrop runs on to its QUIT, which must still remove what was marked; nobody else
-    /// logs in here. The shell ends idle sessions with <see cref="TimedOut"/> and
-    /// <see cref="ConnectionEndReason.Draining"/>.
+    /// Tells the session that the node is draining (invariant I7). A logged-in session continues until QUIT, which
+    /// still removes the marked messages, but new logins are rejected. The driver ends idle sessions by calling
+    /// <see cref="TimedOut"/> with <see cref="ConnectionEndReason.Draining"/>.
     /// </summary>
     public void Drain(List<Pop3Effect> effects)
     {
@@ -189,12 +191,12 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         IsDraining = true;
     }
 
-    /// <summary>What <see cref="Pop3Effect.SendListing"/> is to write, after the reply before it.</summary>
+    /// <summary>Creates the writer for a <see cref="Pop3Effect.SendListing"/> effect.</summary>
     public Pop3Listing NewListing(Pop3ListingKind kind) => new(Maildrop, kind);
 
     /// <summary>
-    /// The status line before the octets of <see cref="Pop3Effect.SendMessage"/>: "+OK n octets" for RETR, n as LIST
-    /// shows it; TOP names no size, because it sends less.
+    /// Returns the status line for <see cref="Pop3Effect.SendMessage"/>. For RETR it is "+OK n octets", with the size
+    /// that LIST reports. For TOP it has no size, because only part of the message is sent.
     /// </summary>
     public Pop3Reply MessageFollows(MessageEntry entry)
     {
@@ -208,7 +210,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         return reply;
     }
 
-    /// <summary>A protocol error: counted, and the last one when there were too many in a row.</summary>
+    /// <summary>Replies to a protocol error and counts it. Too many consecutive errors end the session.</summary>
     internal void Refuse(Pop3Effect.Reply reply, List<Pop3Effect> effects)
     {
         ProtocolErrors++;
@@ -221,7 +223,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         effects.Add(reply);
     }
 
-    /// <summary>A failed login (RFC 3206 §4): counted, and the last one when there were too many.</summary>
+    /// <summary>Replies to a failed login (RFC 3206 §4) and counts it. Too many failures end the session.</summary>
     internal void RefuseLogin(List<Pop3Effect> effects)
     {
         LogonFailures++;
@@ -234,7 +236,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         effects.Add(Pop3Replies.LoginFailed);
     }
 
-    /// <summary>An effect that carries a question: the last of its step.</summary>
+    /// <summary>Adds an effect that needs an answer. No other effect may follow it until the answer arrives.</summary>
     internal void Ask(Pop3Effect question, List<Pop3Effect> effects)
     {
         _question = question;
@@ -262,7 +264,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         effects.Add(new Pop3Effect.End(why));
     }
 
-    /// <summary>"+OK first second".</summary>
+    /// <summary>Replies "+OK" followed by the two numbers.</summary>
     internal void ReplyNumbers(long first, long second, List<Pop3Effect> effects)
     {
         Numbers.Value.Render(first, second);
@@ -270,8 +272,8 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
     }
 
     /// <summary>
-    /// A message-number (RFC 1939 §5): a decimal number from 1 to the number of messages, of a message that is not
-    /// marked.
+    /// Reads a message number (RFC 1939 §5). Replies with an error and returns false if the number is malformed or out
+    /// of range, or if the message is marked as deleted.
     /// </summary>
     internal bool TryFind(ref Pop3Arguments arguments, List<Pop3Effect> effects, out int index)
     {
@@ -298,7 +300,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         return true;
     }
 
-    /// <summary>As <see cref="TryFind"/>, and nothing may follow.</summary>
+    /// <summary>Like <see cref="TryFind"/>, but rejects any further argument.</summary>
     internal bool TryFindOnly(Pop3Arguments arguments, List<Pop3Effect> effects, out int index)
     {
         var rest = arguments;
@@ -313,8 +315,8 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
     }
 
     /// <summary>
-    /// RETR, or TOP with <paramref name="bodyLines"/>. A header in UTF-8 is not for clients that did not say UTF8 (RFC
-    /// 6856 §2.1, §5).
+    /// Sends a message for RETR, or for TOP if <paramref name="bodyLines"/> is set. Depending on the options, a message
+    /// with a UTF-8 header is refused if the client has not sent UTF8 (RFC 6856 §2.1, §5).
     /// </summary>
     internal void SendMessage(int index, int? bodyLines, List<Pop3Effect> effects)
     {

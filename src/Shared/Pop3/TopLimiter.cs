@@ -1,10 +1,10 @@
 namespace MailCluster.Shared.Pop3;
 
 /// <summary>
-/// How much of a stored message TOP sends (RFC 1939 §7): the header, the blank line, and k lines of the body
-/// (STANXPOP3-V0007). A line ends at LF, with or without CR before it, because either is sent as CRLF.
+/// Limits a message to the part that TOP sends (RFC 1939 §7): the header, the empty line and the requested number of
+/// body lines (STANXPOP3-V0007). Both CRLF and a bare LF end a line, because both are sent as CRLF.
 /// </summary>
-/// <param name="bodyLines">At least 0; null: all of the message (RETR).</param>
+/// <param name="bodyLines">The number of body lines, at least 0; null for the whole message (RETR).</param>
 public struct TopLimiter(int? bodyLines)
 {
     private readonly bool _isLimited = bodyLines is not null;
@@ -19,10 +19,10 @@ public struct TopLimiter(int? bodyLines)
         Inside,
     }
 
-    /// <summary>Nothing that follows belongs to the answer.</summary>
+    /// <summary>Whether the limit has been reached, so that no more input is needed.</summary>
     public readonly bool IsDone => _isLimited && _inBody && _linesLeft == 0;
 
-    /// <summary>How many octets of the next piece, of whatever length, belong to the answer.</summary>
+    /// <summary>Takes the next piece of the message and returns how many of its bytes belong in the response.</summary>
     public int Take(ReadOnlySpan<byte> input)
     {
         if (!_isLimited)

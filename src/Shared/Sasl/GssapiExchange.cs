@@ -1,13 +1,15 @@
 namespace MailCluster.Shared.Sasl;
 
 /// <summary>
-/// GSSAPI, which is Kerberos V5 (RFC 4752): tokens until the context stands, then the layers. "No security layer" is
-/// the only one offered, since TLS is below; the client's choice and authorization identity are checked.
+/// The GSSAPI (Kerberos V5) mechanism, RFC 4752. Tokens are exchanged until the security context is established, and
+/// then the security layer is negotiated. Only "no security layer" is offered, because TLS protects the connection. The
+/// client's choice and its authorization identity are checked.
 /// </summary>
 internal sealed class GssapiExchange(SaslContext context) : ISaslExchange
 {
     /// <summary>
-    /// Tokens of one client; Kerberos needs one, DCE's style two. More never ends (RFC 2743 §2.2.2).
+    /// The maximum number of client tokens, which prevents an endless exchange (RFC 2743 §2.2.2). Kerberos needs one
+    /// token, or two in DCE style.
     /// </summary>
     private const int TokensMax = 4;
 
@@ -18,7 +20,7 @@ internal sealed class GssapiExchange(SaslContext context) : ISaslExchange
         Token,
         TokenAsked,
 
-        /// <summary>The last token is the client's; it answers with nothing (RFC 4752 §3.1).</summary>
+        /// <summary>The server has sent its last token and expects an empty response (RFC 4752 §3.1).</summary>
         Nothing,
         OfferAsked,
         Choice,
@@ -32,14 +34,14 @@ internal sealed class GssapiExchange(SaslContext context) : ISaslExchange
     private PrincipalName? _name;
     private string _authorizationIdentity = string.Empty;
 
-    /// <summary>RFC 1964 §1.1: 1.2.840.113554.1.2.2 in DER.</summary>
+    /// <summary>The DER encoding of the Kerberos OID 1.2.840.113554.1.2.2 (RFC 1964 §1.1).</summary>
     private static ReadOnlySpan<byte> KerberosOid =>
         [0x06, 0x09, 0x2A, 0x86, 0x48, 0x86, 0xF7, 0x12, 0x01, 0x02, 0x02];
 
-    /// <summary>RFC 4178 §3.2: 1.3.6.1.5.5.2 in DER.</summary>
+    /// <summary>The DER encoding of the SPNEGO OID 1.3.6.1.5.5.2 (RFC 4178 §3.2).</summary>
     private static ReadOnlySpan<byte> SpnegoOid => [0x06, 0x06, 0x2B, 0x06, 0x01, 0x05, 0x05, 0x02];
 
-    /// <summary>RFC 4752 §3.2: the layers, then the longest message that we take under them in 24 bits.</summary>
+    /// <summary>A bit mask of the offered security layers and a 24-bit maximum message size (RFC 4752 §3.2).</summary>
     private static byte[] Offer => [NoSecurityLayer, 0, 0, 0];
 
     public SaslStep Begin(ReadOnlyMemory<byte>? initialResponse) =>
@@ -108,7 +110,10 @@ internal sealed class GssapiExchange(SaslContext context) : ISaslExchange
         return new SaslStep.Challenge(established.Token);
     }
 
-    /// <summary>RFC 4752 §3.2: a layer that was offered, no length without one, the authorization identity.</summary>
+    /// <summary>
+    /// Checks the client's last message (RFC 4752 §3.2). It must select no security layer and a size of 0, and may end
+    /// with an authorization identity.
+    /// </summary>
     private SaslStep Chosen(ReadOnlySpan<byte> choice)
     {
         if (choice.Length < 4 || !choice[..4].SequenceEqual(Offer)
@@ -122,14 +127,14 @@ internal sealed class GssapiExchange(SaslContext context) : ISaslExchange
     }
 
     /// <summary>
-    /// The first one names Kerberos V5 (RFC 2743 §3.1): the system may have other mechanisms, which the client must not
-    /// choose under this name (RFC 4752 §3.2). Clients of Microsoft wrap it in SPNEGO; what was chosen inside is
-    /// checked by the shell (<see cref="SaslPackage.Kerberos"/>).
+    /// Checks a client token. The first token must name Kerberos V5 (RFC 2743 §3.1), because the client must not select
+    /// any other GSS mechanism that the system has (RFC 4752 §3.2). Microsoft clients wrap the token in SPNEGO; the
+    /// driver then checks that Kerberos was negotiated (<see cref="SaslPackage.Kerberos"/>).
     /// </summary>
     private bool IsToken(ReadOnlySpan<byte> token) =>
         _tokens == 0 ? Names(token, KerberosOid) || Names(token, SpnegoOid) : _tokens < TokensMax && !token.IsEmpty;
 
-    /// <summary>0x60, a DER length of any form, the OID.</summary>
+    /// <summary>Whether the token begins with 0x60, a DER length in any form, and the mechanism's OID.</summary>
     private static bool Names(ReadOnlySpan<byte> token, ReadOnlySpan<byte> mechanism)
     {
         if (token.Length < 2 || token[0] != 0x60)

@@ -1,16 +1,19 @@
 namespace MailCluster.Shared.Sasl;
 
-/// <summary>Exchange's word for how a POP3 or IMAP user may show a password.</summary>
+/// <summary>
+/// Which POP3 or IMAP login methods are allowed without TLS. The names are those of Microsoft Exchange.
+/// </summary>
 public enum LoginType
 {
-    /// <summary>Everything, with or without TLS.</summary>
+    /// <summary>All login methods are allowed, with or without TLS.</summary>
     PlainTextLogin,
 
     /// <summary>
-    /// Without TLS only mechanisms that do not send the password; USER, PASS, AUTH PLAIN and AUTH LOGIN need TLS.
+    /// Only mechanisms that do not send the password are allowed without TLS. USER, PASS, AUTH PLAIN and AUTH LOGIN
+    /// need TLS.
     /// </summary>
     PlainTextAuthentication,
 
-    /// <summary>No login at all without TLS.</summary>
+    /// <summary>Every login requires TLS.</summary>
     SecureLogin,
 }

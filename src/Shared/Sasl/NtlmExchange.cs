@@ -3,8 +3,9 @@ using System.Buffers.Binary;
 namespace MailCluster.Shared.Sasl;
 
 /// <summary>
-/// NTLM ([MS-NLMP] §1.3.1.1; [MS-SMTPNTLM], [MS-OXPOP3]): NEGOTIATE, our CHALLENGE, AUTHENTICATE. The shell's security
-/// context makes and checks them; this is their order, and who the outcome is.
+/// The NTLM mechanism ([MS-NLMP] §1.3.1.1, [MS-SMTPNTLM], [MS-OXPOP3]). The driver's security context creates and
+/// verifies the NEGOTIATE, CHALLENGE and AUTHENTICATE messages. This class enforces their order and maps the
+/// authenticated name to an account.
 /// </summary>
 internal sealed class NtlmExchange(SaslContext context) : ISaslExchange
 {
@@ -66,7 +67,7 @@ internal sealed class NtlmExchange(SaslContext context) : ISaslExchange
         }
     }
 
-    /// <summary>[MS-NLMP] §2.2.1: "NTLMSSP" NUL, then the message's type.</summary>
+    /// <summary>Whether the message begins with "NTLMSSP", a NUL and the given type ([MS-NLMP] §2.2.1).</summary>
     private static bool IsMessage(ReadOnlySpan<byte> message, uint type) =>
         message.Length >= 12 && message.StartsWith("NTLMSSP\0"u8)
         && BinaryPrimitives.ReadUInt32LittleEndian(message[8..]) == type;

@@ -1,7 +1,8 @@
 namespace MailCluster.Shared.Sasl;
 
 /// <summary>
-/// How the answer to <see cref="SaslStep.CheckPassword"/> ends an exchange: for PLAIN, LOGIN and POP3's PASS alike.
+/// Converts the result of <see cref="SaslStep.CheckPassword"/> into the outcome of a login. PLAIN, LOGIN and POP3's
+/// PASS share it.
 /// </summary>
 public static class PasswordCheck
 {

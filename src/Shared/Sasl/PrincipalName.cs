@@ -3,22 +3,22 @@ using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Shared.Sasl;
 
-/// <summary>Who a security context says that the client is.</summary>
-/// <param name="Text">The whole name, as the context gave it.</param>
+/// <summary>The client name that a Kerberos or NTLM security context has authenticated.</summary>
+/// <param name="Text">The full name, as the security context reported it.</param>
 internal sealed record PrincipalName(string User, string Realm, string Text)
 {
-    /// <summary>The realm is a mail domain.</summary>
+    /// <summary>Whether the name is a mail address, so that its realm is already a mail domain.</summary>
     private bool IsAddress { get; init; }
 
     private const int PartLengthMax = 255;
 
     /// <summary>
-    /// A '/' begins an instance ("alice/admin" is not alice's mailbox), '\' quotes in Kerberos; neither '\' nor a
-    /// second '@' may move the border between user and realm.
+    /// Characters that a user or realm name must not contain. A '/' begins a Kerberos instance, and "alice/admin" must
+    /// not get alice's mailbox. A '\' or a second '@' could shift the boundary between user and realm.
     /// </summary>
     private static readonly SearchValues<char> Borders = SearchValues.Create("@\\/");
 
-    /// <summary>RFC 1964 §2.1.1: user@REALM.</summary>
+    /// <summary>Parses user@REALM (RFC 1964 §2.1.1).</summary>
     public static PrincipalName? ParseKerberos(string text)
     {
         var at = text.LastIndexOf('@');
@@ -26,8 +26,8 @@ internal sealed record PrincipalName(string User, string Realm, string Text)
     }
 
     /// <summary>
-    /// DOMAIN\user, or the mail address of a client that knows no domain. A name with neither is nobody's: its password
-    /// was compared with whatever domain came first.
+    /// Parses DOMAIN\user, or a mail address if the client sent no NTLM domain. Any other name is rejected, because its
+    /// password may have been checked against a user in an arbitrary domain.
     /// </summary>
     public static PrincipalName? ParseNtlm(string text)
     {
@@ -37,11 +37,13 @@ internal sealed record PrincipalName(string User, string Realm, string Text)
             : null;
     }
 
-    /// <summary>Null: nobody's, as a user of this realm has no domain.</summary>
+    /// <summary>Returns the account lookup for this name, or null if the realm maps to no mail domain.</summary>
     public SaslStep.FindAccount? Ask(RealmMap realms) =>
         (IsAddress ? Realm : realms.DomainOf(Realm)) is { } domain ? new($"{User}@{domain}") : null;
 
-    /// <param name="authorizationIdentity">Empty, or the client's own: as principal, as user, or as address.</param>
+    /// <param name="authorizationIdentity">
+    /// Must be empty, or the client's own principal name, user name or address.
+    /// </param>
     public SaslStep Conclude(SaslAnswer answer, string authorizationIdentity) => answer switch
     {
         SaslAnswer.Account { Identity: { } identity } when

@@ -4,13 +4,13 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Shared.Sasl;
 
 /// <summary>
-/// From a Kerberos realm or NTLM domain to the mail domain of its users: the domain of the same name, unless the
-/// administrator named another one. Nothing else leads from a realm into a domain: a domain that was given to a realm
-/// is no other realm's any more, whatever its name.
+/// Maps a Kerberos realm or NTLM domain to the mail domain of its users. By default, a realm maps to the domain of the
+/// same name. A domain that the administrator assigns to a realm loses that default, so a realm that only shares its
+/// name cannot log in to it.
 /// </summary>
 public sealed class RealmMap(IEnumerable<KeyValuePair<string, string>> entries)
 {
-    /// <summary>Every realm is the domain of its name.</summary>
+    /// <summary>The default map, in which every realm maps to the domain of the same name.</summary>
     public static readonly RealmMap Same = new([]);
 
     private readonly FrozenDictionary<string, string> _domains =
@@ -20,12 +20,15 @@ public sealed class RealmMap(IEnumerable<KeyValuePair<string, string>> entries)
         entries.Select(entry => DomainName.ToAscii(entry.Value)).ToFrozenSet(StringComparer.Ordinal);
 
     /// <summary>
-    /// Where "DOMAIN\user" and "user@REALM" lead; null: it is neither, or its domain belongs to another realm.
+    /// Returns the mail address for "DOMAIN\user" or "user@REALM". Returns null if the name is malformed or its domain
+    /// is assigned to another realm.
     /// </summary>
     public string? AddressOf(string name) =>
         (name.Contains('\\') ? PrincipalName.ParseNtlm(name) : PrincipalName.ParseKerberos(name))?.Ask(this)?.Address;
 
-    /// <summary>In lower case; null: the domain of this name belongs to another realm.</summary>
+    /// <summary>
+    /// Returns the realm's mail domain in lower case, or null if that domain is assigned to another realm.
+    /// </summary>
     public string? DomainOf(string realm) =>
         _domains.TryGetValue(realm, out var domain) ? domain.ToLowerInvariant()
         : _given.Contains(DomainName.ToAscii(realm)) ? null

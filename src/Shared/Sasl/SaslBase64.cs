@@ -4,8 +4,8 @@ using System.Buffers.Text;
 namespace MailCluster.Shared.Sasl;
 
 /// <summary>
-/// The base64 of SMTP's and POP3's AUTH (RFC 4648 §4): with padding, without white space or any other foreign octet,
-/// which RFC 4954 §4 and RFC 5034 §4 want refused.
+/// Decodes the base64 (RFC 4648 §4) in SMTP and POP3 AUTH. Padding is required. White space and other characters
+/// outside the alphabet are rejected, as RFC 4954 §4 and RFC 5034 §4 require.
 /// </summary>
 public static class SaslBase64
 {
@@ -32,7 +32,7 @@ public static class SaslBase64
     }
 
     /// <summary>
-    /// The argument after the mechanism's name: "=" stands for an empty response (RFC 4954 §4, RFC 5034 §4).
+    /// Decodes the argument after the mechanism name, where "=" means an empty response (RFC 4954 §4, RFC 5034 §4).
     /// </summary>
     public static bool TryDecodeInitialResponse(ReadOnlySpan<byte> text, out byte[] octets)
     {

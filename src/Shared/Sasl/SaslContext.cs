@@ -1,18 +1,18 @@
 namespace MailCluster.Shared.Sasl;
 
-/// <summary>What a mechanism needs from its connection and from the configuration.</summary>
+/// <summary>The connection details and settings that a SASL mechanism needs.</summary>
 /// <param name="ServerNonce">
-/// Made by the shell for this one exchange: at least 128 random bits as printable US-ASCII without ',' (RFC 5802 §5.1).
+/// A new nonce for this exchange: at least 128 random bits, as printable ASCII without ',' (RFC 5802 §5.1).
 /// </param>
 /// <param name="OffersChannelBinding">
-/// A -PLUS mechanism was advertised on this connection. Then a client that says "y" (it believes we cannot) has seen a
-/// list that someone shortened (RFC 5802 §6).
+/// Whether a -PLUS mechanism was advertised on this connection. If so, the client flag "y" (the server seems to lack
+/// channel binding) means that an attacker has altered the mechanism list (RFC 5802 §6).
 /// </param>
 public sealed record SaslContext(string ServerNonce, bool OffersChannelBinding = false)
 {
-    /// <summary>Of this connection; null: there is none, and no -PLUS mechanism can succeed.</summary>
+    /// <summary>The connection's channel binding. If it is null, no -PLUS mechanism can succeed.</summary>
     public ChannelBinding? Binding { get; init; }
 
-    /// <summary>Whose mail domain a realm or NTLM domain is.</summary>
+    /// <summary>Maps Kerberos realms and NTLM domains to mail domains.</summary>
     public RealmMap Realms { get; init; } = RealmMap.Same;
 }

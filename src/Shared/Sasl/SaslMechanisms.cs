@@ -4,7 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace MailCluster.Shared.Sasl;
 
 /// <summary>
-/// The mechanisms that are built in (RFC 4422 §3.1: names compare without case in our protocols' commands).
+/// The built-in SASL mechanisms. Their names (RFC 4422 §3.1) are case-insensitive in protocol commands.
 /// </summary>
 public static class SaslMechanisms
 {
@@ -17,19 +17,18 @@ public static class SaslMechanisms
 
     public static readonly ImmutableArray<string> Names = [Ntlm, Gssapi, ScramSha256Plus, ScramSha256, Plain, Login];
 
-    /// <summary>Those that need nothing of system or connection, strongest first.</summary>
+    /// <summary>The mechanisms that need neither a system library nor channel binding, strongest first.</summary>
     public static readonly ImmutableArray<string> OfOurOwn = [ScramSha256, Plain, Login];
 
     /// <summary>
-    /// The password itself crosses the connection: only under TLS unless the administrator says otherwise (RFC 4616
-    /// §6).
+    /// Whether the mechanism sends the password itself. By default, such mechanisms require TLS (RFC 4616 §6).
     /// </summary>
     public static bool SendsPassword(string name) =>
         string.Equals(name, Plain, StringComparison.OrdinalIgnoreCase)
         || string.Equals(name, Login, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Whether it can be offered on such a connection.</summary>
-    /// <param name="passwordNeedsTls">The administrator's word on mechanisms that send the password.</param>
+    /// <summary>Whether the mechanism can be offered on a connection with this TLS state.</summary>
+    /// <param name="passwordNeedsTls">Whether mechanisms that send the password are configured to require TLS.</param>
     public static bool Fits(string name, SaslChannel channel, bool passwordNeedsTls) => channel switch
     {
         SaslChannel.BoundTls => true,
@@ -54,7 +53,8 @@ public static class SaslMechanisms
     }
 
     /// <summary>
-    /// What is offered while users are without SCRAM keys, whose clients would take SCRAM and fail: the same but SCRAM.
+    /// Removes the SCRAM mechanisms from the list. This is needed while some users have no SCRAM credentials, because
+    /// their clients would choose SCRAM and fail.
     /// </summary>
     public static ImmutableArray<string> WithoutScram(ImmutableArray<string> names) =>
         names.RemoveAll(static name => name is ScramSha256 or ScramSha256Plus);

@@ -4,8 +4,8 @@ using MailCluster.Shared.Accounts;
 namespace MailCluster.Shared.Sasl;
 
 /// <summary>
-/// What a mechanism wants next. A <see cref="Question"/> is answered by the shell, through
-/// <see cref="ISaslExchange.Answer"/>; a <see cref="Challenge"/> by the client, through
+/// The next step of a SASL exchange. The driver, which does the session's I/O, answers a <see cref="Question"/> through
+/// <see cref="ISaslExchange.Answer"/>. The client's response to a <see cref="Challenge"/> goes to
 /// <see cref="ISaslExchange.Respond"/>.
 /// </summary>
 public abstract record SaslStep
@@ -14,81 +14,87 @@ public abstract record SaslStep
     {
     }
 
-    /// <summary>Octets for the client, not yet in base64. Empty: the client is to begin.</summary>
+    /// <summary>
+    /// Data to send to the client, before base64 encoding. An empty challenge asks for its first message.
+    /// </summary>
     public sealed record Challenge(ReadOnlyMemory<byte> Octets) : SaslStep;
 
-    /// <summary>For the shell, which has the directory and the security contexts.</summary>
+    /// <summary>A request to the driver, which has access to the user directory and the security contexts.</summary>
     public abstract record Question : SaslStep;
 
     /// <summary>
-    /// PLAIN, LOGIN: is this the user's password? An empty authorization identity means the user's own.
+    /// Requests a password check for PLAIN or LOGIN. An empty authorization identity means the user's own.
     /// </summary>
     public sealed record CheckPassword(string AuthorizationIdentity, string User, string Password) : Question;
 
     /// <summary>
-    /// SCRAM: the user's keys. For a user who does not exist the shell answers with decoy keys, marked so (RFC 5802
-    /// §9).
+    /// Requests a user's SCRAM credentials. For an unknown user, the driver returns decoy credentials that are marked
+    /// as such (RFC 5802 §9).
     /// </summary>
     public sealed record FindKeys(string User) : Question;
 
     /// <summary>
-    /// NTLM, GSSAPI: a token for the security context of this exchange. Answer:
+    /// Passes an NTLM or GSSAPI token to this exchange's security context. The answer is
     /// <see cref="SaslAnswer.ContextContinues"/>, <see cref="SaslAnswer.ContextEstablished"/> or
     /// <see cref="SaslAnswer.TokenRefused"/>.
     /// </summary>
-    /// <param name="IsFirst">A context is to be made; one of an earlier exchange is over.</param>
+    /// <param name="IsFirst">Whether to create a new context and discard that of any earlier exchange.</param>
     public sealed record AcceptToken(SaslPackage Package, ReadOnlyMemory<byte> Token, bool IsFirst) : Question;
 
     /// <summary>
-    /// GSS_Wrap without confidentiality (RFC 2743 §2.3.3). Answer: <see cref="SaslAnswer.Octets"/> or
+    /// Requests GSS_Wrap without confidentiality (RFC 2743 §2.3.3). The answer is <see cref="SaslAnswer.Octets"/> or
     /// <see cref="SaslAnswer.TokenRefused"/>.
     /// </summary>
     public sealed record Wrap(ReadOnlyMemory<byte> Octets) : Question;
 
-    /// <summary>GSS_Unwrap (RFC 2743 §2.3.4). Answers as to <see cref="Wrap"/>.</summary>
+    /// <summary>Requests GSS_Unwrap (RFC 2743 §2.3.4). The answers are the same as for <see cref="Wrap"/>.</summary>
     public sealed record Unwrap(ReadOnlyMemory<byte> Token) : Question;
 
     /// <summary>
-    /// NTLM, GSSAPI: whose context this is has been shown; is it a user of ours? Answer:
+    /// Looks up the account of a user whom NTLM or GSSAPI has authenticated. The answer is
     /// <see cref="SaslAnswer.Account"/>.
     /// </summary>
     public sealed record FindAccount(string Address) : Question;
 
     /// <summary>
-    /// The client is who it says. What a mechanism still has to tell (SCRAM's server signature) it has told before:
-    /// neither protocol has success data, so it was one more challenge (RFC 4954 §4, RFC 5034 §4).
+    /// The client is authenticated. SMTP and POP3 cannot send data with a success reply, so any final data, such as
+    /// SCRAM's server signature, has already been sent as a challenge (RFC 4954 §4, RFC 5034 §4).
     /// </summary>
     public sealed record Succeeded(SaslIdentity Identity) : SaslStep;
 
     public sealed record Failed(SaslFailure Why) : SaslStep;
 }
 
-/// <summary>What a security context speaks.</summary>
+/// <summary>The authentication protocol of a security context.</summary>
 public enum SaslPackage
 {
-    /// <summary>[MS-NLMP].</summary>
+    /// <summary>NTLM, as specified in [MS-NLMP].</summary>
     Ntlm,
 
-    /// <summary>RFC 4121, alone or chosen by SPNEGO (RFC 4178); a context of anything else is refused.</summary>
+    /// <summary>
+    /// Kerberos (RFC 4121), directly or through SPNEGO (RFC 4178). Any other negotiated protocol is rejected.
+    /// </summary>
     Kerberos,
 }
 
-/// <summary>Who logged in.</summary>
+/// <summary>An authenticated user.</summary>
 public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Address)
 {
-    /// <summary>The number of the app password that it was done with; null: another way.</summary>
+    /// <summary>The number of the app password used for the login; null if none was used.</summary>
     public int? AppPassword { get; init; }
 }
 
 public enum SaslFailure
 {
-    /// <summary>535 5.7.8: unknown user, wrong password, suspended user: told apart in the log only.</summary>
+    /// <summary>
+    /// The user is unknown or suspended, or the password is wrong (535 5.7.8). Only the log says which.
+    /// </summary>
     BadCredentials,
 
-    /// <summary>501 5.5.2: the response does not follow the mechanism's grammar.</summary>
+    /// <summary>The response does not follow the mechanism's grammar (501 5.5.2).</summary>
     Malformed,
 
-    /// <summary>454 4.7.0: the store cannot be asked.</summary>
+    /// <summary>The store is unavailable (454 4.7.0).</summary>
     Temporary,
 }
 
@@ -102,41 +108,47 @@ public abstract record SaslAnswer
 
     public sealed record PasswordRefused : SaslAnswer;
 
-    /// <param name="Identity">Null for decoy keys: the exchange runs to its end and fails there.</param>
+    /// <param name="Identity">
+    /// Null for decoy credentials. The exchange then continues and fails at its last step.
+    /// </param>
     public sealed record Keys(ScramKeys Value, SaslIdentity? Identity) : SaslAnswer
     {
-        /// <summary>With the salt and the iterations of the value.</summary>
+        /// <summary>
+        /// The user's app passwords. They have the same salt and iteration count as the main credentials.
+        /// </summary>
         public ImmutableArray<AppPassword> AppPasswords { get; init; } = [];
     }
 
-    /// <param name="Token">For the client; its answer goes to the same context.</param>
+    /// <param name="Token">The token to send to the client. Its response goes to the same security context.</param>
     public sealed record ContextContinues(ReadOnlyMemory<byte> Token) : SaslAnswer;
 
-    /// <param name="Token">For the client; empty: there is nothing left to tell it.</param>
-    /// <param name="Name">"DOMAIN\user" of NTLM, "user@REALM" of Kerberos.</param>
+    /// <param name="Token">The last token to send to the client; empty if there is none.</param>
+    /// <param name="Name">The authenticated name: "DOMAIN\user" for NTLM, "user@REALM" for Kerberos.</param>
     public sealed record ContextEstablished(ReadOnlyMemory<byte> Token, string Name) : SaslAnswer;
 
-    /// <summary>A wrong password, a ticket for someone else, a broken or replayed token.</summary>
+    /// <summary>
+    /// The password is wrong, the ticket is for another service, or the token is malformed or replayed.
+    /// </summary>
     public sealed record TokenRefused : SaslAnswer;
 
-    /// <summary>What Wrap or Unwrap gave.</summary>
+    /// <summary>The result of Wrap or Unwrap.</summary>
     public sealed record Octets(ReadOnlyMemory<byte> Value) : SaslAnswer;
 
-    /// <param name="Identity">Null: no such user, or one who may not log in.</param>
+    /// <param name="Identity">Null if the user does not exist or is not allowed to log in.</param>
     public sealed record Account(SaslIdentity? Identity) : SaslAnswer;
 
     public sealed record Unavailable : SaslAnswer;
 }
 
-/// <summary>One authentication in progress: pure, fed by the session.</summary>
+/// <summary>A SASL exchange in progress. It does no I/O; the session passes it all input.</summary>
 public interface ISaslExchange
 {
     /// <param name="initialResponse">
-    /// Decoded from base64; null when the client sent none (RFC 4954 §4), empty when it sent "=".
+    /// The decoded initial response: null if the client sent none (RFC 4954 §4), and empty if it sent "=".
     /// </param>
     SaslStep Begin(ReadOnlyMemory<byte>? initialResponse);
 
-    /// <param name="response">Decoded from base64.</param>
+    /// <param name="response">The client's response, decoded from base64.</param>
     SaslStep Respond(ReadOnlyMemory<byte> response);
 
     SaslStep Answer(SaslAnswer answer);

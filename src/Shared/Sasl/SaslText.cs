@@ -4,20 +4,20 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Shared.Sasl;
 
-/// <summary>What the mechanisms have in common about names and passwords.</summary>
+/// <summary>Rules for user names and passwords that all SASL mechanisms share.</summary>
 internal static class SaslText
 {
     /// <summary>
-    /// Octets of a name or a password. RFC 4616 §2 asks for at least 255; what is longer is nobody's, and is not
-    /// hashed.
+    /// The maximum length of a name or password in bytes. RFC 4616 §2 requires at least 255. Longer input is rejected
+    /// without being hashed.
     /// </summary>
     public const int OctetsMax = 1024;
 
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
     /// <summary>
-    /// 1*SAFE of RFC 4616 §2: UTF-8 without NUL, here 1..<see cref="OctetsMax"/> octets and without any control
-    /// character.
+    /// Decodes a name or password (1*SAFE in RFC 4616 §2). It must be 1 to <see cref="OctetsMax"/> bytes of valid UTF-8
+    /// without control characters.
     /// </summary>
     public static bool TryDecode(ReadOnlySpan<byte> octets, out string text)
     {
@@ -32,8 +32,8 @@ internal static class SaslText
     }
 
     /// <summary>
-    /// Nobody acts for another: an authorization identity is empty or names the one who logged in (RFC 4616 §2, RFC
-    /// 5802 §5.1).
+    /// Checks that the authorization identity is empty or names the authenticated user (RFC 4616 §2, RFC 5802 §5.1).
+    /// Acting as another user is not supported.
     /// </summary>
     public static bool MayActAs(string authorizationIdentity, string user, SaslIdentity identity) =>
         authorizationIdentity.Length == 0

@@ -6,8 +6,10 @@ namespace MailCluster.Shared.Sasl;
 /// RFC 5802 §7: client-first-message = gs2-cbind-flag "," [ "a=" saslname ] "," [ reserved-mext "," ] "n=" saslname ","
 /// "r=" c-nonce [ "," extensions ].
 /// </summary>
-/// <param name="Gs2Header">With its last comma: what "c=" of the last message must repeat.</param>
-/// <param name="BindingType">Of gs2-cbind-flag "p=" cb-name; empty with the flags "n" and "y".</param>
+/// <param name="Gs2Header">
+/// The GS2 header with its last comma. The client must repeat it in "c=" of its final message.
+/// </param>
+/// <param name="BindingType">The channel binding name after the flag "p="; empty for the flags "n" and "y".</param>
 /// <param name="Bare">The message without the GS2 header, as it goes into AuthMessage.</param>
 internal sealed record ScramClientFirst(
     byte[] Gs2Header, byte[] Bare, char BindingFlag, string BindingType, string AuthorizationIdentity, string User,
@@ -15,7 +17,9 @@ internal sealed record ScramClientFirst(
 {
     private const int NonceLengthMax = 256;
 
-    /// <summary>cb-name = 1*(ALPHA / DIGIT / "." / "-"); the longest that is registered has 20.</summary>
+    /// <summary>
+    /// Limits the length of a channel binding name. The longest registered name has about 20 characters.
+    /// </summary>
     private const int BindingTypeLengthMax = 64;
 
     public static bool TryParse(ReadOnlySpan<byte> message, out ScramClientFirst first)
@@ -65,7 +69,9 @@ internal sealed record ScramClientFirst(
         return item.IsEmpty || (item.StartsWith("a="u8) && TryDecodeName(item[2..], out identity));
     }
 
-    /// <summary>saslname: "=2C" is ',', "=3D" is '=', no other '=' (RFC 5802 §5.1).</summary>
+    /// <summary>
+    /// Decodes a saslname, in which "=2C" is ',' and "=3D" is '='. Any other '=' is invalid (RFC 5802 §5.1).
+    /// </summary>
     private static bool TryDecodeName(ReadOnlySpan<byte> name, out string text)
     {
         text = string.Empty;
@@ -109,7 +115,7 @@ internal sealed record ScramClientFirst(
 /// <summary>
 /// RFC 5802 §7: client-final-message = "c=" base64 "," "r=" nonce [ "," extensions ] "," "p=" base64.
 /// </summary>
-/// <param name="WithoutProof">As it goes into AuthMessage.</param>
+/// <param name="WithoutProof">The message without its proof, as it is used in AuthMessage.</param>
 internal sealed record ScramClientFinal(byte[] WithoutProof, byte[] ChannelBinding, string Nonce, byte[] Proof)
 {
     public static bool TryParse(ReadOnlySpan<byte> message, out ScramClientFinal final)
@@ -135,13 +141,13 @@ internal sealed record ScramClientFinal(byte[] WithoutProof, byte[] ChannelBindi
     }
 }
 
-/// <summary>attr-val pairs between commas (RFC 5802 §7).</summary>
+/// <summary>Reads the comma-separated attribute=value pairs of a SCRAM message (RFC 5802 §7).</summary>
 internal ref struct ScramAttributes(ReadOnlySpan<byte> text)
 {
     private ReadOnlySpan<byte> _rest = text;
     private bool _ended;
 
-    /// <summary>Up to the next comma, which is consumed, or to the end.</summary>
+    /// <summary>Reads up to the next comma or the end of the text, and consumes the comma.</summary>
     public bool TryTakeItem(out ReadOnlySpan<byte> item)
     {
         item = default;

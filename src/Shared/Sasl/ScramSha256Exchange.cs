@@ -6,11 +6,13 @@ using MailCluster.Shared.Accounts;
 namespace MailCluster.Shared.Sasl;
 
 /// <summary>
-/// The server of SCRAM-SHA-256 and SCRAM-SHA-256-PLUS (RFC 5802, RFC 7677). An error is told by the protocol's own
-/// reply, not by "e=" (RFC 5802 §7 leaves that free). The server signature is one more challenge, answered by an empty
-/// response.
+/// The server side of SCRAM-SHA-256 and SCRAM-SHA-256-PLUS (RFC 5802, RFC 7677). Errors are reported with the mail
+/// protocol's own reply instead of the optional "e=" (RFC 5802 §7). The server signature is sent as a last challenge,
+/// to which the client sends an empty response.
 /// </summary>
-/// <param name="isPlus">The client chose the name with channel binding, and must bind (RFC 5802 §6).</param>
+/// <param name="isPlus">
+/// Whether the client chose the -PLUS variant, which requires channel binding (RFC 5802 §6).
+/// </param>
 internal sealed class ScramSha256Exchange(SaslContext context, bool isPlus) : ISaslExchange
 {
     private static readonly SaslStep.Failed Malformed = new(SaslFailure.Malformed);
@@ -20,7 +22,9 @@ internal sealed class ScramSha256Exchange(SaslContext context, bool isPlus) : IS
     private string _serverFirst = string.Empty;
     private SaslStep.Succeeded? _outcome;
 
-    /// <summary>What follows the GS2 header in "c=": nothing without "p" (RFC 5802 §7).</summary>
+    /// <summary>
+    /// The binding data expected after the GS2 header in "c="; empty without channel binding (RFC 5802 §7).
+    /// </summary>
     private ImmutableArray<byte> Binding => isPlus ? context.Binding!.Octets : [];
 
     private string Nonce => _first!.Nonce + context.ServerNonce;
@@ -77,8 +81,8 @@ internal sealed class ScramSha256Exchange(SaslContext context, bool isPlus) : IS
     }
 
     /// <summary>
-    /// RFC 5802 §6: "p" with the name that has -PLUS and only with it, a type that this connection has; "y" only where
-    /// that name was not to be had.
+    /// Checks the channel binding flag (RFC 5802 §6). The -PLUS variant, and only that, must use "p" with the
+    /// connection's binding type. The flag "y" is valid only if -PLUS was not offered.
     /// </summary>
     private bool IsFlagRight(ScramClientFirst first) => first.BindingFlag switch
     {

@@ -1,6 +1,8 @@
 namespace MailCluster.Shared.Smtp;
 
-/// <summary>String (RFC 5321 §4.1.2) where its content does not matter: anything but control characters.</summary>
+/// <summary>
+/// Parses a String argument (RFC 5321 §4.1.2) whose content is ignored. Only control characters are rejected.
+/// </summary>
 internal static class FreeText
 {
     public static SmtpEffect.Reply? Parse(SmtpContext context, ReadOnlySpan<byte> text, out ReadOnlySpan<byte> content)

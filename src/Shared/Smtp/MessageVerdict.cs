@@ -2,10 +2,13 @@ using System.Diagnostics;
 
 namespace MailCluster.Shared.Smtp;
 
-/// <summary>What follows the last octet of a message, by DATA or by BDAT LAST alike.</summary>
+/// <summary>Accepts or rejects a message once it has been received completely, by DATA or by BDAT LAST.</summary>
 internal static class MessageVerdict
 {
-    /// <summary>Permanent faults of the message before our own temporary ones: a retry would not mend them.</summary>
+    /// <summary>
+    /// Returns the rejection for a message, or null. Permanent errors take precedence over temporary server errors,
+    /// because a retry would not fix them.
+    /// </summary>
     public static SmtpEffect.Reply? Fault(SmtpSessionOptions options, in BodySummary summary)
     {
         if (summary.Octets > options.MaxMessageSize)
@@ -27,7 +30,7 @@ internal static class MessageVerdict
         return Fault(summary.Fault);
     }
 
-    /// <summary>Null: the body is kept.</summary>
+    /// <summary>Returns the reply for a storage failure, or null if the body was stored.</summary>
     public static SmtpEffect.Reply? Fault(BodyFault fault) => fault switch
     {
         BodyFault.None => null,
@@ -61,7 +64,7 @@ internal static class MessageVerdict
         context.AcceptFailed();
         if (accepted.Refusal is { } refusal)
         {
-            // Whatever its code: it is about the message, not an error in the protocol that would count.
+            // A filter's rejection concerns the message, so it never counts as a protocol error, whatever its code.
             context.RefuseUncounted(new SmtpEffect.Reply(refusal));
             context.EndIfDeferred();
             return;

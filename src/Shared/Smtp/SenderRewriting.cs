@@ -6,37 +6,40 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Shared.Smtp;
 
-/// <summary>Why an address gives no original sender.</summary>
+/// <summary>The reason why the original sender cannot be recovered from an address.</summary>
 public enum SenderRewritingFault
 {
     None,
 
-    /// <summary>An ordinary address.</summary>
+    /// <summary>The address is not an SRS address.</summary>
     NotRewritten,
 
-    /// <summary>It begins like a rewritten one and has not its parts.</summary>
+    /// <summary>The address has an SRS prefix but lacks the required parts.</summary>
     Malformed,
 
-    /// <summary>None of our secrets made it.</summary>
+    /// <summary>The hash does not match any of the configured secrets.</summary>
     BadHash,
 
-    /// <summary>Reports come within days; later it is only good for spam.</summary>
+    /// <summary>The address has expired. Real bounces arrive within days, so later mail is probably spam.</summary>
     TooOld,
 }
 
 /// <summary>
-/// Sender Rewriting Scheme (Meng Weng Wong; guarded form by Shevek). A forwarded message keeps its From:, but its
-/// reverse-path becomes one of ours, since hosts refuse mail from a host that the sender's domain does not name (SPF,
-/// RFC 7208). Reports come back to us, and the address itself says to whom they belong:
+/// The Sender Rewriting Scheme (Meng Weng Wong; guarded form by Shevek). A forwarded message keeps its From field, but
+/// gets an envelope sender in the forwarding domain so that it passes SPF (RFC 7208). Bounces come back to this
+/// server, and the address encodes the original sender:
 /// <code>
 /// alice@a.test                        forwarded by b.test
 /// SRS0=hash=day=a.test=alice@b.test   forwarded by c.test
 /// SRS1=hash=b.test==hash=day=a.test=alice@c.test
 /// </code>
-/// However many hosts forward, only the first and the last are in it.
+/// The address names only the first and the last forwarder, however many there are.
 /// </summary>
-/// <param name="secrets">The first one writes; all of them read, so that it can be changed while mail is away.</param>
-/// <param name="daysMax">How long an address is good for reports; less than 1023.</param>
+/// <param name="secrets">
+/// The first secret signs new addresses. All secrets are used to verify, so a secret can be rotated while bounces are
+/// still outstanding.
+/// </param>
+/// <param name="daysMax">The number of days for which an address accepts bounces. It must be less than 1023.</param>
 public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets, int daysMax = 21)
 {
     /// <summary>
@@ -45,32 +48,32 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
     /// </summary>
     public const int LocalPartOctetsMax = 64;
 
-    /// <summary>RFC 5321 §4.5.3.1.3, without the angle brackets.</summary>
+    /// <summary>The maximum length of a path without its angle brackets (RFC 5321 §4.5.3.1.3).</summary>
     private const int AddressOctetsMax = 254;
 
-    /// <summary>30 bits, against guessing.</summary>
+    /// <summary>Six base32 characters hold 30 bits, which makes the hash hard to guess.</summary>
     private const int HashCharacters = 6;
 
-    /// <summary>Two characters of base32: days count up to here and begin anew.</summary>
+    /// <summary>The day number is written as two base32 characters, so it wraps around at this value.</summary>
     private const int DaysModulus = 1024;
 
     private const int PrefixLength = 4;
     private const string First = "SRS0";
     private const string Further = "SRS1";
 
-    /// <summary>Base32 (RFC 4648 §6): on their way some hosts make local parts lower case.</summary>
+    /// <summary>Base32 (RFC 4648 §6) is used because some servers convert local parts to lower case.</summary>
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 
     private readonly ImmutableArray<ReadOnlyMemory<byte>> _secrets = secrets is { IsDefaultOrEmpty: false }
         ? secrets : throw new ArgumentException("At least one SRS secret is required.", nameof(secrets));
 
-    /// <summary>The reverse-path of a forwarded copy.</summary>
-    /// <param name="sender">As the wire has it.</param>
-    /// <param name="isOurs">The sender's domain is one of ours: we may send for it, and it stays.</param>
-    /// <param name="forwardedBy">The domain of ours whose address leads elsewhere.</param>
+    /// <summary>Returns the reverse-path for a forwarded copy.</summary>
+    /// <param name="sender">The original sender, in SMTP syntax.</param>
+    /// <param name="isOurs">Whether the sender's domain is hosted here. Such a sender is not rewritten.</param>
+    /// <param name="forwardedBy">The hosted domain that forwards the message.</param>
     /// <returns>
-    /// Empty for the null sender and for a sender without a domain. If the rewritten address would exceed 254 bytes, a
-    /// short address of ours that does not lead back to the sender.
+    /// The rewritten address; empty for the null sender and for a sender without a domain. If it would exceed 254
+    /// bytes, the result is a short address in the forwarding domain from which the sender cannot be recovered.
     /// </returns>
     public string Rewrite(string sender, bool isOurs, string forwardedBy, DateTimeOffset now)
     {
@@ -81,7 +84,7 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
 
         if (!TryParse(sender, out var path) || path.Domain is null)
         {
-            // A name without a domain means nobody outside of its host.
+            // An address without a domain is meaningless to other servers.
             return string.Empty;
         }
 
@@ -97,9 +100,9 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
     internal string Anonymous(string forwardedBy, DateTimeOffset now) =>
         $"{Signed(First, DayText(Day(now)))}@{forwardedBy}";
 
-    /// <summary>To whom a report belongs that came for a rewritten address.</summary>
-    /// <param name="address">As the wire has it.</param>
-    /// <param name="sender">The original one; or, of SRS1, what the first host that forwarded made of it.</param>
+    /// <summary>Recovers the address to which a bounce for an SRS address must be sent.</summary>
+    /// <param name="address">The bounce's recipient, in SMTP syntax.</param>
+    /// <param name="sender">The original sender or, for SRS1, the SRS0 address at the first forwarder.</param>
     public SenderRewritingFault Restore(string address, DateTimeOffset now, out string sender)
     {
         sender = string.Empty;
@@ -130,7 +133,7 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
         return SenderRewritingFault.None;
     }
 
-    /// <summary>It looks like an address of this scheme: "SRS0" or "SRS1" and one of "=", "+" and "-".</summary>
+    /// <summary>Whether the local part begins with "SRS0" or "SRS1", followed by "=", "+" or "-".</summary>
     public static bool IsRewritten(string localPart) =>
         localPart.Length > PrefixLength && localPart[PrefixLength] is '=' or '+' or '-'
         && (localPart.StartsWith(First, StringComparison.OrdinalIgnoreCase)
@@ -145,7 +148,7 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
                 return Signed(Further, $"{domain}={local[PrefixLength..]}");
             }
 
-            // The host in the middle is left out: its hash goes, what it kept of the first one stays.
+            // For SRS1, drop the previous forwarder's hash and keep the part that names the first forwarder.
             if (local[(PrefixLength + 1)..].Split('=', 2) is [_, var kept] && kept.IndexOf('=', 1) > 0)
             {
                 return Signed(Further, kept);
@@ -194,7 +197,7 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
         var day = (high * Alphabet.Length) + low;
         var age = (Day(now) - day + DaysModulus) % DaysModulus;
 
-        // By the clock of the node that wrote it, it may be tomorrow already.
+        // Tomorrow's date is accepted, because the clock of the node that wrote the address may be ahead.
         return high >= 0 && low >= 0 && (age <= daysMax || age == DaysModulus - 1);
     }
 

@@ -6,10 +6,10 @@ using MailCluster.Shared.Smtp.Grammar;
 
 namespace MailCluster.Shared.Smtp;
 
-/// <summary>What a binding says of itself, rendered once: greeting, EHLO, HELO, HELP.</summary>
+/// <summary>Builds and caches a listener's greeting and its replies to EHLO, HELO and HELP.</summary>
 internal sealed class SmtpAnnouncements
 {
-    // By SaslChannel.
+    // These three arrays are indexed by SaslChannel.
     private readonly ImmutableArray<ImmutableArray<string>> _mechanisms;
     private readonly ImmutableArray<EsmtpExtensions> _extensions;
     private readonly ImmutableArray<SmtpEffect.Reply> _ehlo;
@@ -32,24 +32,27 @@ internal sealed class SmtpAnnouncements
         Help = new(new SmtpReply(214, "2.0.0", "Commands:", string.Join(' ', SmtpCommandTable.Verbs)));
     }
 
-    /// <summary>RFC 5321 §4.2.4: the host name first.</summary>
+    /// <summary>The greeting, which begins with the host name (RFC 5321 §4.2.4).</summary>
     public SmtpEffect.Reply Greeting { get; }
 
     public SmtpEffect.Reply Helo { get; }
 
     public SmtpEffect.Reply Help { get; }
 
-    /// <summary>RFC 5321 §4.1.1.1; STARTTLS is gone once TLS is active (RFC 3207 §4.2).</summary>
+    /// <summary>The EHLO reply (RFC 5321 §4.1.1.1). It omits STARTTLS once TLS is active (RFC 3207 §4.2).</summary>
     public SmtpEffect.Reply Ehlo(SaslChannel channel) => _ehlo[(int)channel];
 
     public bool Offers(string mechanism, SaslChannel channel) => _mechanisms[(int)channel].Contains(mechanism);
 
     public bool OffersAny => _mechanisms[(int)SaslChannel.BoundTls].Length > 0;
 
-    /// <summary>Whose parameters MAIL and RCPT may have after EHLO.</summary>
+    /// <summary>The extensions whose parameters MAIL and RCPT accept after EHLO.</summary>
     public EsmtpExtensions Extensions(SaslChannel channel) => _extensions[(int)channel];
 
-    /// <summary>"334 NTLM supported" in place of the empty challenge, or null (OXSMTP-SASL-01..03).</summary>
+    /// <summary>
+    /// Returns a reply such as "334 NTLM supported" to send instead of the empty challenge, or null
+    /// (OXSMTP-SASL-01..03).
+    /// </summary>
     public SmtpEffect.Reply? SupportedText(string mechanism) => _supported.GetValueOrDefault(mechanism);
 
     private EsmtpExtensions Extend(SmtpSessionOptions options, SaslChannel channel) =>
@@ -58,7 +61,7 @@ internal sealed class SmtpAnnouncements
         | (options.OffersReports ? EsmtpExtensions.Reports : EsmtpExtensions.None)
         | (OffersRequireTls(options, channel) ? EsmtpExtensions.RequireTls : EsmtpExtensions.None);
 
-    /// <summary>Only what came over TLS can ask for it on the way on (RFC 8689 §2).</summary>
+    /// <summary>REQUIRETLS is offered only on connections that already use TLS (RFC 8689 §2).</summary>
     private static bool OffersRequireTls(SmtpSessionOptions options, SaslChannel channel) =>
         options.OffersRequireTls && channel != SaslChannel.Clear;
 

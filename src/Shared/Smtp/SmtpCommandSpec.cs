@@ -1,27 +1,27 @@
 namespace MailCluster.Shared.Smtp;
 
-/// <summary>Rules of a command that are not states.</summary>
+/// <summary>Preconditions of a command, other than the session state.</summary>
 [Flags]
 internal enum SmtpCommandTraits
 {
     None = 0,
 
-    /// <summary>501 5.5.4 when anything follows the verb.</summary>
+    /// <summary>The command fails with 501 5.5.4 if anything follows the verb.</summary>
     NoArguments = 1,
 
-    /// <summary>Only after EHLO: with HELO no extension is in force (RFC 5321 §4.1.1.1).</summary>
+    /// <summary>The command requires EHLO, because HELO enables no extensions (RFC 5321 §4.1.1.1).</summary>
     NeedsEhlo = 2,
 
-    /// <summary>On a submission binding 530 5.7.0 before AUTH (RFC 6409 §4.3).</summary>
+    /// <summary>On a submission listener, the command fails with 530 5.7.0 before AUTH (RFC 6409 §4.3).</summary>
     NeedsAuthenticationOnSubmission = 4,
 
     /// <summary>
-    /// The command judges its state itself, because octets follow that have to be read first (RFC 3030 §2).
+    /// The command checks the session state itself, because it must read its data before it can reply (RFC 3030 §2).
     /// </summary>
     JudgesState = 8,
 }
 
-/// <summary>Reads what follows the verb and the space; null: it is well-formed.</summary>
+/// <summary>Parses the text after the verb. Returns an error reply, or null if the text is well-formed.</summary>
 internal delegate SmtpEffect.Reply? SmtpArgumentParser<TArguments>(
     SmtpContext context, ReadOnlySpan<byte> text, out TArguments arguments)
     where TArguments : allows ref struct;
@@ -38,7 +38,9 @@ internal abstract class SmtpCommandSpec(string verb, SmtpStates states, SmtpComm
 
     public SmtpCommandTraits Traits { get; } = traits;
 
-    /// <summary>Binds grammar and behaviour by type, so that neither casts nor boxes.</summary>
+    /// <summary>
+    /// Pairs a command's parser with its handler. The generic type avoids casting and boxing the arguments.
+    /// </summary>
     public static SmtpCommandSpec For<TArguments>(
         string verb,
         SmtpStates states,

@@ -5,8 +5,8 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Smtp;
 
 /// <summary>
-/// THE list of commands: one row each, with its rules as columns. HELP, the refusals of order and the names in metrics
-/// come from here.
+/// The table of all SMTP commands and their preconditions. The HELP reply, the command sequence checks and the metric
+/// labels are derived from it.
 /// </summary>
 internal static class SmtpCommandTable
 {
@@ -27,9 +27,9 @@ internal static class SmtpCommandTable
     public static IEnumerable<string> Verbs => Rows.Select(x => x.Verb);
 
     /// <summary>
-    /// command = verb [SP arguments] (RFC 5321 §2.4, §4.1.1); white space at the end is tolerated (§4.1.1).
+    /// Runs a command line: verb [SP arguments] (RFC 5321 §2.4, §4.1.1). Trailing white space is ignored (§4.1.1).
     /// </summary>
-    /// <returns>The name for metrics.</returns>
+    /// <returns>The command name to use as a metric label.</returns>
     public static string Run(SmtpContext context, ReadOnlySpan<byte> line)
     {
         var text = line.TrimEnd(" \t"u8);
@@ -93,7 +93,7 @@ internal static class SmtpCommandTable
     }
 
     /// <summary>
-    /// Up to eight octets as one number, letters in upper case (RFC 5321 §2.4: verbs are not case-sensitive).
+    /// Packs up to eight bytes into a number, in upper case because verbs are case-insensitive (RFC 5321 §2.4).
     /// </summary>
     private static ulong Key(ReadOnlySpan<byte> verb)
     {

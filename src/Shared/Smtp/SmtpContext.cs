@@ -4,12 +4,10 @@ using MailCluster.Shared.Smtp.Grammar;
 
 namespace MailCluster.Shared.Smtp;
 
-/// <summary>What a command does with the answer to what it asked.</summary>
+/// <summary>Resumes a command when the answer to its effect arrives.</summary>
 internal delegate void SmtpContinuation(SmtpContext context, SmtpAnswer answer);
 
-/// <summary>
-/// The state of one session and the verbs with which commands change it. Everything that outlives a step is here.
-/// </summary>
+/// <summary>Holds all state of an SMTP session, and the operations that commands use to change it.</summary>
 internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection connection)
 {
     private List<SmtpEffect>? _effects;
@@ -40,15 +38,15 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         _ => SaslChannel.BoundTls,
     };
 
-    /// <summary>Of the last EHLO or HELO, as <see cref="HeloName.Printed"/>.</summary>
+    /// <summary>The name from the last EHLO or HELO, sanitized by <see cref="HeloName.Printed"/>.</summary>
     public string Helo { get; private set; } = string.Empty;
 
-    /// <summary>EHLO, not HELO: extensions are in force.</summary>
+    /// <summary>Whether the client sent EHLO rather than HELO, which enables the extensions.</summary>
     public bool IsExtended { get; private set; }
 
     public SaslIdentity? User { get; set; }
 
-    /// <summary>Of the last AUTH, whether it succeeded or not.</summary>
+    /// <summary>The mechanism of the last AUTH command, even if it failed.</summary>
     public string? Mechanism { get; set; }
 
     public bool IsDraining { get; set; }
@@ -65,51 +63,50 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
 
     public bool IsSmtpUtf8 => _parameters.IsSmtpUtf8;
 
-    /// <summary>None after HELO.</summary>
+    /// <summary>The enabled extensions. There are none after HELO.</summary>
     public EsmtpExtensions Extensions =>
         IsExtended ? Options.Announcements.Extensions(Channel) : EsmtpExtensions.None;
 
     public int RecipientCount => _recipients?.Count ?? 0;
 
     /// <summary>
-    /// RCPT was tried in this transaction: a DATA without recipients is then 554, not 503 (RFC 5321 §3.3).
+    /// Whether this transaction had a RCPT. If so, DATA without recipients gets 554, not 503 (RFC 5321 §3.3).
     /// </summary>
     public bool TriedRecipient { get; set; }
 
-    /// <summary>Of the command under way, when it is a MAIL whose path can be read.</summary>
+    /// <summary>The sender in the current command, if it is a MAIL with a valid path.</summary>
     public SmtpPath? NamedSender { get; set; }
 
-    /// <summary>Of the command under way, when it is a RCPT whose path can be read.</summary>
+    /// <summary>The recipient in the current command, if it is a RCPT with a valid path.</summary>
     public SmtpPath? NamedRecipient { get; set; }
 
     /// <summary>
-    /// The last MAIL was refused: what a pipelining client sent behind it (RFC 2920 §3.1) is out of sequence, but no
-    /// error of
-    /// the client's.
+    /// Whether the last MAIL was rejected. Commands pipelined after it (RFC 2920 §3.1) are out of sequence, but do not
+    /// count as protocol errors.
     /// </summary>
     public bool MailRefused { get; set; }
 
     /// <summary>
-    /// Why the transaction of earlier chunks failed: chunks that were pipelined behind it get the same (RFC 3030 §2).
-    /// Null when
-    /// there is nothing to say.
+    /// The reply that rejected an earlier BDAT chunk, or null. Chunks pipelined after it get the same reply
+    /// (RFC 3030 §2).
     /// </summary>
     public SmtpEffect.Reply? ChunksRefused { get; set; }
 
-    /// <summary>Octets of the chunks so far.</summary>
+    /// <summary>The total size in bytes of the BDAT chunks so far.</summary>
     public long ChunkOctets { get; set; }
 
-    /// <summary>The mechanism under way; null outside <see cref="SmtpStates.Sasl"/>.</summary>
+    /// <summary>The SASL exchange in progress; null outside <see cref="SmtpStates.Sasl"/>.</summary>
     public ISaslExchange? Exchange { get; set; }
 
-    /// <summary>The node is short of disk or memory; as the shell last said.</summary>
+    /// <summary>Whether the node is low on disk space or memory, as last reported by the driver.</summary>
     public bool IsShortOfResources { get; set; }
 
-    /// <summary>The store answers nobody; as the shell last said.</summary>
+    /// <summary>Whether the store is unavailable, as last reported by the driver.</summary>
     public bool IsStoreAway { get; set; }
 
     /// <summary>
-    /// MAIL is refused: now, and for as long as the session lasts if its greeting was (OXSMTP-EV-12).
+    /// Whether MAIL must be rejected for lack of resources. If the greeting was already such a rejection, this holds
+    /// for the whole session (OXSMTP-EV-12).
     /// </summary>
     public bool IsOutOfResources => IsShortOfResources || _wasGreetedWithRefusal;
 
@@ -126,7 +123,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
     public void Reply(SmtpReply reply) => Emit(new SmtpEffect.Reply(reply));
 
     /// <summary>
-    /// Says no; a syntax or sequence error is counted, and one too many ends the session (OXSMTP-EV-11).
+    /// Sends an error reply. Syntax and sequence errors are counted, and too many end the session (OXSMTP-EV-11).
     /// </summary>
     public void Refuse(SmtpEffect.Reply reply)
     {
@@ -139,14 +136,14 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         RefuseUncounted(reply);
     }
 
-    /// <summary>Says no to what is out of sequence only because of an earlier refusal: not counted.</summary>
+    /// <summary>Sends an error reply without counting it as a protocol error.</summary>
     public void RefuseUncounted(SmtpEffect.Reply reply)
     {
         Hold(Options.TarpitInterval);
         Emit(reply);
     }
 
-    /// <summary>A failed login (OXSMTP-EV-11).</summary>
+    /// <summary>Replies to a failed login and counts it. Too many failures end the session (OXSMTP-EV-11).</summary>
     public void RefuseLogon(SmtpEffect.Reply reply)
     {
         if (++LogonFailures > Options.MaxLogonFailures && Options.MaxLogonFailures > 0)
@@ -160,7 +157,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         Emit(reply);
     }
 
-    /// <summary>What follows waits, as long as nobody has authenticated (OXSMTP-EV-19).</summary>
+    /// <summary>Delays the next reply as a tarpit, unless the client has authenticated (OXSMTP-EV-19).</summary>
     public void Hold(TimeSpan interval)
     {
         if (User is null && interval > TimeSpan.Zero)
@@ -170,7 +167,8 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
     }
 
     /// <summary>
-    /// The last effect of its step; the answer goes to <paramref name="continuation"/>, a static method.
+    /// Emits an effect that needs an answer; no other effect may follow it. The answer is passed to
+    /// <paramref name="continuation"/>, which should be a static method.
     /// </summary>
     public void Ask(SmtpEffect question, SmtpContinuation continuation)
     {
@@ -185,7 +183,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         return continuation;
     }
 
-    /// <summary>The answer to a command is the end: an error like any other, and so held back like one.</summary>
+    /// <summary>Ends the session with an error reply to a command, after the usual tarpit delay.</summary>
     public void EndByError(SmtpEffect.Reply last, ConnectionEndReason why)
     {
         DiscardBody();
@@ -200,7 +198,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         Close(why);
     }
 
-    /// <summary>With the last words that the reason has, if any.</summary>
+    /// <summary>Ends the session, and sends the closing reply for this reason if there is one.</summary>
     public void End(ConnectionEndReason why)
     {
         if (SmtpReplies.ForEnd(why) is { } last)
@@ -251,7 +249,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         Ask(User is null ? SmtpEffect.TakeMessage.Anonymous : new SmtpEffect.TakeMessage(User), continuation);
     }
 
-    /// <summary>With the sender that was last asked for.</summary>
+    /// <summary>Opens the transaction with the sender that was passed to AskSender.</summary>
     public void OpenAskedTransaction() =>
         OpenTransaction(_askedSender.From, _askedSender.Parameters);
 
@@ -269,7 +267,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         Ask(new SmtpEffect.ResolveRecipient(path, _parameters.Size) { From = From }, continuation);
     }
 
-    /// <summary>The address last asked for leads there.</summary>
+    /// <summary>Adds the recipient that was passed to AskRecipient, with the targets that it resolved to.</summary>
     public void AddRecipient(RecipientVerdict.Local verdict)
     {
         var (path, parameters) = _askedRecipient ?? throw new UnreachableException();
@@ -282,7 +280,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         State = SmtpStates.Recipients;
     }
 
-    /// <summary>Aborts or ends the transaction; what was received of a body is dropped.</summary>
+    /// <summary>Aborts the transaction and discards any part of the body that has been received.</summary>
     public void ResetTransaction()
     {
         DiscardBody();
@@ -293,7 +291,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
 
     public void CloseSasl() => (Exchange, State) = (null, SmtpStates.Greeted);
 
-    /// <summary>Everything the client said in the clear is forgotten (RFC 3207 §4.2).</summary>
+    /// <summary>Discards the session state from before the TLS handshake (RFC 3207 §4.2).</summary>
     public void StartedTls(SmtpTls tls)
     {
         ResetTransaction();
@@ -305,12 +303,12 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
     }
 
     /// <summary>
-    /// The envelope as it stands, from its first use on with a body at the shell: one value for all chunks of a
-    /// message.
+    /// Returns the envelope, and records that the driver now holds a body for it. All chunks of a message get the same
+    /// instance.
     /// </summary>
     public SmtpTransaction TransactionWithBody() => _body ??= Envelope();
 
-    /// <summary>The message is committed: its body is the store's.</summary>
+    /// <summary>Ends the transaction after a successful commit. The body now belongs to the store.</summary>
     public void CompleteTransaction()
     {
         _body = null;
@@ -319,7 +317,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
     }
 
     /// <summary>
-    /// Asks for the commit. From here until the answer nothing else may be said about the message (I1).
+    /// Requests the commit. The client must get no reply about the message until the answer arrives (invariant I1).
     /// </summary>
     public void AskAccept(SmtpContinuation continuation)
     {
@@ -328,9 +326,8 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
     }
 
     /// <summary>
-    /// True: the commit is under way, and its outcome is told before the end. A retry after a 421 would otherwise make
-    /// a second
-    /// copy of a message that was kept.
+    /// Returns true if the end of the session must wait for the reply to a pending commit. Otherwise the client would
+    /// retry after the 421 and could deliver a stored message twice.
     /// </summary>
     public bool DefersEnd(ConnectionEndReason why)
     {
@@ -345,14 +342,14 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         return defers;
     }
 
-    /// <summary>Nothing was committed: the body is dropped, the transaction is over.</summary>
+    /// <summary>Ends the transaction after a failed commit and discards the body.</summary>
     public void AcceptFailed()
     {
         _isAccepting = false;
         ResetTransaction();
     }
 
-    /// <summary>The end that waited for the commit, if any.</summary>
+    /// <summary>Ends the session if a timeout or drain was postponed until after the commit.</summary>
     public void EndIfDeferred()
     {
         if (_endAfterAccept is { } why)
@@ -369,9 +366,8 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
     }
 
     /// <summary>
-    /// The transaction fails, the chunk is read away, then <see cref="TellChunkRefusal"/>; later chunks of the same
-    /// message meet
-    /// the same end until LAST or a new transaction.
+    /// Fails the transaction and discards the chunk; <see cref="TellChunkRefusal"/> then sends the reply. Later chunks
+    /// of the message get the same reply, until LAST or a new transaction.
     /// </summary>
     public void RefuseChunk(
         SmtpEffect.Reply refusal, bool isCounted, long octets, bool isLast, SmtpContinuation continuation)
@@ -427,7 +423,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
 
     private void DiscardBody()
     {
-        // A commit under way may have become durable: its body is not ours to drop.
+        // A pending commit may already be durable, so its body must not be discarded.
         var isOurs = _body is not null && !_isAccepting;
         _body = null;
         if (isOurs)

@@ -1,7 +1,7 @@
 namespace MailCluster.Shared.Smtp;
 
 /// <summary>
-/// A reverse-path or forward-path (RFC 5321 §4.1.2), its source route dropped, its local-part unquoted.
+/// A reverse-path or forward-path (RFC 5321 §4.1.2), without its source route and with its local part unquoted.
 /// </summary>
 /// <param name="LocalPart">Empty in the null reverse-path, and in a sender such as &lt;""@example.test&gt;.</param>
 /// <param name="Domain">
@@ -15,7 +15,7 @@ public sealed record SmtpPath(string LocalPart, string? Domain)
 
     public bool IsNull => LocalPart.Length == 0 && Domain is null;
 
-    /// <summary>Only for a transaction with SMTPUTF8 (RFC 6531 §3.3).</summary>
+    /// <summary>Whether the address has non-ASCII characters, which require SMTPUTF8 (RFC 6531 §3.3).</summary>
     public bool NeedsUtf8 =>
         !System.Text.Ascii.IsValid(LocalPart) || (Domain is not null && !System.Text.Ascii.IsValid(Domain));
 }

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Smtp;
 
-/// <summary>The "with" of Received: (RFC 3848 §2; RFC 6531 §4.3 for SMTPUTF8).</summary>
+/// <summary>Chooses the protocol name for the "with" clause of a Received field (RFC 3848 §2, RFC 6531 §4.3).</summary>
 internal static class SmtpProtocolName
 {
     public static string Of(bool isExtended, bool isTls, bool isAuthenticated, bool isUtf8) =>

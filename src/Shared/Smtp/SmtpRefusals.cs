@@ -3,8 +3,8 @@ using System.Collections.Frozen;
 namespace MailCluster.Shared.Smtp;
 
 /// <summary>
-/// Why a client was told no, as a label for figures. Codes do not say it: of seven causes the reply is 421 4.3.2 or
-/// 421 4.4.2 (RFC 5321 §4.2.2).
+/// Maps an error reply to a metric label that names its cause. The reply code is not enough, because several causes
+/// share 421 4.3.2 and 421 4.4.2 (RFC 5321 §4.2.2).
 /// </summary>
 public static class SmtpRefusals
 {
@@ -46,10 +46,10 @@ public static class SmtpRefusals
             (SmtpReplies.ForEnd(ConnectionEndReason.ServerFault), "server_fault"),
         }.ToFrozenDictionary(static pair => pair.Reply!.Value, static pair => pair.Name);
 
-    /// <summary>All that <see cref="NameOf"/> gives.</summary>
+    /// <summary>All labels that <see cref="NameOf"/> can return.</summary>
     public static IReadOnlyList<string> Names { get; } = [.. Known.Values.Append(Other).Distinct().Order()];
 
-    /// <param name="reply">4yz or 5yz.</param>
+    /// <param name="reply">A 4yz or 5yz reply.</param>
     public static string NameOf(SmtpReply reply) =>
         Known.TryGetValue(reply, out var name) ? name : SmtpReplies.IsProtocolError(reply) ? ProtocolError : Other;
 }

@@ -3,11 +3,12 @@ using System.Diagnostics;
 namespace MailCluster.Shared.Smtp;
 
 /// <summary>
-/// Every reply that never varies, as the effect that says it. Enhanced codes: RFC 3463 and its registry (RFC 5248).
+/// The SMTP server's fixed replies, each wrapped in the effect that sends it. The enhanced status codes are defined in
+/// RFC 3463 and its registry (RFC 5248).
 /// </summary>
 internal static class SmtpReplies
 {
-    // 2yz
+    // Success replies
     public static readonly SmtpEffect.Reply Ok = Of(250, "2.0.0", "OK");
     public static readonly SmtpEffect.Reply SenderOk = Of(250, "2.1.0", "Sender OK");
     public static readonly SmtpEffect.Reply RecipientOk = Of(250, "2.1.5", "Recipient OK");
@@ -19,11 +20,11 @@ internal static class SmtpReplies
     public static readonly SmtpEffect.Reply Bye = Of(221, "2.0.0", "Closing connection");
     public static readonly SmtpEffect.Reply Authenticated = Of(235, "2.7.0", "Authentication succeeded");
 
-    // 3yz: no enhanced code (RFC 2034 §3)
+    // Intermediate replies, which have no enhanced status code (RFC 2034 §3)
     public static readonly SmtpEffect.Reply StartInput = Of(354, null, "Start mail input; end with <CRLF>.<CRLF>");
     public static readonly SmtpEffect.Reply EmptyChallenge = Of(334, null, string.Empty);
 
-    // Syntax and sequence: counted (OXSMTP-EV-11)
+    // Syntax and sequence errors, which count toward MaxProtocolErrors (OXSMTP-EV-11)
     public static readonly SmtpEffect.Reply LineTooLong = Of(500, "5.5.2", "Line too long");
     public static readonly SmtpEffect.Reply BareLineFeed = Of(500, "5.5.2", "Lines must end with CRLF");
     public static readonly SmtpEffect.Reply BadSyntax = Of(500, "5.5.2", "Syntax error");
@@ -44,7 +45,7 @@ internal static class SmtpReplies
     public static readonly SmtpEffect.Reply UnknownParameter =
         Of(555, "5.5.4", "Parameters not recognized or not implemented");
 
-    // Policy
+    // Policy rejections and temporary failures
     public static readonly SmtpEffect.Reply AuthenticationRequired = Of(530, "5.7.0", "Authentication required");
     public static readonly SmtpEffect.Reply BadCredentials = Of(535, "5.7.8", "Authentication credentials invalid");
     public static readonly SmtpEffect.Reply EncryptionRequired =
@@ -71,7 +72,7 @@ internal static class SmtpReplies
     public static readonly SmtpEffect.Reply TooManyHops = Of(554, "5.4.6", "Hop count exceeded - possible mail loop");
     public static readonly SmtpEffect.Reply NoValidRecipients = Of(554, "5.5.1", "No valid recipients");
 
-    // The end
+    // Replies that end or refuse a session
     public static readonly SmtpEffect.Reply TooManyErrors = Of(421, "4.7.0", "Too many errors, closing connection");
     public static readonly SmtpEffect.Reply TooManyLogonFailures =
         Of(421, "4.7.0", "Too many failed logins, closing connection");
@@ -96,7 +97,8 @@ internal static class SmtpReplies
     public static SmtpEffect.Reply ShuttingDown => Draining;
 
     /// <summary>
-    /// 500..504 and 555 (RFC 5321 §4.2.2): the client did not follow the protocol. Policy refusals are not errors.
+    /// Whether the reply reports a protocol error by the client: 500 to 504, or 555 (RFC 5321 §4.2.2). Policy
+    /// rejections are not protocol errors.
     /// </summary>
     public static bool IsProtocolError(SmtpReply reply) => reply.Code is (>= 500 and <= 504) or 555;
 
@@ -121,7 +123,9 @@ internal static class SmtpReplies
         _ => ConnectionEndReason.LimitExceeded,
     };
 
-    /// <summary>The last words when the shell ends a session; null when the client is gone or does not read.</summary>
+    /// <summary>
+    /// Returns the last reply when the server ends a session, or null if the client could not read it.
+    /// </summary>
     public static SmtpEffect.Reply? ForEnd(ConnectionEndReason why) => why switch
     {
         ConnectionEndReason.Inactivity or ConnectionEndReason.ConnectionTimeout => TimedOut,

@@ -5,19 +5,18 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Smtp;
 
 /// <summary>
-/// One SMTP server session (RFC 5321 §4.1.4): lines and answers in, effects out, in the order in which they are to
-/// happen.
-/// Deterministic; the caller clears the list of effects between two inputs.
+/// The state machine of an SMTP server session (RFC 5321 §4.1.4). It is deterministic and does no I/O. Each input, a
+/// line or an answer, appends effects to a list, which the caller executes in order and clears before the next input.
 /// </summary>
 public sealed class SmtpSession
 {
     /// <summary>
-    /// Of a command line with its CRLF: 512 (RFC 5321 §4.5.3.1.4) and what SIZE, BODY, AUTH=, SMTPUTF8 and later DSN
-    /// add.
+    /// The maximum length of a command line including CRLF: the 512 bytes of RFC 5321 §4.5.3.1.4, plus room for the
+    /// SIZE, BODY, AUTH, SMTPUTF8 and DSN parameters.
     /// </summary>
     public const int CommandLineOctetsMax = 2048;
 
-    /// <summary>Of a SASL response with its CRLF (RFC 4954 §4).</summary>
+    /// <summary>The maximum length of a SASL response line, including CRLF (RFC 4954 §4).</summary>
     public const int SaslLineOctetsMax = 12_288 + 2;
 
     private readonly SmtpContext _context;
@@ -34,47 +33,52 @@ public sealed class SmtpSession
         _ => SmtpExpects.Line,
     };
 
-    /// <summary>Limit of the next line with its CRLF.</summary>
+    /// <summary>The maximum length of the next line, including CRLF.</summary>
     public int LineOctetsMax => State == SmtpStates.Sasl ? SaslLineOctetsMax : CommandLineOctetsMax;
 
-    /// <summary>Exactly one state.</summary>
+    /// <summary>The current state. Exactly one flag is set.</summary>
     public SmtpStates State => _context.State;
 
     /// <summary>
-    /// Of the last line: a verb of the command table, "SASL" for a response, otherwise "unknown". A closed set, for
-    /// metrics.
+    /// The last line's command, as a metric label: a verb from the command table, "SASL" for a SASL response, or
+    /// "unknown".
     /// </summary>
     public string CommandName { get; private set; } = SmtpCommandTable.UnknownName;
 
-    /// <summary>Who authenticated; null before, and again after STARTTLS.</summary>
+    /// <summary>The authenticated user; null before AUTH and again after STARTTLS.</summary>
     public SaslIdentity? User => _context.User;
 
-    /// <summary>By which <see cref="User"/> logged in; null: nobody has.</summary>
+    /// <summary>The SASL mechanism with which <see cref="User"/> logged in; null if there is no user.</summary>
     public string? Mechanism => User is null ? null : _context.Mechanism;
 
-    /// <summary>Null while the connection is in the clear.</summary>
+    /// <summary>The TLS parameters; null while the connection is unencrypted.</summary>
     public SmtpTls? Tls => _context.Tls;
 
-    /// <summary>MAIL was accepted and the transaction has not ended: a drain waits for it (I7).</summary>
+    /// <summary>
+    /// Whether a transaction is open or an answer is pending. A drain waits until it ends (invariant I7).
+    /// </summary>
     public bool InTransaction => (State & SmtpStates.Transaction) != 0 || _context.IsWaiting;
 
     /// <summary>
-    /// Of the transaction, or as the last line named it in MAIL, accepted or not; null: the last line has to do with
-    /// neither.
+    /// The sender in the last command if that was MAIL, even a rejected one. Otherwise it is the sender of the open
+    /// transaction, or null.
     /// </summary>
     public SmtpPath? Sender => _context.NamedSender ?? ((State & SmtpStates.Transaction) != 0 ? _context.From : null);
 
-    /// <summary>As the last line named it in RCPT, accepted or not; null: it was no RCPT that can be read.</summary>
+    /// <summary>
+    /// The recipient in the last command, even if it was rejected; null unless that was RCPT with a valid path.
+    /// </summary>
     public SmtpPath? Recipient => _context.NamedRecipient;
 
-    /// <summary>Input so far that broke grammar, order or a command's rules (OXSMTP-EV-11).</summary>
+    /// <summary>The number of syntax and sequence errors so far (OXSMTP-EV-11).</summary>
     public int ProtocolErrors => _context.ProtocolErrors;
 
-    /// <summary>Failed logins so far.</summary>
+    /// <summary>The number of failed logins so far.</summary>
     public int LogonFailures => _context.LogonFailures;
 
     /// <summary>
-    /// Whether the node is short of disk or memory: MAIL is then 452 4.3.1 (OXSMTP-EV-12). To be said before a line.
+    /// Whether the node is low on disk space or memory. If so, MAIL gets 452 4.3.1 (OXSMTP-EV-12). Set it before
+    /// calling Line.
     /// </summary>
     public bool IsShortOfResources
     {
@@ -82,17 +86,18 @@ public sealed class SmtpSession
     }
 
     /// <summary>
-    /// Whether the store answers nobody: MAIL and RCPT are then 451 4.3.0, before a client sends a body for nothing. To
-    /// be said before a line.
+    /// Whether the store is unavailable. If so, MAIL and RCPT get 451 4.3.0, so that the client does not send a message
+    /// that cannot be stored. Set it before calling Line.
     /// </summary>
     public bool IsStoreAway
     {
         set => _context.IsStoreAway = value;
     }
 
-    /// <summary>The greeting (RFC 5321 §3.1).</summary>
+    /// <summary>Sends the greeting (RFC 5321 §3.1).</summary>
     /// <param name="isOwing">
-    /// An error was held back for this client on an earlier connection: the greeting is, once (OXSMTP-EV-19).
+    /// Whether the client has a pending tarpit delay from an earlier connection. If so, the greeting is delayed once
+    /// (OXSMTP-EV-19).
     /// </param>
     public void Start(DateTimeOffset now, List<SmtpEffect> effects, bool isOwing = false)
     {
@@ -106,10 +111,10 @@ public sealed class SmtpSession
         _context.Finish();
     }
 
-    /// <summary>What a client hears that no session is made for.</summary>
+    /// <summary>Returns the reply for a client that is rejected before a session is created.</summary>
     public static SmtpReply Refusal(SmtpGreetingRefusal why) => SmtpReplies.ForGreeting(why).Value;
 
-    /// <summary>Instead of <see cref="Start"/>.</summary>
+    /// <summary>Sends a rejection as the greeting. Call it instead of <see cref="Start"/>.</summary>
     public void RefusedGreeting(SmtpGreetingRefusal why, List<SmtpEffect> effects)
     {
         _context.Begin(effects, default);
@@ -117,7 +122,7 @@ public sealed class SmtpSession
         _context.Finish();
     }
 
-    /// <param name="line">Without CRLF, at most <see cref="LineOctetsMax"/> with it.</param>
+    /// <param name="line">The line without its CRLF. With it, the line must fit in <see cref="LineOctetsMax"/>.</param>
     public void Line(ReadOnlySpan<byte> line, DateTimeOffset now, List<SmtpEffect> effects)
     {
         if (!Accepts(SmtpExpects.Line))
@@ -175,12 +180,10 @@ public sealed class SmtpSession
     }
 
     /// <summary>
-    /// Ends the session from outside: 421 4.4.2 for a time-out (OXSMTP-EV-01, EV-02), 421 4.3.2 for a drain, 421 4.3.0
-    /// for
-    /// a fault of ours, no word when nobody can read it. An answer that is still under way is dropped, with one
-    /// exception: while
-    /// a commit is (AcceptMessage), a time-out or a drain gives no effects now, and the session ends after the commit's
-    /// reply.
+    /// Ends the session on the server's initiative. The reply is 421 4.4.2 for a timeout (OXSMTP-EV-01, EV-02), 421
+    /// 4.3.2 for a drain and 421 4.3.0 for an internal error; none is sent if the client cannot read it. A pending
+    /// answer is ignored, except during a commit (AcceptMessage): a timeout or drain then takes effect after the
+    /// commit's reply.
     /// </summary>
     public void TimedOut(ConnectionEndReason why, List<SmtpEffect> effects)
     {
@@ -199,9 +202,9 @@ public sealed class SmtpSession
     }
 
     /// <summary>
-    /// The node drains (I7): a transaction under way ends as it would have, the next MAIL gets 421 4.3.2. The shell
-    /// ends idle
-    /// sessions with <see cref="TimedOut"/> and <see cref="ConnectionEndReason.Draining"/>.
+    /// Tells the session that the node is draining (invariant I7). An open transaction completes normally, and the next
+    /// MAIL gets 421 4.3.2. The driver ends idle sessions by calling <see cref="TimedOut"/> with
+    /// <see cref="ConnectionEndReason.Draining"/>.
     /// </summary>
     public void Drain(List<SmtpEffect> effects)
     {

@@ -3,7 +3,7 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Shared.Smtp;
 
-/// <summary>BODY= of MAIL (RFC 6152 §2, RFC 3030 §3).</summary>
+/// <summary>The BODY= parameter of MAIL (RFC 6152 §2, RFC 3030 §3).</summary>
 public enum SmtpBodyKind
 {
     SevenBit,
@@ -11,39 +11,41 @@ public enum SmtpBodyKind
     BinaryMime,
 }
 
-/// <summary>An address at another host to which a recipient leads.</summary>
-/// <param name="Address">As the wire has it.</param>
-/// <param name="Queue">Where its copy waits.</param>
-/// <param name="ForwardedBy">The alias of ours that leads there; null: the client itself named it.</param>
-/// <param name="Owner">Mailbox of the user whose mail is forwarded there; null: it is no user's.</param>
+/// <summary>A remote address to which a recipient resolves.</summary>
+/// <param name="Address">The address in SMTP syntax, quoted where necessary.</param>
+/// <param name="Queue">The outbound queue for this copy.</param>
+/// <param name="ForwardedBy">
+/// The local alias that forwards to the address; null if the client named it directly.
+/// </param>
+/// <param name="Owner">The mailbox of the user whose mail is forwarded; null if there is no such user.</param>
 public sealed record RemoteTarget(string Address, QueueKey Queue, string? ForwardedBy = null, MailboxId? Owner = null);
 
-/// <summary>One accepted recipient and where it leads.</summary>
+/// <summary>An accepted recipient, with the mailboxes and remote addresses to which it resolves.</summary>
 public sealed record SmtpRecipient(SmtpPath Path, ImmutableArray<MailboxId> Mailboxes)
 {
     public ImmutableArray<RemoteTarget> Elsewhere { get; init; } = [];
 
     public NotifyOn Notify { get; init; }
 
-    /// <summary>As in <see cref="ReportWishes"/>.</summary>
+    /// <summary>The decoded ORCPT value, as in <see cref="ReportWishes"/>.</summary>
     public string? OriginalRecipient { get; init; }
 }
 
-/// <summary>A recipient whom a filter refused when the message was there already, while others get it.</summary>
-/// <param name="Reply">5yz.</param>
+/// <summary>A recipient that a filter rejected after the message was received, while others were accepted.</summary>
+/// <param name="Reply">The filter's 5yz reply.</param>
 public sealed record RefusedRecipient(SmtpRecipient Recipient, SmtpReply Reply);
 
 /// <summary>
-/// The envelope as it stands when the body begins: what the shell needs for trace headers, the size limit while
-/// receiving,
-/// and the commit.
+/// The envelope at the start of the message data. The driver uses it to write the trace headers, to enforce the size
+/// limit and to commit the message.
 /// </summary>
-/// <param name="Helo">What the client called itself, in characters that a header may have.</param>
+/// <param name="Helo">The name from EHLO or HELO, sanitized for use in a header.</param>
 /// <param name="Protocol">
-/// The "with" of Received: (RFC 3848): SMTP, ESMTP, ESMTPS, ESMTPA, ESMTPSA, UTF8SMTP… (RFC 6531 §4.3).
+/// The protocol name for the "with" clause of the Received field, such as SMTP, ESMTPSA or UTF8SMTP (RFC 3848,
+/// RFC 6531 §4.3).
 /// </param>
 /// <param name="OctetsMax">
-/// Octets of body to keep; beyond it the shell reads on and drops (552 5.3.4 comes at the end).
+/// The maximum message size in bytes. The driver discards any excess, and the reply at the end is 552 5.3.4.
 /// </param>
 public sealed record SmtpTransaction(
     string Helo,
@@ -55,14 +57,17 @@ public sealed record SmtpTransaction(
     ImmutableArray<SmtpRecipient> Recipients,
     long OctetsMax)
 {
-    /// <summary>None of <see cref="Recipients"/>: the sender gets a report about them.</summary>
+    /// <summary>
+    /// The recipients that a filter rejected. They are not in <see cref="Recipients"/>, and the sender gets a bounce
+    /// for them.
+    /// </summary>
     public ImmutableArray<RefusedRecipient> Refused { get; init; } = [];
 
     public ReturnedPart Return { get; init; }
 
-    /// <summary>As in <see cref="ReportWishes"/>.</summary>
+    /// <summary>The decoded ENVID value, as in <see cref="ReportWishes"/>.</summary>
     public string? EnvelopeId { get; init; }
 
-    /// <summary>REQUIRETLS of MAIL (RFC 8689 §2).</summary>
+    /// <summary>Whether MAIL had the REQUIRETLS parameter (RFC 8689 §2).</summary>
     public bool RequiresTls { get; init; }
 }

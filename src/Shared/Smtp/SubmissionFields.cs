@@ -10,8 +10,10 @@ namespace MailCluster.Shared.Smtp;
 /// </summary>
 internal static class SubmissionFields
 {
-    /// <param name="header">Has scanned the output of <see cref="SubmissionFilter"/>.</param>
-    /// <param name="uniquePart">Returns atom characters that no other message id of this host name has.</param>
+    /// <param name="header">A scanner that has read the output of <see cref="SubmissionFilter"/>.</param>
+    /// <param name="uniquePart">
+    /// Returns a string of atom characters that is unique among this host's message ids.
+    /// </param>
     public static byte[] Missing(
         HeaderScanner header, ResentFields resent, SmtpTransaction envelope, string hostName, Func<string> uniquePart,
         DateTimeOffset now)
@@ -38,7 +40,9 @@ internal static class SubmissionFields
             .Append(hasFrom ? "" : $"{prefix}From: {AuthorOf(envelope, host)}\r\n");
     }
 
-    /// <summary>The envelope sender; for the null sender, the logged-in user or else this server.</summary>
+    /// <summary>
+    /// Returns the envelope sender. For the null sender, returns the logged-in user or else MAILER-DAEMON.
+    /// </summary>
     private static string AuthorOf(SmtpTransaction envelope, string host)
     {
         if (envelope.From is { IsNull: false, Domain: not null } sender)

@@ -4,26 +4,24 @@ using System.Text;
 
 namespace MailCluster.Shared.Smtp;
 
-/// <summary>What Received: tells beyond the envelope.</summary>
-/// <param name="HostName">The node that took the message.</param>
-/// <param name="RemoteAddress">As in <see cref="SmtpConnection.RemoteAddress"/>.</param>
-/// <param name="QueueId">Atom characters only.</param>
-/// <param name="Tls">Null in the clear.</param>
+/// <summary>The data for a Received field that is not part of the envelope.</summary>
+/// <param name="HostName">The host name of the node that received the message.</param>
+/// <param name="RemoteAddress">The client's IP address, as in <see cref="SmtpConnection.RemoteAddress"/>.</param>
+/// <param name="QueueId">The queue id, which must consist of atom characters.</param>
+/// <param name="Tls">The TLS parameters; null if the connection is unencrypted.</param>
 public readonly record struct TraceFacts(
     string HostName, string RemoteAddress, string QueueId, SmtpTls? Tls, DateTimeOffset Now);
 
 /// <summary>
-/// The lines that are put before a message: Return-Path: and Received: (RFC 5321 §4.4), and for submission a missing
-/// Date:
-/// and Message-ID: (RFC 6409 §8.2, §8.3). Lines are folded at 78 characters (RFC 5322 §2.1.1) where they can be.
-/// Addresses
-/// of an SMTPUTF8 message are written in UTF-8 (RFC 6532).
+/// Writes the fields that are prepended to a message: Return-Path and Received (RFC 5321 §4.4), and a missing Date or
+/// Message-ID for submitted mail (RFC 6409 §8.2, §8.3). Lines are folded at 78 characters where possible
+/// (RFC 5322 §2.1.1). The addresses of an SMTPUTF8 message are written in UTF-8 (RFC 6532).
 /// </summary>
 public static class TraceHeaders
 {
     private const int LineCharactersMax = 78;
 
-    /// <summary>Return-Path: and Received:, in this order.</summary>
+    /// <summary>Writes the Return-Path field and then the Received field.</summary>
     public static void Write(IBufferWriter<byte> output, SmtpTransaction transaction, in TraceFacts facts)
     {
         ArgumentNullException.ThrowIfNull(transaction);
@@ -43,7 +41,7 @@ public static class TraceHeaders
 
         folded.Add($"id {facts.QueueId}");
 
-        // With more than one recipient the clause would tell one of the others (RFC 5321 §7.6).
+        // With several recipients, the "for" clause would disclose one of them to the others (RFC 5321 §7.6).
         if (transaction.Recipients is [var only])
         {
             folded.Add($"for <{AddressOf(only.Path)}>");
@@ -55,17 +53,17 @@ public static class TraceHeaders
         Write(output, text);
     }
 
-    /// <summary>Date: (RFC 5322 §3.6.1), for a submitted message that has none.</summary>
+    /// <summary>Writes a Date field (RFC 5322 §3.6.1) for a submitted message that has none.</summary>
     public static void WriteDate(IBufferWriter<byte> output, DateTimeOffset now) =>
         Write(output, new StringBuilder("Date: ").Append(DateText(now)).Append("\r\n"));
 
-    /// <summary>Message-ID: (RFC 5322 §3.6.4), for a submitted message that has none.</summary>
+    /// <summary>Writes a Message-ID field (RFC 5322 §3.6.4) for a submitted message that has none.</summary>
     /// <param name="uniquePart">Atom characters only; unique among the messages of this host.</param>
     public static void WriteMessageId(IBufferWriter<byte> output, string uniquePart, string hostName) =>
         Write(output, new StringBuilder($"Message-ID: <{uniquePart}@{hostName}>\r\n"));
 
     /// <summary>
-    /// A mailbox as the wire has it: the local-part quoted where it is no dot-string (RFC 5321 §4.1.2).
+    /// Formats an address in SMTP syntax. The local part is quoted unless it is a Dot-string (RFC 5321 §4.1.2).
     /// </summary>
     public static string AddressOf(SmtpPath path)
     {
@@ -122,7 +120,7 @@ public static class TraceHeaders
         Encoding.UTF8.GetBytes(text.ToString(), output);
     }
 
-    /// <summary>Puts words on lines; a word that does not fit begins the next line after white space.</summary>
+    /// <summary>Writes a header field, and folds the line before any words that would not fit.</summary>
     private ref struct Folded
     {
         private readonly StringBuilder _text;
@@ -136,7 +134,7 @@ public static class TraceHeaders
 
         public void Add(string words)
         {
-            // One more for the semicolon that may follow.
+            // Reserve one more column for the semicolon that may follow.
             if (_column + 1 + words.Length + 1 > LineCharactersMax)
             {
                 _text.Append("\r\n\t");

@@ -4,12 +4,12 @@ using System.Text;
 namespace MailCluster.Shared.Text;
 
 /// <summary>
-/// Normalization Form KC (Unicode Standard Annex #15): "²" becomes "2", "e" with an accent behind it "é". The
-/// platform's own string.Normalize changes nothing where there is no ICU, as in this program.
+/// Implements Unicode Normalization Form KC (Standard Annex #15). For example, "²" becomes "2", and "e" followed by a
+/// combining accent becomes "é". .NET's string.Normalize cannot be used, because this program runs without ICU.
 /// </summary>
 public static class CompatibilityComposition
 {
-    // Unicode Standard §3.12: the syllables of Hangul are counted out, not listed.
+    // Hangul syllables are computed instead of being listed in the tables (Unicode Standard §3.12).
     private const int Syllables = 0xAC00;
     private const int Leads = 0x1100;
     private const int Vowels = 0x1161;
@@ -70,7 +70,9 @@ public static class CompatibilityComposition
         }
     }
 
-    /// <summary>Marks behind a character stand in the order of their classes, equal ones as they came (D109).</summary>
+    /// <summary>
+    /// Sorts each run of combining marks by combining class. The sort is stable (Unicode definition D109).
+    /// </summary>
     private static void OrderMarks(Span<int> codes)
     {
         var first = 0;
@@ -90,7 +92,9 @@ public static class CompatibilityComposition
         }
     }
 
-    /// <summary>Every mark that nothing blocks is put into the starter before it (D117); what is left stays.</summary>
+    /// <summary>
+    /// Composes each unblocked mark with the preceding starter where possible (Unicode definition D117).
+    /// </summary>
     private static Span<int> Compose(Span<int> codes)
     {
         var length = 0;

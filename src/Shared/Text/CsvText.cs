@@ -2,18 +2,18 @@ using System.Buffers;
 
 namespace MailCluster.Shared.Text;
 
-/// <summary>Lines of comma-separated values (RFC 4180 §2).</summary>
+/// <summary>Formats lines of comma-separated values (RFC 4180 §2).</summary>
 public static class CsvText
 {
     /// <summary>
-    /// A spreadsheet takes a cell that begins with one of these for a formula and runs it; behind an apostrophe it is
-    /// text.
+    /// Spreadsheets run a cell that begins with one of these characters as a formula. A leading apostrophe prevents
+    /// this.
     /// </summary>
     private static readonly SearchValues<char> FormulaStarts = SearchValues.Create("=+-@\t\r\n|%");
 
     private static readonly SearchValues<char> Quoted = SearchValues.Create(",\"\r\n;\t");
 
-    /// <summary>Without its line end.</summary>
+    /// <summary>Returns one CSV line, without a line ending.</summary>
     public static string Line(params ReadOnlySpan<string> cells)
     {
         var fields = new string[cells.Length];
@@ -25,7 +25,7 @@ public static class CsvText
         return string.Join(',', fields);
     }
 
-    /// <summary>Numbers stay numbers, a minus before them as well.</summary>
+    /// <summary>Escapes a cell. A negative integer gets no apostrophe, so that it remains a number.</summary>
     private static string Field(string cell)
     {
         if (cell.Length > 0 && FormulaStarts.Contains(cell[0])

@@ -5,16 +5,16 @@ using System.Text;
 namespace MailCluster.Shared.Text;
 
 /// <summary>
-/// How names of domains compare. A name with letters beyond US-ASCII has two forms that are one domain (RFC 5890
-/// §2.3.2.4): U-labels (bücher.example), as people write it, and A-labels (xn--bcher-kva.example), as DNS, certificates
-/// and most mail have it.
+/// Normalizes domain names for comparison. An internationalized name has two equivalent forms (RFC 5890 §2.3.2.4):
+/// U-labels (bücher.example), which people write, and A-labels (xn--bcher-kva.example), which DNS, certificates and
+/// most mail use.
 /// </summary>
 /// <remarks>
-/// Labels are mapped as UTS 46 does it without its transitional part, like browsers and registries: upper case becomes
-/// lower case, full-width letters and dots become ordinary ones, and ß, ς and joiners are letters of their own (IDNA
-/// 2008), so that straße.example is not strasse.example. The platform's IdnMapping does none of that where
-/// globalization is invariant; it is used for Punycode (RFC 3492) only. Whether a registry would sell a name is not
-/// asked: letters that are not assigned, and symbols, pass.
+/// Labels are mapped as in non-transitional UTS 46, which browsers and registries use. Upper case becomes lower case,
+/// and full-width letters and dots become ordinary ones. The characters ß, ς and the joiners are kept (IDNA 2008), so
+/// straße.example differs from strasse.example. With invariant globalization, .NET's IdnMapping does none of this, so
+/// it is used only for Punycode (RFC 3492). Symbols and unassigned characters are accepted, although a registry would
+/// reject them.
 /// </remarks>
 public static class DomainName
 {
@@ -26,8 +26,8 @@ public static class DomainName
     private static readonly SearchValues<char> OtherDots = SearchValues.Create("\u3002\uFF0E\uFF61");
 
     /// <summary>
-    /// To compare names of one form: in lower case, without the dot of the root. A name that is no domain comes out as
-    /// some name that equals itself.
+    /// Normalizes a name to lower case without a trailing dot, but does not convert between A-labels and U-labels. An
+    /// invalid name does not cause an error.
     /// </summary>
     public static string Fold(string domain)
     {
@@ -41,33 +41,36 @@ public static class DomainName
             return domain.AsSpan().IndexOfAnyInRange('A', 'Z') < 0 ? domain : domain.ToLowerInvariant();
         }
 
-        // Wide letters become ordinary ones here, and a letter with its accent behind it one letter.
+        // NFKC converts full-width letters to ordinary ones, and composes letters with their combining accents.
         return CompatibilityComposition.Normalize(WithOrdinaryDots(domain)).ToLowerInvariant();
     }
 
-    /// <summary>With A-labels, in lower case.</summary>
+    /// <summary>Returns the name in lower-case A-labels.</summary>
     public static string ToAscii(string domain)
     {
         domain = Fold(domain);
         return Ascii.IsValid(domain) ? domain : Each(domain, ToALabel);
     }
 
-    /// <summary>With U-labels, in lower case.</summary>
+    /// <summary>Returns the name in lower-case U-labels.</summary>
     public static string ToUnicode(string domain)
     {
         domain = Fold(domain);
         return domain.Contains(Prefix, StringComparison.Ordinal) ? Each(domain, ToULabel) : domain;
     }
 
-    /// <summary>The name in its other form; null when it has one form only.</summary>
-    /// <param name="folded">As <see cref="Fold"/> gives it.</param>
+    /// <summary>Converts A-labels to U-labels or the reverse. Returns null if the name has only one form.</summary>
+    /// <param name="folded">A name returned by <see cref="Fold"/>.</param>
     public static string? OtherForm(string folded)
     {
         var other = Ascii.IsValid(folded) ? ToUnicode(folded) : ToAscii(folded);
         return other == folded ? null : other;
     }
 
-    /// <summary>An address as it compares: the domain by <see cref="ToAscii"/>, before the @ in lower case.</summary>
+    /// <summary>
+    /// Normalizes an address for comparison. The local part is converted to lower case, and the domain with
+    /// <see cref="ToAscii"/>.
+    /// </summary>
     public static string FoldAddress(string address)
     {
         var at = address.LastIndexOf('@') + 1;
@@ -100,12 +103,12 @@ public static class DomainName
         }
         catch (ArgumentException)
         {
-            // Longer than 63 octets (RFC 1035 §2.3.4), or no characters at all.
+            // The label is longer than 63 bytes (RFC 1035 §2.3.4) or contains invalid characters.
             return label;
         }
     }
 
-    /// <summary>Only what would be written the same way again.</summary>
+    /// <summary>Decodes an A-label, but only if encoding the result gives the same A-label again.</summary>
     private static string ToULabel(string label)
     {
         if (!label.StartsWith(Prefix, StringComparison.Ordinal))

@@ -5,7 +5,9 @@ namespace MailCluster.Shared.Text;
 
 internal static class HostAndPort
 {
-    /// <summary>A host name or address and a port from 1 on; IPv6 in brackets.</summary>
+    /// <summary>
+    /// Parses "host:port". The port must be from 1 to 65535, and an IPv6 address must be in brackets.
+    /// </summary>
     public static bool TryParse(string text, out string host, out int port)
     {
         var colon = text.LastIndexOf(':');

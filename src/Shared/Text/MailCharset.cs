@@ -25,7 +25,7 @@ internal static class MailCharset
     }.SelectMany(static row => row.Labels.Split(' ').Select(label => KeyValuePair.Create(label, row.CodePage)))
         .ToFrozenDictionary();
 
-    /// <summary>The characters from 0xA1 on of the parts of ISO 8859 that .NET lacks.</summary>
+    /// <summary>The characters from 0xA1 to 0xFF in the ISO 8859 charsets that .NET does not support.</summary>
     private static readonly FrozenDictionary<string, string> UpperHalves = new Dictionary<string, string>
     {
         ["iso885910"] =

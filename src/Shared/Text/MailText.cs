@@ -8,8 +8,8 @@ namespace MailCluster.Shared.Text;
 internal static class MailText
 {
     /// <summary>
-    /// A byte order mark and well-formed UTF-8 overrule the label, because they hardly occur by chance. Otherwise the
-    /// label decides. Without a usable one the hint is tried, and then windows-1252.
+    /// Decodes text. A byte order mark or well-formed UTF-8 overrides the charset label, because they rarely occur by
+    /// chance. If the label is unusable, the hint is tried, and then windows-1252.
     /// </summary>
     /// <param name="findHint">Returns another charset that the message names. It is called only when needed.</param>
     public static string Decode(ReadOnlySpan<byte> bytes, string? label, Func<string?>? findHint = null)
@@ -68,8 +68,8 @@ internal static class MailText
     };
 
     /// <summary>
-    /// A few Chinese or Korean characters can be well-formed UTF-8 of two bytes each. Unlike accented letters, they are
-    /// not inside a Latin word.
+    /// Detects short Chinese or Korean text whose two-byte characters happen to be well-formed UTF-8. Unlike accented
+    /// letters, these characters do not appear inside a Latin word.
     /// </summary>
     private static bool IsPairsOf(Encoding? encoding, ReadOnlySpan<byte> bytes)
     {

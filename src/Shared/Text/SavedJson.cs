@@ -4,8 +4,9 @@ using System.Text.Json;
 namespace MailCluster.Shared.Text;
 
 /// <summary>
-/// JSON as editors save it: in UTF-8, or in UTF-16 or UTF-32, which show by a byte-order mark or by the NULs beside the
-/// first character. Which of the many code pages another file is in nobody can tell, so it is not guessed.
+/// Reads JSON files in the encodings that editors use. UTF-16 and UTF-32 are detected by a byte order mark, and UTF-16
+/// also by the NUL bytes in the first characters. Anything else is read as UTF-8, because a legacy code page cannot be
+/// detected reliably.
 /// </summary>
 public static class SavedJson
 {
@@ -15,9 +16,10 @@ public static class SavedJson
         AllowTrailingCommas = true,
     };
 
-    /// <summary>The same in UTF-8, without byte-order mark.</summary>
+    /// <summary>Converts the file to UTF-8 without a byte order mark.</summary>
     /// <param name="misreadLine">
-    /// From 1: where the first key or value has octets that are no text; 0: nowhere. In a comment they do no harm.
+    /// The 1-based line of the first key or value with undecodable bytes; 0 if there is none. Such bytes in a comment
+    /// are ignored.
     /// </param>
     public static byte[] Read(ReadOnlySpan<byte> octets, out int misreadLine)
     {
@@ -42,7 +44,7 @@ public static class SavedJson
         return encoding;
     }
 
-    /// <summary>U+FFFD is what decoding leaves of octets that are no text.</summary>
+    /// <summary>Finds the first key or value with U+FFFD, which the decoder substitutes for invalid bytes.</summary>
     private static int MisreadLine(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json, Relaxed);
@@ -59,7 +61,7 @@ public static class SavedJson
         }
         catch (JsonException)
         {
-            // Whoever parses it says what is wrong with it.
+            // The caller's JSON parser reports the syntax error.
         }
 
         return 0;

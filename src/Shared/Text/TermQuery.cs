@@ -3,17 +3,17 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Text;
 
 /// <summary>
-/// Which <see cref="TextTerms"/> a text needs to match a search: all of one of the <see cref="Alternatives"/>. What
-/// would exceed a bound is left out, which only lets more texts pass.
+/// A query for the full-text index. A text can match only if it has all the <see cref="TextTerms"/> of at least one of
+/// the <see cref="Alternatives"/>. Terms that would exceed a limit are dropped, which only yields more candidates.
 /// </summary>
 public sealed class TermQuery
 {
-    /// <summary>Most terms in all alternatives together: each term is a walk through the index.</summary>
+    /// <summary>The maximum number of terms in all alternatives together. Each term costs one index lookup.</summary>
     public const int TermsMost = 256;
 
     public const int AlternativesMost = 64;
 
-    /// <summary>Most terms in one alternative; more would hardly rule out more.</summary>
+    /// <summary>The maximum number of terms in one alternative. More terms would barely narrow the result.</summary>
     private const int TogetherMost = 32;
 
     private TermQuery(IReadOnlyList<ImmutableArray<int>> alternatives)
@@ -22,15 +22,15 @@ public sealed class TermQuery
         Alternatives = [.. alternatives.Select(terms => Thinned(terms, each))];
     }
 
-    /// <summary>Rules nothing out.</summary>
+    /// <summary>The query that matches every text.</summary>
     public static TermQuery Any { get; } = new([]);
 
-    /// <summary>None of them is empty; <see cref="Any"/> has none.</summary>
+    /// <summary>The sets of required terms. No set is empty, and <see cref="Any"/> has no sets.</summary>
     public ImmutableArray<ImmutableArray<int>> Alternatives { get; }
 
     public bool IsAny => Alternatives.IsEmpty;
 
-    /// <summary>For texts that contain <paramref name="part"/>.</summary>
+    /// <summary>Returns the query for texts that contain <paramref name="part"/>.</summary>
     public static TermQuery Of(string part) =>
         TextTerms.Of([part]) is [not TextTerms.TooMany, ..] terms ? new([terms]) : Any;
 
@@ -49,14 +49,16 @@ public sealed class TermQuery
 
     public TermQuery Or(TermQuery other)
     {
-        // Clients look for the same string in several fields and in the body.
+        // Drop duplicates, because clients often search for one string in several fields and in the body.
         ImmutableArray<int>[] all = [
             .. Alternatives,
             .. other.Alternatives.Where(terms => !Alternatives.Any(known => known.SequenceEqual(terms)))];
         return IsAny || other.IsAny || all.Length > AlternativesMost ? Any : new(all);
     }
 
-    /// <summary>Evenly from the first to the last: strings that begin alike differ at their end.</summary>
+    /// <summary>
+    /// Picks evenly spaced terms, including the last, because similar strings often differ only at the end.
+    /// </summary>
     private static ImmutableArray<int> Thinned(ImmutableArray<int> terms, int most) => terms.Length <= most
         ? terms : [.. Enumerable.Range(0, most).Select(at => terms[at * (terms.Length - 1) / (most - 1)])];
 }

@@ -3,24 +3,29 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Text;
 
 /// <summary>
-/// What the index of texts is made of. A term is the hash, of 24 bits, of three characters in a row, or of two where a
-/// script has no blanks between words. So a text has all terms of each of its parts, whatever the case of the letters.
-/// Terms are stored: who changes them adds a migration that empties the index.
+/// Computes the terms of the full-text index. A term is a case-insensitive 24-bit hash of three consecutive characters,
+/// or of two in scripts without spaces between words. A text therefore has all the terms of each of its substrings.
+/// Terms are stored, so any change to them needs a migration that clears the index.
 /// </summary>
 public static class TextTerms
 {
-    /// <summary>Different terms of one message. It bounds a write, and keeps a tsvector under its 1 MiB.</summary>
+    /// <summary>
+    /// The maximum number of distinct terms per message. It limits the size of a write and keeps a PostgreSQL tsvector
+    /// under 1 MiB.
+    /// </summary>
     public const int Most = 32 * 1024;
 
-    /// <summary>The only term of texts that have more than <see cref="Most"/>; every search finds it.</summary>
+    /// <summary>The only term of a text that has more than <see cref="Most"/> terms. It matches every search.</summary>
     public const int TooMany = 0;
 
     private const uint Greatest = (1 << 24) - 1;
 
-    /// <summary>From here on scripts are written without blanks (CJK Radicals Supplement).</summary>
+    /// <summary>
+    /// Scripts from this code point (CJK Radicals Supplement) upward are treated as written without spaces.
+    /// </summary>
     private const char FirstWithoutBlanks = '\u2E80';
 
-    /// <summary>Each once, in the order in which they first appear.</summary>
+    /// <summary>Returns the distinct terms of the texts, in order of first appearance.</summary>
     public static ImmutableArray<int> Of(IEnumerable<string> texts)
     {
         var (terms, seen) = (ImmutableArray.CreateBuilder<int>(), new HashSet<int>());
@@ -46,7 +51,9 @@ public static class TextTerms
         return terms.DrainToImmutable();
     }
 
-    /// <summary>Null: too few characters are left, or one of them is half a character.</summary>
+    /// <summary>
+    /// Returns the first term, or null if too few characters remain or one of them is a UTF-16 surrogate.
+    /// </summary>
     private static int? FirstOf(ReadOnlySpan<char> letters) => letters switch
     {
         [var first, var second, ..] when char.IsSurrogate(first) || char.IsSurrogate(second) => null,

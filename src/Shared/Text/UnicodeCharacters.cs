@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace MailCluster.Shared.Text;
 
-/// <summary>What normalization knows of characters: the tables, read when the first one is asked for.</summary>
+/// <summary>The Unicode character data for normalization. The tables are parsed on first use.</summary>
 internal static class UnicodeCharacters
 {
     private static readonly Dictionary<int, int> Classes = [];
@@ -26,10 +26,10 @@ internal static class UnicodeCharacters
         }
     }
 
-    /// <summary>Canonical_Combining_Class; 0: a starter.</summary>
+    /// <summary>Returns the Canonical_Combining_Class, which is 0 for a starter.</summary>
     public static int CombiningClass(int code) => Classes.GetValueOrDefault(code);
 
-    /// <summary>One step of the decomposition, canonical or for compatibility; empty: there is none.</summary>
+    /// <summary>Returns one step of the canonical or compatibility decomposition; empty if there is none.</summary>
     public static ReadOnlySpan<int> Mapping(int code) => Mappings.GetValueOrDefault(code);
 
     public static bool TryCompose(int first, int second, out int composite) =>

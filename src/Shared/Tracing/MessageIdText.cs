@@ -2,7 +2,7 @@ using System.Text;
 
 namespace MailCluster.Shared.Tracing;
 
-/// <summary>The form in which the trace stores and compares a Message-ID: without the angle brackets.</summary>
+/// <summary>Normalizes a Message-ID to the form that the message trace stores, without the angle brackets.</summary>
 internal static class MessageIdText
 {
     private const string FieldName = "Message-ID:";
@@ -48,7 +48,9 @@ internal static class MessageIdText
     private static int LineLength(ReadOnlySpan<byte> text) =>
         text.IndexOf((byte)'\n') is >= 0 and var end ? end + 1 : text.Length;
 
-    /// <summary>Drops the brackets, comments outside them, and folding. Keeps as much as a trace event holds.</summary>
+    /// <summary>
+    /// Removes the brackets, the comments outside them, and folding. Truncates the id to fit a trace event.
+    /// </summary>
     private static string Normalize(ReadOnlySpan<char> value)
     {
         value = value[(value.IndexOf('<') + 1)..];

@@ -3,7 +3,8 @@ using System.Text;
 namespace MailCluster.Shared.Tracing;
 
 /// <summary>
-/// Reads what <see cref="TraceBlockWriter"/> wrote. Of a block that is damaged, what stands before the damage.
+/// Reads a block written by <see cref="TraceBlockWriter"/>. If the block is corrupt, only the events before the damage
+/// are returned.
 /// </summary>
 public ref struct TraceBlockReader
 {
@@ -13,8 +14,8 @@ public ref struct TraceBlockReader
     private readonly long _start;
     private ReadOnlySpan<byte> _rest;
 
-    /// <param name="start">Of the block.</param>
-    /// <exception cref="NotSupportedException">A newer version wrote it.</exception>
+    /// <param name="start">The block's start time.</param>
+    /// <exception cref="NotSupportedException">The block has an unknown format version.</exception>
     public TraceBlockReader(DateTimeOffset start, ReadOnlySpan<byte> octets)
     {
         _start = start.ToUnixTimeMilliseconds();
@@ -26,7 +27,9 @@ public ref struct TraceBlockReader
         _rest = octets[1..];
     }
 
-    /// <summary>The next event that a filter takes; texts of others are not even made.</summary>
+    /// <summary>
+    /// Reads the next event that matches the filter. Cheap checks run first, to avoid decoding strings.
+    /// </summary>
     public bool TryRead(TraceFilter filter, out TraceEvent found)
     {
         while (!_rest.IsEmpty)
@@ -62,7 +65,7 @@ public ref struct TraceBlockReader
     private static string Text(ReadOnlySpan<byte> octets) =>
         octets.IsEmpty ? string.Empty : Encoding.UTF8.GetString(octets);
 
-    /// <summary>False as well for a time that no calendar has.</summary>
+    /// <summary>Reads a timestamp. Returns false if it is truncated or out of range.</summary>
     private bool TryTime(out long time)
     {
         var isThere = TryNumber(out var value);

@@ -3,15 +3,15 @@ using System.Text;
 namespace MailCluster.Shared.Tracing;
 
 /// <summary>
-/// Events one behind the other in few octets: a version, then for each its kind, numbers of seven bits an octet and
-/// texts behind their length. Times count from the block's own.
+/// Encodes trace events compactly. A block begins with a version byte. Each event then has its kind, its numbers as
+/// 7-bit varints, and its length-prefixed strings. Times are relative to the block's start time.
 /// </summary>
-/// <param name="start">No event is much older.</param>
+/// <param name="start">The block's start time. No event should be much older.</param>
 public sealed class TraceBlockWriter(DateTimeOffset start)
 {
     public const byte Version = 1;
 
-    /// <summary>From there on a block is full.</summary>
+    /// <summary>The size in bytes at which a block counts as full.</summary>
     public const int OctetsFull = 64 * 1024;
 
     private readonly long _start = start.ToUnixTimeMilliseconds();
@@ -94,7 +94,7 @@ public sealed class TraceBlockWriter(DateTimeOffset start)
         _length += Encoding.UTF8.GetBytes(kept, _octets.AsSpan(_length));
     }
 
-    /// <summary>For the largest event: numbers of ten octets, texts of three octets a character.</summary>
+    /// <summary>Makes room for the largest possible event, at ten bytes per number and three per character.</summary>
     private void Reserve()
     {
         const int most = 1 + (9 * 10) + (5 * 3 * TraceEvent.TextLengthMax);

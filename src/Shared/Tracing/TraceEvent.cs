@@ -1,33 +1,35 @@
 namespace MailCluster.Shared.Tracing;
 
-/// <summary>What became of a message or of a login. Stored: values are never given another meaning.</summary>
+/// <summary>The kind of a trace event. The numbers are stored, so their meaning must never change.</summary>
 public enum TraceKind
 {
-    /// <summary>It is in the mailbox.</summary>
+    /// <summary>The message was delivered to the mailbox.</summary>
     Delivered = 1,
 
-    /// <summary>It was accepted and is not in the mailbox yet; the reason says why.</summary>
+    /// <summary>The message was accepted but has not been delivered yet. The reason says why.</summary>
     Waiting = 2,
 
-    /// <summary>The client was told a 4yz or 5yz reply, which is the reason.</summary>
+    /// <summary>The client got a 4yz or 5yz reply, which is recorded as the reason.</summary>
     Refused = 3,
 
-    /// <summary>A client has read all of it.</summary>
+    /// <summary>A client retrieved the whole message.</summary>
     Fetched = 4,
 
-    /// <summary>A client has removed it from the mailbox.</summary>
+    /// <summary>A client deleted the message from the mailbox.</summary>
     Removed = 5,
 
     /// <summary>A login failed.</summary>
     LoginFailed = 6,
 
-    /// <summary>No mailbox had it any more, and the store has dropped its octets.</summary>
+    /// <summary>The store deleted the message's content, because no mailbox contained it any more.</summary>
     Erased = 7,
 
-    /// <summary>A host elsewhere has it; the reason is what that said.</summary>
+    /// <summary>A remote server accepted the message. The reason is its reply.</summary>
     Sent = 8,
 
-    /// <summary>It went back to its sender, or nobody was to hear of it; the reason says why.</summary>
+    /// <summary>
+    /// Delivery failed permanently, and the message was bounced unless no bounce was wanted. The reason says why.
+    /// </summary>
     Returned = 9,
 
     /// <summary>
@@ -37,16 +39,20 @@ public enum TraceKind
     MessageId = 32,
 }
 
-/// <summary>One outcome of one recipient, or of one login.</summary>
-/// <param name="Time">Kept to the millisecond.</param>
-/// <param name="Message">What the 250 and Received: name, as a number; default: there is no message.</param>
-/// <param name="Mailbox">Default: it has to do with none.</param>
-/// <param name="Octets">Of the message; 0: not known.</param>
-/// <param name="Source">The client's address; empty: this node itself.</param>
-/// <param name="Sender">The reverse-path; empty: the null one (RFC 5321 §4.5.5), or there is no message.</param>
-/// <param name="Recipient">As RCPT named it.</param>
-/// <param name="User">Who was logged in, or tried to; empty: nobody.</param>
-/// <param name="Reason">A reply or a sentence; empty: there is nothing to explain.</param>
+/// <summary>A message trace entry, which records one outcome for one recipient or login.</summary>
+/// <param name="Time">The time of the event, stored with millisecond precision.</param>
+/// <param name="Message">
+/// The queue id from the 250 reply and the Received field; default if there is no message.
+/// </param>
+/// <param name="Mailbox">The mailbox concerned; default if there is none.</param>
+/// <param name="Octets">The message size in bytes; 0 if it is unknown.</param>
+/// <param name="Source">The client's IP address; empty if the node itself caused the event.</param>
+/// <param name="Sender">
+/// The envelope sender; empty for the null sender (RFC 5321 §4.5.5) or if there is no message.
+/// </param>
+/// <param name="Recipient">The recipient address as given in RCPT.</param>
+/// <param name="User">The user who was logged in or tried to log in; empty if there is none.</param>
+/// <param name="Reason">A protocol reply or an explanation; may be empty.</param>
 public readonly record struct TraceEvent(
     DateTimeOffset Time,
     TraceKind Kind,
@@ -59,6 +65,6 @@ public readonly record struct TraceEvent(
     string User = "",
     string Reason = "")
 {
-    /// <summary>Characters of each text that are kept: a client chooses how long its names are.</summary>
+    /// <summary>Each string is truncated to this many characters, because clients control the length.</summary>
     public const int TextLengthMax = 320;
 }

@@ -3,31 +3,33 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Shared.Tracing;
 
-/// <summary>Which events are asked for; what is null is not asked.</summary>
+/// <summary>The criteria of a message trace search. Properties that are null are ignored.</summary>
 public sealed record TraceFilter
 {
     public static readonly TraceFilter All = new();
 
-    /// <summary>From then on.</summary>
+    /// <summary>Matches events at or after this time.</summary>
     public DateTimeOffset? Since { get; init; }
 
-    /// <summary>Before then.</summary>
+    /// <summary>Matches events before this time.</summary>
     public DateTimeOffset? Until { get; init; }
 
     public BodyId? Message { get; init; }
 
     public TraceKind? Kind { get; init; }
 
-    /// <summary>Sender, recipient, forwarding target or user; with an @ or a domain alone.</summary>
+    /// <summary>An address or domain that the sender, recipient, forwarding target or user must match.</summary>
     public string? Address { get; init; }
 
-    /// <summary>Of <see cref="Address"/>: what happened in it counts too, whatever the address was then.</summary>
+    /// <summary>
+    /// The mailbox of <see cref="Address"/>. Its events also match, even if they used another address.
+    /// </summary>
     public MailboxId? Mailbox { get; init; }
 
-    /// <summary>A tenant's: one of them has to be the sender's, the recipient's or the user's.</summary>
+    /// <summary>A tenant's domains. The sender, recipient, forwarding target or user must be in one of them.</summary>
     public ImmutableArray<string>? Domains { get; init; }
 
-    /// <summary>A part of the reason, letters compared without case.</summary>
+    /// <summary>A substring that the reason must contain, ignoring case.</summary>
     public string? Reason { get; init; }
 
     /// <summary>
@@ -39,7 +41,7 @@ public sealed record TraceFilter
     /// <summary>The event must belong to one of these messages.</summary>
     internal ImmutableArray<BodyId>? Messages { get; init; }
 
-    /// <summary>False: no event of the block is taken.</summary>
+    /// <summary>Checks a block's Bloom filter. Returns false if no event in the block can match.</summary>
     public bool MayTakeOf(TraceKeys keys) =>
         (Message is not { } message || keys.MayHave(TraceKeys.Of(message)))
         && (MessageId is null || keys.MayHave(TraceKeys.Of(MessageId)))
@@ -48,7 +50,7 @@ public sealed record TraceFilter
             || (Mailbox is { } mailbox && keys.MayHave(TraceKeys.Of(mailbox))))
         && (Domains is not { } domains || domains.Any(domain => keys.MayHave(TraceKeys.Of(domain))));
 
-    /// <summary>By what costs nothing to look at.</summary>
+    /// <summary>Checks the criteria that can be tested without decoding the event's strings.</summary>
     internal bool MayTake(long time, TraceKind kind, BodyId message) =>
         (Kind is null ? kind != TraceKind.MessageId : Kind == kind) && (Message is null || Message == message)
         && (Messages is not { } messages || messages.AsSpan().Contains(message))

@@ -5,15 +5,17 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Shared.Tracing;
 
 /// <summary>
-/// What a block of events can be looked up by: a Bloom filter of messages, mailboxes, addresses and their domains. It
-/// may say yes of what is not there, in about one of a hundred cases, and never no of what is.
+/// A Bloom filter of the messages, mailboxes, addresses and domains in a block of trace events. It has about 1% false
+/// positives and no false negatives.
 /// </summary>
-/// <param name="octets">A power of two of them, from <see cref="OctetsMin"/> to <see cref="OctetsMax"/>.</param>
+/// <param name="octets">
+/// The filter's bits. The length is a power of two from <see cref="OctetsMin"/> to <see cref="OctetsMax"/>.
+/// </param>
 public sealed class TraceKeys(byte[] octets)
 {
     public const int OctetsMin = 16;
 
-    /// <summary>For some 3,000 different keys.</summary>
+    /// <summary>The maximum size in bytes, which is enough for about 3,000 distinct keys.</summary>
     public const int OctetsMax = 4096;
 
     private const int BitsPerKey = 10;
@@ -32,7 +34,7 @@ public sealed class TraceKeys(byte[] octets)
 
     public static ulong Of(MailboxId mailbox) => Mix(Basis ^ 2, (ulong)mailbox.Value);
 
-    /// <summary>Of an address or a domain, however it was written (<see cref="DomainName.FoldAddress"/>).</summary>
+    /// <summary>Hashes an address or domain in its normalized form (<see cref="DomainName.FoldAddress"/>).</summary>
     public static ulong Of(ReadOnlySpan<char> name)
     {
         if (!Ascii.IsValid(name))
@@ -95,7 +97,7 @@ public sealed class TraceKeys(byte[] octets)
         return true;
     }
 
-    /// <summary>To be stored: as small as the number of keys allows.</summary>
+    /// <summary>Returns the filter for storage, shrunk as far as the number of keys allows.</summary>
     public byte[] ToArray()
     {
         var size = octets.Length;
@@ -104,7 +106,7 @@ public sealed class TraceKeys(byte[] octets)
             size /= 2;
         }
 
-        // A bit's place is the lower part of a hash, so that halves lie on top of each other.
+        // A bit's index is the low part of a hash, so the filter can be halved by ORing its two halves.
         var folded = octets[..size];
         for (var at = size; at < octets.Length; at++)
         {
@@ -124,7 +126,7 @@ public sealed class TraceKeys(byte[] octets)
 
     private int Bit(ulong key, int probe)
     {
-        // Two hashes make all others (Kirsch and Mitzenmacher, 2008).
+        // Double hashing derives all probes from two hashes (Kirsch and Mitzenmacher, 2008).
         var spread = key * 0x9E3779B97F4A7C15;
         var place = (spread >> 32) + ((ulong)probe * ((spread & 0xFFFF_FFFF) | 1));
         return (int)(place & (((ulong)octets.Length * 8) - 1));

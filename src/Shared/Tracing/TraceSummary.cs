@@ -2,18 +2,18 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Tracing;
 
-/// <param name="Octets">Of their messages.</param>
+/// <param name="Octets">The total size in bytes of the counted messages.</param>
 public readonly record struct TraceTotal(string Name, long Count, long Octets);
 
 /// <summary>
-/// Counts events by what they have in common. Of names that strangers choose at most <see cref="NamesMax"/> of each
-/// sort are told apart; those that come later are counted together.
+/// Counts trace events by kind, reason, sender and recipient. Remote clients control these names, so each group tracks
+/// at most <see cref="NamesMax"/> of them. Any further names are counted together.
 /// </summary>
 public sealed class TraceSummary
 {
     public const int NamesMax = 100_000;
 
-    /// <summary>Names beyond <see cref="NamesMax"/>.</summary>
+    /// <summary>The name under which all names beyond <see cref="NamesMax"/> are counted.</summary>
     public const string Others = "(others)";
 
     private readonly Dictionary<string, TraceTotal> _reasons = [];
@@ -21,16 +21,16 @@ public sealed class TraceSummary
     private readonly Dictionary<string, TraceTotal> _users = [];
     private readonly long[] _kinds = new long[(int)TraceKind.Returned + 1];
 
-    /// <summary>Of delivered messages, once for each mailbox.</summary>
+    /// <summary>The total size of the delivered messages, counted once per mailbox.</summary>
     public long OctetsDelivered { get; private set; }
 
-    /// <summary>Replies by how often they were said, failed logins among them.</summary>
+    /// <summary>Returns the most frequent error replies, including those to failed logins.</summary>
     public ImmutableArray<TraceTotal> TopRefusals(int count) => Top(_reasons, count);
 
-    /// <summary>By recipients that their messages reached.</summary>
+    /// <summary>Returns the senders with the most deliveries.</summary>
     public ImmutableArray<TraceTotal> TopSenders(int count) => Top(_senders, count);
 
-    /// <summary>By messages that they got.</summary>
+    /// <summary>Returns the users who received the most messages.</summary>
     public ImmutableArray<TraceTotal> TopUsers(int count) => Top(_users, count);
 
     public long Count(TraceKind kind) => _kinds[(int)kind];

@@ -3,13 +3,15 @@ using System.Net;
 
 namespace MailCluster.Shared.Wire;
 
-/// <summary>Addresses as protocols write them: nothing of what inet_aton would let pass.</summary>
+/// <summary>
+/// Parses IP addresses strictly, without the short, octal and hexadecimal forms that inet_aton accepts.
+/// </summary>
 public static class AddressText
 {
     private const int OctetsMax = 45;
 
     /// <param name="isV6">
-    /// IPv6 with or without an IPv4 tail (RFC 5321 §4.1.3), no scope; otherwise four decimal octets.
+    /// True for IPv6, with an optional IPv4 suffix (RFC 5321 §4.1.3) but no scope id. False for dotted-decimal IPv4.
     /// </param>
     public static bool TryParse(ReadOnlySpan<byte> text, bool isV6, [NotNullWhen(true)] out IPAddress? address)
     {

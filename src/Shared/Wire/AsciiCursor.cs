@@ -4,18 +4,17 @@ using System.Text;
 namespace MailCluster.Shared.Wire;
 
 /// <summary>
-/// The one cursor of the grammars. Two verbs: Try… takes or leaves everything as it was; Expect… records that the input
-/// is
-/// at fault, once, and every later verb takes nothing.
+/// The cursor that the protocol parsers share. A Try method consumes its input or leaves the cursor unchanged. A failed
+/// Expect method marks the input as malformed, and all later calls then consume nothing.
 /// </summary>
 public ref struct AsciiCursor(ReadOnlySpan<byte> text)
 {
     private ReadOnlySpan<byte> _rest = text;
 
-    /// <summary>An expectation was not met.</summary>
+    /// <summary>Whether the input has been marked as malformed.</summary>
     public bool IsFaulty { get; private set; }
 
-    /// <summary>Nothing is left, and nothing was at fault.</summary>
+    /// <summary>Whether all input has been consumed without an error.</summary>
     public readonly bool IsAtEnd => _rest.IsEmpty && !IsFaulty;
 
     public readonly ReadOnlySpan<byte> Rest => _rest;
@@ -33,7 +32,7 @@ public ref struct AsciiCursor(ReadOnlySpan<byte> text)
         return true;
     }
 
-    /// <summary>A keyword in either case.</summary>
+    /// <summary>Consumes a keyword, ignoring case.</summary>
     public bool TryTakeWord(ReadOnlySpan<byte> word)
     {
         if (_rest.Length < word.Length || !Ascii.EqualsIgnoreCase(_rest[..word.Length], word))
@@ -45,14 +44,14 @@ public ref struct AsciiCursor(ReadOnlySpan<byte> text)
         return true;
     }
 
-    /// <summary>The longest run of members, possibly none.</summary>
+    /// <summary>Consumes the longest run of bytes from the set, which may be empty.</summary>
     public ReadOnlySpan<byte> TakeWhile(SearchValues<byte> set)
     {
         var end = _rest.IndexOfAnyExcept(set);
         return Take(end < 0 ? _rest.Length : end);
     }
 
-    /// <param name="count">At most what is left.</param>
+    /// <param name="count">The number of bytes to consume. It must not exceed the remaining length.</param>
     public ReadOnlySpan<byte> Take(int count)
     {
         var taken = _rest[..count];
@@ -60,7 +59,7 @@ public ref struct AsciiCursor(ReadOnlySpan<byte> text)
         return taken;
     }
 
-    /// <returns>How many.</returns>
+    /// <returns>The number of spaces skipped.</returns>
     public int SkipSpaces()
     {
         var end = _rest.IndexOfAnyExcept((byte)' ');

@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace MailCluster.Shared.Wire;
 
-/// <summary>Classes of octets, each with its ABNF name.</summary>
+/// <summary>The character classes of the mail grammars, each documented with its ABNF name.</summary>
 public static class AsciiSets
 {
     private const string LettersText = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
@@ -20,19 +20,18 @@ public static class AsciiSets
     /// <summary>esmtp-keyword after its first octet (RFC 5321 §4.1.2): ALPHA / DIGIT / "-".</summary>
     public static readonly SearchValues<byte> Keyword = Of(LettersText + DigitsText + "-");
 
-    /// <summary>Ldh-str (RFC 5321 §4.1.2), and the underscore that many host names carry in spite of it.</summary>
+    /// <summary>Ldh-str (RFC 5321 §4.1.2), plus the underscore, which many real host names contain.</summary>
     public static readonly SearchValues<byte> HostName = Of(LettersText + DigitsText + "-_");
 
-    /// <summary>
-    /// Of the name that a client gives itself, as Received: has it: no character that means something there.
-    /// </summary>
+    /// <summary>The characters of a HELO name that can be copied safely into a Received field.</summary>
     public static readonly SearchValues<byte> HeloName = Of(LettersText + DigitsText + "-_.:");
 
     /// <summary>atext (RFC 5322 §3.2.3).</summary>
     public static readonly SearchValues<byte> Atext = Of(LettersText + DigitsText + "!#$%&'*+-/=?^_`{|}~");
 
     /// <summary>
-    /// What may stand before the @ without quotes: atext, dots, and the colon and backslash that devices put there.
+    /// The characters accepted in an unquoted local part: atext, dots, and the colons and backslashes that some devices
+    /// send.
     /// </summary>
     public static readonly SearchValues<byte> LocalPart = Of(LettersText + DigitsText + "!#$%&'*+-/=?^_`{|}~.:\\");
 

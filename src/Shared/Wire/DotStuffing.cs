@@ -4,9 +4,9 @@ using System.Runtime.Intrinsics;
 namespace MailCluster.Shared.Wire;
 
 /// <summary>
-/// Takes the stuffing out of DATA (RFC 5321 §4.5.2) and finds its end: CRLF.CRLF, or .CRLF at the very start
-/// (§4.1.1.4). A bare CR or LF never begins a line here, so it can neither end the data nor lose a dot behind it;
-/// all other octets pass untouched.
+/// Removes dot-stuffing from DATA (RFC 5321 §4.5.2) and finds its end, which is CRLF.CRLF, or .CRLF at the very start
+/// (§4.1.1.4). A bare CR or LF does not start a new line, so a dot after it is kept and cannot end the data. All other
+/// bytes are copied unchanged.
 /// </summary>
 public struct DotUnstuffer
 {
@@ -21,8 +21,8 @@ public struct DotUnstuffer
         InsideCr,
     }
 
-    /// <param name="output">input.Length + 2 octets always suffice.</param>
-    /// <returns>True: the end of data was consumed; the next octet is a command's.</returns>
+    /// <param name="output">The output buffer. input.Length + 2 bytes are always enough.</param>
+    /// <returns>True if the end of the data was consumed. The next byte then belongs to a command.</returns>
     public bool Decode(ReadOnlySpan<byte> input, Span<byte> output, out int consumed, out int written)
     {
         consumed = 0;
@@ -62,7 +62,7 @@ public struct DotUnstuffer
         return false;
     }
 
-    /// <summary>Only a dot behind a CRLF needs a look, so whole runs of lines are copied at once.</summary>
+    /// <summary>Copies whole runs of lines at once, because only a dot after CRLF needs special handling.</summary>
     private void CopyToNextDotLine(
         ReadOnlySpan<byte> input, Span<byte> output, ref int consumed, ref int written)
     {
@@ -106,12 +106,12 @@ public struct DotUnstuffer
 }
 
 /// <summary>
-/// Writes a body as the lines of a multi-line response (RFC 1939 §3) or of DATA (RFC 5321 §4.5.2): a dot that begins a
-/// line is doubled, the last line gets its CRLF.
+/// Applies dot-stuffing for a POP3 multi-line response (RFC 1939 §3) or for DATA (RFC 5321 §4.5.2). A dot at the start
+/// of a line is doubled, and a missing final CRLF is added.
 /// </summary>
 /// <param name="normalizeBareLf">
-/// A bare LF becomes CRLF, and a dot behind it is doubled: a client that takes LF for a line end finds no early end.
-/// A bare CR is passed on either way.
+/// Whether to convert a bare LF to CRLF and double a dot after it. This keeps a client that treats LF as a line ending
+/// from stopping early. A bare CR is never changed.
 /// </param>
 public struct DotStuffer(bool normalizeBareLf)
 {
@@ -120,7 +120,7 @@ public struct DotStuffer(bool normalizeBareLf)
     private bool _afterCr;
 
     /// <param name="output">
-    /// 2 * input.Length + 2 octets always suffice; with less it stops early (see consumed).
+    /// The output buffer. 2 * input.Length + 2 bytes are always enough; with fewer, some input may not be consumed.
     /// </param>
     public void Encode(ReadOnlySpan<byte> input, Span<byte> output, out int consumed, out int written)
     {
@@ -157,8 +157,8 @@ public struct DotStuffer(bool normalizeBareLf)
         }
     }
 
-    /// <summary>The CRLF of an unfinished last line, and the final dot.</summary>
-    /// <param name="output">5 octets suffice.</param>
+    /// <summary>Writes the final dot, preceded by CRLF if the last line is incomplete.</summary>
+    /// <param name="output">A buffer of at least 5 bytes.</param>
     public int Finish(Span<byte> output)
     {
         var end = _insideLine ? "\r\n.\r\n"u8 : ".\r\n"u8;
@@ -184,7 +184,7 @@ public struct DotStuffer(bool normalizeBareLf)
 }
 
 /// <summary>
-/// Counts the octets that a DotStuffer with normalised line ends would send before stuffing: what STAT and LIST show
+/// Computes the size of a message with CRLF line endings and without dot-stuffing. STAT and LIST report this size
 /// (STANXPOP3-NV-2.1.4).
 /// </summary>
 public struct WireOctetCounter
@@ -194,10 +194,10 @@ public struct WireOctetCounter
     private bool _afterCr;
     private bool _endsInBareLf;
 
-    /// <summary>The input so far ends in CRLF, or there was none.</summary>
+    /// <summary>Whether the input so far ends in CRLF or is empty.</summary>
     public readonly bool EndsInCrLf => !_insideLine && !_endsInBareLf;
 
-    /// <param name="lines">From the beginning of a line on.</param>
+    /// <param name="lines">Text that starts at the beginning of a line.</param>
     public static long Total(ReadOnlySpan<byte> lines)
     {
         var counter = default(WireOctetCounter);
@@ -218,7 +218,7 @@ public struct WireOctetCounter
         _afterCr = input[^1] == (byte)'\r';
     }
 
-    /// <param name="finish">With the CRLF that an unfinished last line would get.</param>
+    /// <param name="finish">Whether to count the CRLF that would be added to an incomplete last line.</param>
     public readonly long Total(bool finish) => finish && _insideLine ? _octets + 2 : _octets;
 
     private readonly long BareLineFeeds(ReadOnlySpan<byte> input)

@@ -2,10 +2,12 @@ using System.Buffers;
 
 namespace MailCluster.Shared.Wire;
 
-/// <summary>A bare LF leaves as CRLF (STANXPOP3-C0011); what <see cref="WireOctetCounter"/> counts.</summary>
+/// <summary>
+/// Converts each bare LF to CRLF (STANXPOP3-C0011). <see cref="WireOctetCounter"/> computes the resulting size.
+/// </summary>
 public static class LineEnds
 {
-    /// <param name="isAfterCr">The piece before ended in CR; false for the first.</param>
+    /// <param name="isAfterCr">Whether the previous piece ended in CR. Pass false for the first piece.</param>
     public static void Write(IBufferWriter<byte> output, ReadOnlySpan<byte> piece, ref bool isAfterCr)
     {
         while (!piece.IsEmpty)

@@ -2,21 +2,21 @@ using System.Buffers;
 
 namespace MailCluster.Shared.Wire;
 
-/// <summary>What is wrong with a line that was framed.</summary>
+/// <summary>The reason why a received line is invalid.</summary>
 public enum LineFault
 {
     None,
 
-    /// <summary>Longer than the limit of the state it came in (RFC 5321 §4.5.3.1.9); skipped to its end.</summary>
+    /// <summary>The line exceeded the current length limit (RFC 5321 §4.5.3.1.9) and was skipped to its end.</summary>
     TooLong,
 
-    /// <summary>Ended by LF without CR: no line end (RFC 5321 §2.3.8), so it is never taken as a command.</summary>
+    /// <summary>The line ended in LF without CR, so it is never run as a command (RFC 5321 §2.3.8).</summary>
     BareLineFeed,
 }
 
 /// <summary>
-/// Cuts octets into lines. The rest of a too-long line is skipped, so that a line of any length needs a buffer of no
-/// more than its limit. A CR that is not followed by LF is an octet of its line.
+/// Splits a byte stream into lines. The rest of an overlong line is skipped, so the buffer never needs to exceed the
+/// line limit. A CR that is not followed by LF is part of the line.
 /// </summary>
 public struct LineFramer
 {
@@ -25,16 +25,16 @@ public struct LineFramer
 
     private bool _skipping;
 
-    /// <summary>Bytes at the start of a long unfinished line that are known to have no LF.</summary>
+    /// <summary>The number of bytes at the start of a long unfinished line that are known to contain no LF.</summary>
     private long _searched;
 
-    /// <summary>Tries to complete one line.</summary>
-    /// <param name="lineOctetsMax">Octets of the longest line, with its CRLF; at least 2.</param>
-    /// <param name="line">Without CRLF; empty with a fault.</param>
+    /// <summary>Tries to read one complete line.</summary>
+    /// <param name="lineOctetsMax">The maximum line length in bytes, including CRLF. It must be at least 2.</param>
+    /// <param name="line">The line without its CRLF; empty if the line is invalid.</param>
     /// <param name="consumed">
-    /// Up to where the buffer is done with; also moves when false, while a too-long line is skipped.
+    /// The end of the consumed input. While an overlong line is skipped, it advances even if the result is false.
     /// </param>
-    /// <returns>True: a line or a fault is complete. False: more octets are needed.</returns>
+    /// <returns>True if a complete line, valid or not, was read; false if more input is needed.</returns>
     public bool TryRead(
         in ReadOnlySequence<byte> buffer,
         int lineOctetsMax,
@@ -46,7 +46,7 @@ public struct LineFramer
         fault = LineFault.None;
         consumed = buffer.Start;
 
-        // Within a line of legal length the LF is among the first octets: what lies behind is not searched twice.
+        // A line of legal length has its LF within the limit, so only that part of the buffer is searched.
         var window = !_skipping && buffer.Length > lineOctetsMax ? buffer.Slice(0, lineOctetsMax) : buffer;
         var unsearched = _searched == 0 ? window : window.Slice(Math.Min(_searched, window.Length));
         _searched = 0;

@@ -4,32 +4,36 @@ using System.Net;
 
 namespace MailCluster.Shared.Wire;
 
-/// <summary>How far a PROXY header could be read.</summary>
+/// <summary>The result of parsing a PROXY protocol header.</summary>
 public enum ProxyHeaderStatus
 {
     NeedMore,
     Complete,
 
-    /// <summary>No PROXY header: the connection ends without a word (specification §2).</summary>
+    /// <summary>
+    /// The input is not a valid header. The connection is closed without a reply (PROXY specification §2).
+    /// </summary>
     Invalid,
 }
 
 /// <summary>
-/// The first octets of a connection from a proxy: PROXY protocol version 1 (text, §2.1) or 2 (binary, §2.2).
+/// The header that a proxy sends at the start of a connection, in PROXY protocol version 1 (text, §2.1) or 2
+/// (binary, §2.2).
 /// </summary>
 /// <param name="Source">
-/// The client; null when the proxy speaks for itself (LOCAL) or does not know (UNKNOWN, AF_UNIX): the peer's own
-/// address counts.
+/// The client's address. It is null for the proxy's own connections (LOCAL) and for unknown clients (UNKNOWN, AF_UNIX);
+/// the peer's address is then used.
 /// </param>
-/// <param name="Destination">Where the client connected to; null together with <paramref name="Source"/>.</param>
+/// <param name="Destination">
+/// The address to which the client connected; null if <paramref name="Source"/> is null.
+/// </param>
 public sealed record ProxyHeader(IPEndPoint? Source, IPEndPoint? Destination)
 {
-    /// <summary>Of a version 1 header with its CRLF (§2.1).</summary>
+    /// <summary>The maximum length of a version 1 header, including CRLF (§2.1).</summary>
     public const int TextOctetsMax = 107;
 
     /// <summary>
-    /// Of a version 2 header with its TLVs; a longer one is refused, so that the buffer before the first command is
-    /// bounded.
+    /// The maximum length of a version 2 header with its TLVs. It limits the buffering before the first command.
     /// </summary>
     public const int BinaryOctetsMax = 4096;
 
@@ -39,7 +43,7 @@ public sealed record ProxyHeader(IPEndPoint? Source, IPEndPoint? Destination)
 
     private static ReadOnlySpan<byte> Signature => "\r\n\r\n\0\r\nQUIT\n"u8;
 
-    /// <param name="consumed">Behind the header when complete, otherwise the start.</param>
+    /// <param name="consumed">The end of the header if it is complete, and otherwise the start of the buffer.</param>
     public static ProxyHeaderStatus TryParse(
         in ReadOnlySequence<byte> buffer, out ProxyHeader? header, out SequencePosition consumed)
     {
@@ -101,7 +105,8 @@ public sealed record ProxyHeader(IPEndPoint? Source, IPEndPoint? Destination)
     }
 
     /// <summary>
-    /// "TCP4" or "TCP6", source, destination, source port, destination port, each after exactly one space (§2.1).
+    /// Parses "TCP4" or "TCP6", the source and destination addresses, and their ports, separated by single spaces
+    /// (§2.1).
     /// </summary>
     private static ProxyHeader? ParseAddresses(ReadOnlySpan<byte> line)
     {
@@ -136,7 +141,7 @@ public sealed record ProxyHeader(IPEndPoint? Source, IPEndPoint? Destination)
             : null;
     }
 
-    /// <summary>0..65535 without leading zeros (§2.1).</summary>
+    /// <summary>Parses a port from 0 to 65535 without leading zeros (§2.1).</summary>
     private static bool TryPort(ReadOnlySpan<byte> text, out int port)
     {
         port = 0;
@@ -160,7 +165,7 @@ public sealed record ProxyHeader(IPEndPoint? Source, IPEndPoint? Destination)
             return ProxyHeaderStatus.Invalid;
         }
 
-        // Version 2; LOCAL (0) or PROXY (1).
+        // Byte 12 must specify version 2 and the command LOCAL (0) or PROXY (1).
         if (start.Length > 12 && start[12] is not (0x20 or 0x21))
         {
             return ProxyHeaderStatus.Invalid;
@@ -193,13 +198,16 @@ public sealed record ProxyHeader(IPEndPoint? Source, IPEndPoint? Destination)
         return ProxyHeaderStatus.Complete;
     }
 
-    /// <summary>Family in the upper four bits, STREAM (1) in the lower (§2.2).</summary>
+    /// <summary>
+    /// Parses the addresses. The family byte has the address family in its upper four bits and the transport, 1 for
+    /// STREAM, in its lower four (§2.2).
+    /// </summary>
     private static ProxyHeader? ParseBinaryAddresses(byte family, ReadOnlySpan<byte> octets)
     {
         var addressOctets = family switch { 0x11 => 4, 0x21 => 16, _ => 0 };
         if (addressOctets == 0)
         {
-            // UNSPEC, UNIX or a transport that this server does not speak: the addresses are to be ignored.
+            // For UNSPEC, UNIX or a transport other than TCP, the addresses must be ignored.
             return family >> 4 <= 3 && (family & 0xF) <= 2 ? Unknown : null;
         }
 

@@ -3,10 +3,12 @@ using System.Text.Unicode;
 
 namespace MailCluster.Shared.Wire;
 
-/// <summary>UTF-8 as RFC 3629 has it: no overlong forms, no surrogates.</summary>
+/// <summary>Validates UTF-8 as defined in RFC 3629, which forbids overlong forms and surrogates.</summary>
 public static class Utf8Text
 {
-    /// <summary>Well-formed, and without the control characters of C1 that US-ASCII classes do not see.</summary>
+    /// <summary>
+    /// Whether the text is well-formed and has no C1 control characters, which ASCII checks would miss.
+    /// </summary>
     public static bool IsValid(ReadOnlySpan<byte> text)
     {
         if (Ascii.IsValid(text))
@@ -17,7 +19,7 @@ public static class Utf8Text
         return Utf8.IsValid(text) && !HasC1Control(text);
     }
 
-    /// <summary>U+0080..U+009F are C2 80..C2 9F.</summary>
+    /// <summary>Looks for U+0080 to U+009F, which are encoded as C2 80 to C2 9F.</summary>
     private static bool HasC1Control(ReadOnlySpan<byte> text)
     {
         for (var i = 0; i + 1 < text.Length; i++)

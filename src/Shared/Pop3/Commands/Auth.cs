@@ -12,7 +12,7 @@ internal static class Auth
     public static readonly Pop3CommandSpec Spec = new(
         "AUTH", Pop3States.Authorization, Pop3CommandTraits.None, Execute, Capability);
 
-    /// <summary>sasl-mech (RFC 4422 §3.1): 1*20 of letters, digits, "-" and "_".</summary>
+    /// <summary>A mechanism name has 1 to 20 letters, digits, hyphens and underscores (RFC 4422 §3.1).</summary>
     private const int MechanismLengthMax = 20;
 
     private static void Execute(Pop3Session session, Pop3Arguments arguments, List<Pop3Effect> effects)

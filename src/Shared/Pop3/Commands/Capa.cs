@@ -1,8 +1,8 @@
 namespace MailCluster.Shared.Pop3.Commands;
 
 /// <summary>
-/// CAPA. RFC 2449 §5. No arguments; both states. Unknown where commands of 255 octets are not taken (§4,
-/// STANXPOP3-E0007).
+/// The CAPA command (RFC 2449 §5), valid before and after login. It is treated as unknown if the listener does not
+/// accept commands of 255 bytes, which §4 requires (STANXPOP3-E0007).
 /// </summary>
 internal static class Capa
 {

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Pop3.Commands;
 
-/// <summary>DELE. RFC 1939 §5. dele = "DELE" SP msg. Marks only; QUIT removes.</summary>
+/// <summary>DELE msg (RFC 1939 §5) marks a message as deleted. The message is removed at QUIT.</summary>
 internal static class Dele
 {
     public static readonly Pop3CommandSpec Spec = new(

@@ -1,6 +1,8 @@
 namespace MailCluster.Shared.Pop3.Commands;
 
-/// <summary>LIST. RFC 1939 §5. list = "LIST" [SP msg]. Sizes as STAT adds them up (STANXPOP3-NV-2.1.5).</summary>
+/// <summary>
+/// LIST [msg] (RFC 1939 §5) reports message sizes. They add up to the total of STAT (STANXPOP3-NV-2.1.5).
+/// </summary>
 internal static class List
 {
     public static readonly Pop3CommandSpec Spec = new(

@@ -7,7 +7,8 @@ internal static class Retr
         "RETR", Pop3States.Transaction, Pop3CommandTraits.None, Execute);
 
     /// <summary>
-    /// RETR and TOP: a message that another session removed cannot be had any more (STANXPOP3-C0004).
+    /// Completes RETR or TOP. Replies -ERR if the message is unavailable or another session has removed it
+    /// (STANXPOP3-C0004).
     /// </summary>
     public static void Sent(SendVerdict verdict, List<Pop3Effect> effects)
     {

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Pop3.Commands;
 
-/// <summary>RSET. RFC 1939 §5. Takes all marks back.</summary>
+/// <summary>RSET (RFC 1939 §5) unmarks all messages that are marked as deleted.</summary>
 internal static class Rset
 {
     public static readonly Pop3CommandSpec Spec = new(

@@ -1,7 +1,8 @@
 namespace MailCluster.Shared.Pop3.Commands;
 
 /// <summary>
-/// STAT. RFC 1939 §5. "+OK n m": messages that are not marked and their octets, nothing after (STANXPOP3-V0004).
+/// STAT (RFC 1939 §5) replies "+OK n m" with the number and total size of the unmarked messages. No text follows the
+/// numbers (STANXPOP3-V0004).
 /// </summary>
 internal static class Stat
 {

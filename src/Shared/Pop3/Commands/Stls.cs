@@ -2,7 +2,9 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Shared.Pop3.Commands;
 
-/// <summary>STLS. RFC 2595 §4. No arguments; AUTHORIZATION only; the client starts anew after the handshake.</summary>
+/// <summary>
+/// STLS (RFC 2595 §4) starts TLS. It is valid only before login, and the handshake resets the session.
+/// </summary>
 internal static class Stls
 {
     public static readonly Pop3CommandSpec Spec = new(

@@ -4,8 +4,8 @@ using System.Text;
 namespace MailCluster.Shared.Pop3.Commands;
 
 /// <summary>
-/// UIDL. RFC 1939 §7. uidl = "UIDL" [SP msg]. A unique-id is the message number in decimal (STANXPOP3-C0007, C0008),
-/// or what the message had on another server, to the letter (C0009).
+/// UIDL [msg] (RFC 1939 §7) reports unique-ids. A unique-id is the message's permanent number in decimal
+/// (STANXPOP3-C0007, C0008). An imported message keeps the exact id that it had on the previous server (C0009).
 /// </summary>
 internal static class Uidl
 {

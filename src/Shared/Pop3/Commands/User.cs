@@ -3,9 +3,8 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Shared.Pop3.Commands;
 
 /// <summary>
-/// USER. RFC 1939 §7. user = "USER" SP name. Always +OK where plain text is allowed: whether the mailbox exists is not
-/// even asked before PASS (STANXPOP3-V0008, V0009). Always -ERR where it is not (V0010), so that neither answer tells
-/// anything.
+/// The USER command (RFC 1939 §7). The reply is always +OK if plaintext login is allowed (STANXPOP3-V0008, V0009) and
+/// always -ERR otherwise (V0010). The user is not looked up before PASS, so the reply does not reveal who exists.
 /// </summary>
 internal static class User
 {

@@ -3,8 +3,8 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Shared.Pop3.Commands;
 
 /// <summary>
-/// UTF8. RFC 6856 §2.1. No arguments; AUTHORIZATION only. From here on RETR and TOP send messages with UTF-8 in their
-/// header as well (RFC 6532). USER of the capability: names and passwords may be UTF-8, before this command too (§2.2).
+/// The UTF8 command (RFC 6856 §2.1), valid only before login. After it, RETR and TOP send UTF-8 headers (RFC 6532)
+/// unchanged. The capability's USER argument means that names and passwords may be UTF-8 even without it (§2.2).
 /// </summary>
 internal static class Utf8
 {

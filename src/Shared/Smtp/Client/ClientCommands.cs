@@ -4,16 +4,18 @@ using System.Text;
 
 namespace MailCluster.Shared.Smtp.Client;
 
-/// <summary>Writes MAIL, RCPT and BDAT with the parameters that a host offers.</summary>
+/// <summary>Writes the MAIL, RCPT and BDAT commands with the parameters that the remote server supports.</summary>
 internal static class ClientCommands
 {
-    /// <summary>Everything in MAIL that is not a text of the envelope.</summary>
+    /// <summary>The maximum length of a MAIL command, excluding the sender address and the envelope id.</summary>
     private const int FixedOctetsMax = 160;
 
-    /// <summary>A UTF-16 character that leaves as "+XX" for each of its octets.</summary>
+    /// <summary>The maximum encoded length of one UTF-16 character: three UTF-8 bytes, each written as "+XX".</summary>
     private const int EncodedOctetsMax = 9;
 
-    /// <summary>RFC 5321 §4.1.1.2, RFC 1870 §5, RFC 6152 §2, RFC 3461 §4.3 and §4.4, RFC 6531 §3.4.</summary>
+    /// <summary>
+    /// Writes MAIL (RFC 5321 §4.1.1.2, RFC 1870 §5, RFC 6152 §2, RFC 3461 §4.3 and §4.4, RFC 6531 §3.4).
+    /// </summary>
     public static void WriteMail(IBufferWriter<byte> output, ClientEnvelope envelope, HostAbilities host)
     {
         var room = FixedOctetsMax + ((envelope.Sender.Length + (envelope.EnvelopeId?.Length ?? 0)) * EncodedOctetsMax);
@@ -60,7 +62,7 @@ internal static class ClientCommands
         output.Advance(line.Length);
     }
 
-    /// <summary>RFC 5321 §4.1.1.3, RFC 3461 §4.1 and §4.2.</summary>
+    /// <summary>Writes RCPT (RFC 5321 §4.1.1.3, RFC 3461 §4.1 and §4.2).</summary>
     public static void WriteRecipient(
         IBufferWriter<byte> output, in ClientRecipient recipient, HostAbilities host, bool isSmtpUtf8)
     {
@@ -128,7 +130,7 @@ internal static class ClientCommands
             AddWish(notify, NotifyOn.Delay, "DELAY"u8, ref separator);
         }
 
-        /// <summary>RFC 3461 §4: what is no xchar leaves as "+" and two digits in capitals.</summary>
+        /// <summary>Appends xtext (RFC 3461 §4), escaping special bytes as "+" and two upper-case hex digits.</summary>
         public void AddXtext(ReadOnlySpan<char> text)
         {
             Span<byte> octets = stackalloc byte[4];
@@ -152,8 +154,8 @@ internal static class ClientCommands
         }
 
         /// <summary>
-        /// The address of ORCPT: xtext, or where it has other characters than US-ASCII, those of RFC 6533 §3: as they
-        /// are in a transaction with SMTPUTF8, else as "\x{…}".
+        /// Appends the ORCPT address. An ASCII address is encoded as xtext. Otherwise RFC 6533 §3 applies: non-ASCII
+        /// characters are sent unchanged with SMTPUTF8, and as "\x{…}" without it.
         /// </summary>
         public void AddOriginal(ReadOnlySpan<char> address, bool isSmtpUtf8)
         {

@@ -2,14 +2,18 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Smtp.Client;
 
-/// <param name="Address">As the wire has it.</param>
-/// <param name="OriginalRecipient">As in <see cref="ReportWishes"/>.</param>
+/// <param name="Address">The address in SMTP syntax, quoted where necessary.</param>
+/// <param name="OriginalRecipient">The decoded ORCPT value, as in <see cref="ReportWishes"/>.</param>
 public readonly record struct ClientRecipient(string Address, NotifyOn Notify, string? OriginalRecipient);
 
-/// <summary>What MAIL and RCPT say of a message; parameters that a host does not offer are left out.</summary>
-/// <param name="Sender">As the wire has it; empty: the null reverse-path.</param>
-/// <param name="Octets">For SIZE= (RFC 1870 §5): dots that are doubled do not count.</param>
-/// <param name="RequiresTls">REQUIRETLS (RFC 8689 §2): the caller has seen that the host offers it.</param>
+/// <summary>
+/// The envelope of an outbound message. Parameters that the remote server does not support are omitted.
+/// </summary>
+/// <param name="Sender">The address in SMTP syntax; empty for the null reverse-path.</param>
+/// <param name="Octets">The message size for SIZE=, before dot-stuffing (RFC 1870 §5).</param>
+/// <param name="RequiresTls">
+/// Whether to send REQUIRETLS (RFC 8689 §2). The caller must check that the server supports it.
+/// </param>
 public sealed record ClientEnvelope(
     string Sender,
     ImmutableArray<ClientRecipient> Recipients,

@@ -5,21 +5,21 @@ namespace MailCluster.Shared.Smtp.Client;
 
 public enum OpeningStep
 {
-    /// <summary>Send what was written and read the next reply.</summary>
+    /// <summary>The caller must send the output and read the next reply.</summary>
     Reply,
 
-    /// <summary>The host knows who we are: <see cref="ClientOpening.Abilities"/> are there.</summary>
+    /// <summary>The server accepted EHLO or HELO, and <see cref="ClientOpening.Abilities"/> is set.</summary>
     Open,
 
-    /// <summary>It takes no mail now, or not from us: <see cref="ClientOpening.Refusal"/> says so.</summary>
+    /// <summary>The server rejected the session. <see cref="ClientOpening.Refusal"/> has its reply.</summary>
     Refused,
 }
 
 /// <summary>
-/// Greeting, EHLO, and HELO when the host does not know EHLO (RFC 5321 §3.2). Under a new TLS layer it begins again
-/// with EHLO (RFC 3207 §4.2).
+/// Opens an outbound SMTP session: reads the greeting, sends EHLO, and falls back to HELO if the server rejects EHLO
+/// (RFC 5321 §3.2). After STARTTLS it starts again with EHLO (RFC 3207 §4.2).
 /// </summary>
-/// <param name="ownName">What we call ourselves: the node's name with A-labels.</param>
+/// <param name="ownName">The node's host name for EHLO and HELO, in A-labels.</param>
 public sealed class ClientOpening(string ownName)
 {
     private Awaited _awaited;
@@ -41,7 +41,7 @@ public sealed class ClientOpening(string ownName)
     /// </summary>
     internal HostReply? EhloRefusal { get; private set; }
 
-    /// <summary>The greeting is over: RFC 5321 §4.5.3.2.1 gives it a time of its own.</summary>
+    /// <summary>Whether the greeting has arrived. The greeting has its own timeout (RFC 5321 §4.5.3.2.1).</summary>
     public bool IsGreeted => _awaited != Awaited.Greeting;
 
     public OpeningStep Take(in ReplyView reply, IBufferWriter<byte> output)
@@ -68,7 +68,7 @@ public sealed class ClientOpening(string ownName)
         return OpeningStep.Refused;
     }
 
-    /// <summary>EHLO, without a greeting before it: under new TLS.</summary>
+    /// <summary>Sends EHLO. After STARTTLS the caller calls this directly, because there is no new greeting.</summary>
     public OpeningStep SayHello(IBufferWriter<byte> output)
     {
         _awaited = Awaited.Ehlo;

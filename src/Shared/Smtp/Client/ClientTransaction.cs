@@ -2,44 +2,45 @@ using System.Buffers;
 
 namespace MailCluster.Shared.Smtp.Client;
 
-/// <summary>What a recipient has been told so far.</summary>
+/// <summary>The state of one recipient in an outbound transaction.</summary>
 public enum ClientFate : byte
 {
-    /// <summary>Nothing yet.</summary>
+    /// <summary>The server has not replied yet.</summary>
     Waiting,
 
-    /// <summary>RCPT was answered with 2yz; the message itself is still to come.</summary>
+    /// <summary>The server accepted RCPT with a 2yz reply, but has not accepted the message yet.</summary>
     Accepted,
 
-    /// <summary>The host has the message for it.</summary>
+    /// <summary>The server accepted the message for this recipient.</summary>
     Taken,
 
-    /// <summary>4yz, or the connection broke.</summary>
+    /// <summary>The server sent a 4yz reply, or the connection failed.</summary>
     Deferred,
 
-    /// <summary>5yz.</summary>
+    /// <summary>The server sent a 5yz reply.</summary>
     Refused,
 }
 
 public readonly record struct ClientAnswer(ClientFate Fate, HostReply Reply);
 
-/// <summary>What the caller does next.</summary>
+/// <summary>The action that the caller must take next.</summary>
 public enum ClientStep
 {
-    /// <summary>Send what was written, in one piece, and read the next reply.</summary>
+    /// <summary>Send the output in one write, and read the next reply.</summary>
     Reply,
 
     /// <summary>
-    /// Send octets of the message: all of them with their final dot, then <see cref="ClientTransaction.DataSent"/>; or,
-    /// when <see cref="ClientTransaction.IsChunked"/>, one piece behind <see cref="ClientTransaction.WriteChunk"/>.
+    /// Send the whole message with its final dot, then call <see cref="ClientTransaction.DataSent"/>. If
+    /// <see cref="ClientTransaction.IsChunked"/> is true, call <see cref="ClientTransaction.WriteChunk"/> and send one
+    /// chunk instead.
     /// </summary>
     Body,
 
-    /// <summary>Every recipient has its answer.</summary>
+    /// <summary>The transaction has ended, and every recipient has a result.</summary>
     Done,
 }
 
-/// <summary>Which reply is awaited: each has a time of its own (RFC 5321 §4.5.3.2).</summary>
+/// <summary>The reply that the client is waiting for. Each kind has its own timeout (RFC 5321 §4.5.3.2).</summary>
 public enum ClientWait : byte
 {
     Reset,
@@ -47,21 +48,25 @@ public enum ClientWait : byte
     Recipient,
     DataStart,
 
-    /// <summary>Of a piece by BDAT that is not the last.</summary>
+    /// <summary>The reply to a BDAT chunk other than the last.</summary>
     Chunk,
 
-    /// <summary>All octets are on their way: until the reply comes, nobody knows whether the host has them.</summary>
+    /// <summary>
+    /// The reply to the end of the message. Until it arrives, the outcome of the delivery is unknown.
+    /// </summary>
     DataEnd,
 
-    /// <summary>Data that was ended empty, since nobody was left to get it (RFC 2920 §3.1).</summary>
+    /// <summary>
+    /// The reply to an empty message, which ends DATA when all recipients were rejected (RFC 2920 §3.1).
+    /// </summary>
     EmptyEnd,
     Nothing,
 }
 
 /// <summary>
-/// One message to one host, from MAIL to the reply behind its last octet. Replies go in, lines and steps come out. A
-/// host with PIPELINING gets MAIL, all RCPT and DATA in one flight (RFC 2920 §3.1): at most 100 recipients, whose
-/// replies fit into the buffers of a connection.
+/// The state machine that sends one message to a remote server, from MAIL to the final reply. It takes replies and
+/// returns commands and next steps. With PIPELINING, MAIL, all RCPTs and DATA are sent in one write (RFC 2920 §3.1).
+/// The caller passes at most 100 recipients, so that their replies fit in the connection's buffers.
 /// </summary>
 public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities host)
 {
@@ -74,26 +79,26 @@ public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities hos
     private int _next;
     private int _accepted;
 
-    /// <summary>In the order of the envelope; final when the transaction is done or has broken.</summary>
+    /// <summary>The result for each recipient, in envelope order. It is final once the transaction has ended.</summary>
     public ReadOnlySpan<ClientAnswer> Answers => _answers;
 
     public ClientWait Awaited { get; private set; } = ClientWait.Nothing;
 
-    /// <summary>Octets go by BDAT, untouched: only so can binary ones be sent (RFC 3030 §3).</summary>
+    /// <summary>
+    /// Whether the message is sent unmodified with BDAT, which binary messages require (RFC 3030 §3).
+    /// </summary>
     public bool IsChunked { get; } = envelope.Kind == SmtpBodyKind.BinaryMime;
 
-    /// <summary>The host has answered MAIL: what happens later is about this message, not the host.</summary>
+    /// <summary>Whether the server has replied to MAIL. Later failures concern this message, not the server.</summary>
     public bool IsBegun { get; private set; }
 
-    /// <summary>The host has the transaction still open: RSET comes before the next MAIL.</summary>
+    /// <summary>Whether the server's transaction is still open, so that RSET must precede the next MAIL.</summary>
     public bool MustReset { get; private set; }
 
-    /// <summary>Nothing more can be said on this connection.</summary>
+    /// <summary>Whether the connection can no longer be used.</summary>
     public bool MustClose { get; private set; }
 
-    /// <summary>
-    /// MAIL was "out of sequence": the host takes a second message of a connection only behind RSET.
-    /// </summary>
+    /// <summary>Whether MAIL failed with 503 (bad sequence). Some servers require RSET between messages.</summary>
     public bool WantsReset => _mailRefusal is { Code: BadSequence };
 
     public ClientStep Begin(IBufferWriter<byte> output, bool resetsFirst)
@@ -148,7 +153,7 @@ public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities hos
                     return Close(reply.Keep());
                 }
 
-                // RFC 3030 §2: behind a BDAT that failed the host's transaction is nobody knows where.
+                // After a failed BDAT, the state of the server's transaction is undefined (RFC 3030 §2).
                 MustReset = IsChunked && !reply.IsPositive;
                 return End(reply.Keep());
             default:
@@ -156,14 +161,14 @@ public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities hos
         }
     }
 
-    /// <summary>The final dot is on its way.</summary>
+    /// <summary>Records that the message and its final dot have been sent.</summary>
     public ClientStep DataSent()
     {
         Awaited = ClientWait.DataEnd;
         return ClientStep.Reply;
     }
 
-    /// <param name="octets">That follow at once, in the same write.</param>
+    /// <param name="octets">The size of the chunk, which the caller sends in the same write as the command.</param>
     public ClientStep WriteChunk(IBufferWriter<byte> output, int octets, bool isLast)
     {
         ClientCommands.WriteChunk(output, octets, isLast);
@@ -171,7 +176,10 @@ public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities hos
         return ClientStep.Reply;
     }
 
-    /// <summary>The connection has ended or cannot be understood: who has no final answer is deferred.</summary>
+    /// <summary>
+    /// Ends the transaction after a connection or protocol failure. Recipients without a final result are deferred,
+    /// unless MAIL was rejected permanently.
+    /// </summary>
     public ClientStep Close(HostReply why)
     {
         MustClose = true;
@@ -309,11 +317,12 @@ public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities hos
             return ClientStep.Reply;
         }
 
-        // MAIL refused, RCPT accepted: the host is in another transaction, whose recipients would get an empty message.
+        // If MAIL failed but RCPT succeeded, the server is in an older transaction. Ending DATA would send an empty
+        // message to its recipients, so close the connection instead.
         return _mailRefusal is { } refusal ? Close(refusal) : ClientStep.Body;
     }
 
-    /// <param name="last">For those that RCPT accepted.</param>
+    /// <param name="last">The final reply, which applies to the recipients that RCPT accepted.</param>
     private ClientStep End(HostReply last)
     {
         Awaited = ClientWait.Nothing;

@@ -5,7 +5,7 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Shared.Smtp.Client;
 
-/// <summary>Keywords of EHLO that a client makes use of.</summary>
+/// <summary>The ESMTP extensions that the outbound client uses.</summary>
 [Flags]
 public enum HostExtensions
 {
@@ -39,14 +39,14 @@ public enum HostExtensions
     RequireTls = 256,
 }
 
-/// <summary>What a host said of itself in its answer to EHLO or HELO.</summary>
-/// <param name="Name">The first word; empty: it gave none.</param>
-/// <param name="OctetsMax">Of SIZE; null: it names no limit.</param>
-/// <param name="Mechanisms">Of AUTH (RFC 4954 §3), in capitals.</param>
+/// <summary>The capabilities that a remote server announced in its reply to EHLO or HELO.</summary>
+/// <param name="Name">The server's host name, which is the first word of the reply; empty if it is missing.</param>
+/// <param name="OctetsMax">The SIZE limit in bytes; null if the server announced none.</param>
+/// <param name="Mechanisms">The AUTH mechanisms (RFC 4954 §3), in upper case.</param>
 public sealed record HostAbilities(
     string Name, HostExtensions Extensions, long? OctetsMax, ImmutableArray<string> Mechanisms)
 {
-    /// <summary>The most of one host; what comes behind them is not looked at.</summary>
+    /// <summary>The maximum number of AUTH mechanisms kept per server. Any further ones are ignored.</summary>
     private const int MechanismsMax = 32;
 
     private const int NameOctetsMax = 255;
@@ -66,7 +66,7 @@ public sealed record HostAbilities(
 
     public bool Offers(HostExtensions extension) => (Extensions & extension) == extension;
 
-    /// <param name="reply">2yz to EHLO or HELO; the latter has no keywords.</param>
+    /// <param name="reply">A 2yz reply to EHLO or HELO. A reply to HELO lists no extensions.</param>
     public static HostAbilities Of(in ReplyView reply, bool isExtended)
     {
         var rest = reply.Octets;
@@ -109,7 +109,10 @@ public sealed record HostAbilities(
             : null;
     }
 
-    /// <summary>"AUTH", and "AUTH=LOGIN" of hosts from before RFC 2554; leaves what stands behind the "=".</summary>
+    /// <summary>
+    /// Matches "AUTH" and the "AUTH=LOGIN" form that predates RFC 2554. On a match, the keyword is replaced with the
+    /// text after the "=".
+    /// </summary>
     private static bool IsAuth(ref ReadOnlySpan<byte> keyword)
     {
         if (keyword.Length < 4 || !Ascii.EqualsIgnoreCase(keyword[..4], "AUTH"u8)

@@ -1,16 +1,19 @@
 namespace MailCluster.Shared.Smtp.Client;
 
-/// <summary>What a host elsewhere answered, kept beyond the buffer it came in; or what we say instead of it.</summary>
-/// <param name="Code">Three digits (RFC 5321 §4.2.1); 0: no host said it.</param>
-/// <param name="Status">Enhanced (RFC 3463); made from the code when the host gave none.</param>
+/// <summary>A copy of a remote server's reply, or a locally generated result that takes the place of one.</summary>
+/// <param name="Code">The three-digit reply code (RFC 5321 §4.2.1); 0 if the result was generated locally.</param>
+/// <param name="Status">
+/// The enhanced status code (RFC 3463). If the server sent none, it is derived from the reply code.
+/// </param>
 /// <param name="Text">
-/// Its lines as one, without codes and control characters, at most <see cref="TextCharactersMax"/>.
+/// The reply's lines joined into one, without codes or control characters, and truncated to
+/// <see cref="TextCharactersMax"/>.
 /// </param>
 public readonly record struct HostReply(int Code, string Status, string Text)
 {
     public const int TextCharactersMax = 500;
 
-    /// <summary>With the name of a header field it still fits on one line (RFC 5322 §2.1.1).</summary>
+    /// <summary>Short enough that the reply and a header field name fit on one line (RFC 5322 §2.1.1).</summary>
     internal const int VerbatimCharactersMax = 900;
 
     /// <summary>

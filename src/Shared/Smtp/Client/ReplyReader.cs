@@ -1,42 +1,40 @@
 namespace MailCluster.Shared.Smtp.Client;
 
-/// <summary>Why octets are no reply: the connection cannot be used any more.</summary>
+/// <summary>The ways in which a reply can be malformed. After any of them, the connection is unusable.</summary>
 public enum ReplyFault
 {
     None,
 
-    /// <summary>A line does not begin with a code and a blank, a hyphen or its end.</summary>
+    /// <summary>A line does not begin with a reply code followed by a space, a hyphen or the end of the line.</summary>
     NoCode,
 
     /// <summary>The lines of one reply have different codes, which RFC 5321 §4.2.1 forbids.</summary>
     MixedCodes,
 
-    /// <summary>Longer than <see cref="ReplyReader.LineOctetsMax"/>.</summary>
+    /// <summary>A line is longer than <see cref="ReplyReader.LineOctetsMax"/>.</summary>
     LineTooLong,
 
-    /// <summary>
-    /// More lines than <see cref="ReplyReader.LinesMax"/>, or longer than <see cref="ReplyReader.OctetsMax"/>.
-    /// </summary>
+    /// <summary>The reply exceeds <see cref="ReplyReader.LinesMax"/> or <see cref="ReplyReader.OctetsMax"/>.</summary>
     TooLong,
 }
 
 /// <summary>
-/// RFC 5321 §4.2. Reply-line = *( Reply-code "-" [ textstring ] CRLF ) Reply-code [ SP [ textstring ] ] CRLF.
-/// A bare LF ends a line as well: some hosts send it, and nothing is at stake.
+/// Parses SMTP replies (RFC 5321 §4.2). Reply-line = *( Reply-code "-" [ textstring ] CRLF ) Reply-code [ SP [
+/// textstring ] ] CRLF. A bare LF also ends a line, because some servers send it and accepting it is harmless.
 /// </summary>
 public static class ReplyReader
 {
-    /// <summary>RFC 5321 §4.5.3.1.5 allows 512; hosts that explain a refusal with a link need more.</summary>
+    /// <summary>RFC 5321 §4.5.3.1.5 allows 512 bytes, but rejections that include a link are often longer.</summary>
     public const int LineOctetsMax = 2000;
 
-    /// <summary>The longest answers to EHLO have about 30.</summary>
+    /// <summary>The maximum number of lines in a reply. The longest real EHLO replies have about 30.</summary>
     public const int LinesMax = 100;
 
-    /// <summary>Of a whole reply: what the caller's buffer has to hold.</summary>
+    /// <summary>The maximum size of a whole reply. The caller's buffer must be at least this large.</summary>
     public const int OctetsMax = 16 * 1024;
 
     /// <returns>
-    /// False: more octets are needed. True: there is a reply at the beginning of the input, or a fault.
+    /// True if the input begins with a complete reply or is malformed; false if more input is needed.
     /// </returns>
     public static bool TryRead(ReadOnlySpan<byte> input, out ReplyView reply, out ReplyFault fault)
     {

@@ -4,25 +4,29 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Shared.Smtp.Client;
 
-/// <summary>A whole reply in the buffer it came in: most are asked for their code only, so none is copied.</summary>
-/// <param name="octets">All lines, each with its end.</param>
+/// <summary>
+/// A complete reply in the receive buffer. It is not copied, because usually only its code is needed.
+/// </summary>
+/// <param name="octets">All lines of the reply, with their line endings.</param>
 public readonly ref struct ReplyView(int code, ReadOnlySpan<byte> octets)
 {
-    /// <summary>Their texts are the same every time, so that saying them allocates nothing.</summary>
+    /// <summary>Frequent enhanced status codes, kept as constants to avoid allocating strings for them.</summary>
     private static readonly string[] CommonStatuses = ["2.0.0", "2.1.0", "2.1.5", "2.6.0", "4.0.0", "5.0.0"];
 
-    /// <summary>200 to 599.</summary>
+    /// <summary>The reply code, from 200 to 599.</summary>
     public int Code { get; } = code;
 
     public ReadOnlySpan<byte> Octets { get; } = octets;
 
-    /// <summary>2yz.</summary>
+    /// <summary>Whether the reply is 2yz.</summary>
     public bool IsPositive => Code < 300;
 
-    /// <summary>3yz: the host waits for what belongs to the command.</summary>
+    /// <summary>Whether the reply is 3yz, which means that the server waits for more data.</summary>
     public bool IsIntermediate => Code is >= 300 and < 400;
 
-    /// <summary>The text of the line at the beginning of the rest, without its code; false: there is none.</summary>
+    /// <summary>
+    /// Reads the next line and returns its text without the reply code. Returns false if no line is left.
+    /// </summary>
     public static bool TryNextLine(ref ReadOnlySpan<byte> rest, out ReadOnlySpan<byte> text)
     {
         var end = rest.IndexOf((byte)'\n');
@@ -38,7 +42,7 @@ public readonly ref struct ReplyView(int code, ReadOnlySpan<byte> octets)
         return true;
     }
 
-    /// <summary>A copy that outlives the buffer.</summary>
+    /// <summary>Returns a copy of the reply that remains valid after the buffer is reused.</summary>
     public HostReply Keep()
     {
         var rest = Octets;
@@ -85,7 +89,9 @@ public readonly ref struct ReplyView(int code, ReadOnlySpan<byte> octets)
         return Cut(text, HostReply.VerbatimCharactersMax);
     }
 
-    /// <summary>For a host that gives no status: its class is known, nothing else (RFC 3463 §3.1).</summary>
+    /// <summary>
+    /// Returns the generic status of the reply's class, for a server that sent no status (RFC 3463 §3.1).
+    /// </summary>
     private static string StatusOf(int code) => code switch
     {
         < 400 => "2.0.0",
@@ -94,8 +100,8 @@ public readonly ref struct ReplyView(int code, ReadOnlySpan<byte> octets)
     };
 
     /// <summary>
-    /// RFC 2034 §4. status-code = class "." subject "." detail, of 1, 1 to 3 and 1 to 3 digits. One whose class is not
-    /// that of the code says nothing.
+    /// Reads an enhanced status code, class.subject.detail (RFC 2034 §4). Subject and detail have 1 to 3 digits each. A
+    /// status whose class differs from that of the reply code is ignored.
     /// </summary>
     private bool TryStatus(ReadOnlySpan<byte> text, out string status, out int length)
     {

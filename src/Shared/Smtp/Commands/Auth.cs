@@ -8,19 +8,19 @@ namespace MailCluster.Shared.Smtp.Commands;
 
 /// <summary>
 /// RFC 4954 §4. auth = "AUTH" SP sasl-mech [SP initial-response] *(CRLF [base64]) [CRLF cancel-response] CRLF;
-/// initial-response = base64 / "=". Outside of a transaction, once per session.
+/// initial-response = base64 / "=". AUTH is not allowed during a transaction or after a successful login.
 /// </summary>
 internal static class Auth
 {
     public static readonly SmtpCommandSpec Spec = SmtpCommandSpec.For<Arguments>(
         "AUTH", SmtpStates.Greeted, SmtpCommandTraits.NeedsEhlo, Parse, Execute);
 
-    /// <summary>RFC 4422 §3.1.</summary>
+    /// <summary>The maximum length of a mechanism name (RFC 4422 §3.1).</summary>
     private const int MechanismOctetsMax = 20;
 
     /// <summary>
-    /// A line in <see cref="SmtpStates.Sasl"/>: base64, or "*" to cancel; blanks at its end as of any command (RFC 5321
-    /// §4.1.1).
+    /// Handles a line in the <see cref="SmtpStates.Sasl"/> state: a base64 response, or "*" to cancel. Trailing white
+    /// space is ignored, as it is for commands (RFC 5321 §4.1.1).
     /// </summary>
     public static void Respond(SmtpContext context, ReadOnlySpan<byte> line)
     {
@@ -42,7 +42,7 @@ internal static class Auth
         }
     }
 
-    /// <summary>Ends the exchange: a response that was not read cannot be answered.</summary>
+    /// <summary>Aborts the exchange because the response line was too long or ended in a bare LF.</summary>
     public static void RespondFaulty(SmtpContext context, LineFault fault)
     {
         context.CloseSasl();
@@ -185,6 +185,6 @@ internal static class Auth
         }
     }
 
-    /// <param name="Mechanism">In upper case (OXSMTP-SASL-02).</param>
+    /// <param name="Mechanism">The mechanism name in upper case (OXSMTP-SASL-02).</param>
     private readonly record struct Arguments(string Mechanism, ReadOnlyMemory<byte>? InitialResponse);
 }

@@ -5,9 +5,8 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Smtp.Commands;
 
 /// <summary>
-/// RFC 3030 §2. bdat-cmd = "BDAT" SP chunk-size [ SP end-marker ] CRLF; end-marker = "LAST". So many octets follow at
-/// once,
-/// so an error is told only when they have been read.
+/// RFC 3030 §2. bdat-cmd = "BDAT" SP chunk-size [ SP end-marker ] CRLF; end-marker = "LAST". The chunk follows the
+/// command immediately, so an error is reported only after the chunk has been read.
 /// </summary>
 internal static class Bdat
 {
@@ -33,7 +32,7 @@ internal static class Bdat
             isLast = spaces > 0 && cursor.TryTakeWord("LAST"u8);
             if (!isLast || !cursor.IsAtEnd)
             {
-                // Whoever sends a size sends octets: they are read away before the syntax error is told.
+                // The client sent a size, so a chunk follows. It is discarded before the error is reported.
                 arguments = new(octets, false, isInRange, SmtpReplies.BadArguments);
                 return null;
             }
@@ -47,7 +46,7 @@ internal static class Bdat
     {
         if (!arguments.IsInRange)
         {
-            // What follows cannot be told from commands any more; going on would be an invitation to smuggle.
+            // The end of the chunk is unknown, so continuing would allow commands to be smuggled in the data.
             context.EndByError(SmtpReplies.LostSynchronisation, ConnectionEndReason.ProtocolErrors);
             return;
         }
@@ -122,6 +121,6 @@ internal static class Bdat
         MessageVerdict.Judge(context, summary);
     }
 
-    /// <param name="Fault">Told after the chunk.</param>
+    /// <param name="Fault">A syntax error to report after the chunk has been read.</param>
     private readonly record struct Arguments(long Octets, bool IsLast, bool IsInRange, SmtpEffect.Reply? Fault);
 }

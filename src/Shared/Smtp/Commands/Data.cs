@@ -3,7 +3,8 @@ using System.Diagnostics;
 namespace MailCluster.Shared.Smtp.Commands;
 
 /// <summary>
-/// RFC 5321 §4.1.1.4. data = "DATA" CRLF; 354, the octets up to CRLF.CRLF, then the verdict on the message.
+/// The DATA command (RFC 5321 §4.1.1.4). The server replies 354, reads the message up to CRLF.CRLF, and then accepts or
+/// rejects it.
 /// </summary>
 internal static class Data
 {
@@ -14,7 +15,8 @@ internal static class Data
     {
         if (context.RecipientCount == 0)
         {
-            // RFC 5321 §3.3: 503 or 554; a pipelining client whose recipients were all refused made no error.
+            // RFC 5321 §3.3 allows 503 or 554. If all recipients of a pipelining client were rejected, DATA is not a
+            // protocol error, so it gets 554.
             if (context.TriedRecipient)
             {
                 context.Refuse(SmtpReplies.NoValidRecipients);

@@ -10,7 +10,9 @@ internal static class Ehlo
     public static readonly SmtpCommandSpec Spec = SmtpCommandSpec.For<ReadOnlySpan<byte>>(
         "EHLO", SmtpStates.Any, SmtpCommandTraits.None, Parse, Execute);
 
-    /// <summary>Also HELO's: the name a client gives itself is taken as loosely as RFC 5321 §4.1.4 asks.</summary>
+    /// <summary>
+    /// Parses the argument of EHLO or HELO. The client's name is checked leniently (RFC 5321 §4.1.4).
+    /// </summary>
     public static SmtpEffect.Reply? Parse(SmtpContext context, ReadOnlySpan<byte> text, out ReadOnlySpan<byte> name)
     {
         name = text.Trim((byte)' ');

@@ -1,6 +1,8 @@
 namespace MailCluster.Shared.Smtp.Commands;
 
-/// <summary>RFC 5321 §4.1.1.7. expn = "EXPN" SP String CRLF. Tells nothing about lists: 252 (§3.5.3, §7.3).</summary>
+/// <summary>
+/// The EXPN command (RFC 5321 §4.1.1.7). It replies 252, so it never reveals list members (§3.5.3, §7.3).
+/// </summary>
 internal static class Expn
 {
     public static readonly SmtpCommandSpec Spec = SmtpCommandSpec.For<ReadOnlySpan<byte>>(

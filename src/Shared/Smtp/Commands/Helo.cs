@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Smtp.Commands;
 
-/// <summary>RFC 5321 §4.1.1.1. helo = "HELO" SP Domain CRLF. No extension is in force after it.</summary>
+/// <summary>RFC 5321 §4.1.1.1. helo = "HELO" SP Domain CRLF. No ESMTP extensions are enabled after HELO.</summary>
 internal static class Helo
 {
     public static readonly SmtpCommandSpec Spec = SmtpCommandSpec.For<ReadOnlySpan<byte>>(

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Smtp.Commands;
 
-/// <summary>RFC 5321 §4.1.1.8. help = "HELP" [ SP String ] CRLF. The verbs of the command table.</summary>
+/// <summary>RFC 5321 §4.1.1.8. help = "HELP" [ SP String ] CRLF. The reply lists the supported commands.</summary>
 internal static class Help
 {
     public static readonly SmtpCommandSpec Spec = SmtpCommandSpec.For<ReadOnlySpan<byte>>(

@@ -16,7 +16,7 @@ internal static class Mail
 
     private static SmtpEffect.Reply? Parse(SmtpContext context, ReadOnlySpan<byte> text, out Arguments arguments)
     {
-        // What a pipelining client sends behind a refused MAIL is no error of its own.
+        // Assume failure until MAIL succeeds. Commands pipelined after a rejected MAIL do not count as errors.
         context.MailRefused = true;
         arguments = default;
         var cursor = new AsciiCursor(text);

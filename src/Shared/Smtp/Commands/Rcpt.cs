@@ -6,7 +6,7 @@ namespace MailCluster.Shared.Smtp.Commands;
 
 /// <summary>
 /// RFC 5321 §4.1.1.3. rcpt = "RCPT TO:" ( "&lt;Postmaster@" Domain "&gt;" / "&lt;Postmaster&gt;" / Forward-path ) [SP
-/// Rcpt-parameters] CRLF. Parameters: NOTIFY and ORCPT (RFC 3461 §4.1, §4.2), where reports are offered.
+/// Rcpt-parameters] CRLF. NOTIFY and ORCPT (RFC 3461 §4.1, §4.2) are accepted if DSN is offered.
 /// </summary>
 internal static class Rcpt
 {
@@ -51,7 +51,7 @@ internal static class Rcpt
 
         if (context.IsStoreAway)
         {
-            // What a cache says of the recipient helps nobody now.
+            // Even if the recipient is cached, the message could not be stored now.
             context.Refuse(SmtpReplies.StoreUnavailable);
             return;
         }

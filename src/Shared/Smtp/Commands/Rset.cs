@@ -1,6 +1,8 @@
 namespace MailCluster.Shared.Smtp.Commands;
 
-/// <summary>RFC 5321 §4.1.1.5. rset = "RSET" CRLF. Also ends a message of chunks (RFC 3030 §2).</summary>
+/// <summary>
+/// RFC 5321 §4.1.1.5. rset = "RSET" CRLF. It also discards BDAT chunks received so far (RFC 3030 §2).
+/// </summary>
 internal static class Rset
 {
     public static readonly SmtpCommandSpec Spec = SmtpCommandSpec.For(

@@ -3,7 +3,8 @@ using System.Diagnostics;
 namespace MailCluster.Shared.Smtp.Commands;
 
 /// <summary>
-/// RFC 3207 §4. starttls = "STARTTLS" CRLF, outside of a transaction; everything said before is forgotten (§4.2).
+/// The STARTTLS command (RFC 3207 §4). It is not allowed during a transaction, and the handshake resets the session
+/// (§4.2).
 /// </summary>
 internal static class StartTls
 {

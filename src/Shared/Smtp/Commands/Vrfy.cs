@@ -1,6 +1,8 @@
 namespace MailCluster.Shared.Smtp.Commands;
 
-/// <summary>RFC 5321 §4.1.1.6. vrfy = "VRFY" SP String CRLF. Tells nothing about users: 252 (§3.5.3, §7.3).</summary>
+/// <summary>
+/// The VRFY command (RFC 5321 §4.1.1.6). It replies 252, so it never reveals which users exist (§3.5.3, §7.3).
+/// </summary>
 internal static class Vrfy
 {
     public static readonly SmtpCommandSpec Spec = SmtpCommandSpec.For<ReadOnlySpan<byte>>(

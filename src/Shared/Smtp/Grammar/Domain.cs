@@ -3,9 +3,8 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Smtp.Grammar;
 
 /// <summary>
-/// RFC 5321 §4.1.2. Domain = sub-domain *("." sub-domain); sub-domain = Let-dig [Ldh-str], or a U-label (RFC 6531
-/// §3.3).
-/// An underscore is let pass, as it is found in the wild.
+/// RFC 5321 §4.1.2. Domain = sub-domain *("." sub-domain); sub-domain = Let-dig [Ldh-str], or a U-label
+/// (RFC 6531 §3.3). Underscores are also accepted, because they occur in real host names.
 /// </summary>
 public static class Domain
 {
@@ -35,7 +34,7 @@ public static class Domain
 
     private static bool IsLabel(ReadOnlySpan<byte> label)
     {
-        // Of a U-label DNS limits the A-label (RFC 5890 §4.2), which may be much shorter.
+        // The DNS length limit applies to the A-label (RFC 5890 §4.2), which may be much shorter than the U-label.
         if (label.Length == 0 || (label.Length > LabelOctetsMax && System.Text.Ascii.IsValid(label))
             || label[0] == (byte)'-' || label[^1] == (byte)'-')
         {

@@ -2,15 +2,15 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Shared.Smtp.Grammar;
 
-/// <summary>Why a parameter is refused.</summary>
+/// <summary>The reason why a MAIL or RCPT parameter is rejected.</summary>
 public enum EsmtpParameterFault
 {
     None,
 
-    /// <summary>501 5.5.4 (RFC 5321 §4.2.2).</summary>
+    /// <summary>The parameter is malformed. The reply is 501 5.5.4 (RFC 5321 §4.2.2).</summary>
     Syntax,
 
-    /// <summary>555 5.5.4 (RFC 5321 §4.1.1.11).</summary>
+    /// <summary>The parameter is not supported. The reply is 555 5.5.4 (RFC 5321 §4.1.1.11).</summary>
     Unknown,
 }
 
@@ -19,10 +19,10 @@ public enum EsmtpParameterFault
 /// </summary>
 public static class EsmtpParameters
 {
-    /// <summary>The next parameter, behind its space.</summary>
-    /// <param name="keyword">Empty at the end of the line.</param>
-    /// <param name="hasValue">"=" was there.</param>
-    /// <returns>False: a fault.</returns>
+    /// <summary>Reads the next parameter and the space before it.</summary>
+    /// <param name="keyword">The parameter's name; empty at the end of the line.</param>
+    /// <param name="hasValue">Whether the name is followed by "=".</param>
+    /// <returns>False if there is a syntax error.</returns>
     public static bool TryNext(
         ref AsciiCursor cursor, out ReadOnlySpan<byte> keyword, out bool hasValue, out ReadOnlySpan<byte> value)
     {

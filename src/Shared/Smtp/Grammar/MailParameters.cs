@@ -5,7 +5,7 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Smtp.Grammar;
 
 /// <summary>The parameters of MAIL that this server offers.</summary>
-/// <param name="Size">SIZE= in octets (RFC 1870 §4); 0 when not given.</param>
+/// <param name="Size">The SIZE= value in bytes (RFC 1870 §4); 0 if it was not given.</param>
 /// <param name="Body">BODY= (RFC 6152 §2, RFC 3030 §3).</param>
 /// <param name="IsSmtpUtf8">SMTPUTF8 (RFC 6531 §3.4).</param>
 /// <param name="Return">RET= (RFC 3461 §4.3).</param>
@@ -14,7 +14,9 @@ namespace MailCluster.Shared.Smtp.Grammar;
 public readonly record struct MailParameters(
     long Size, SmtpBodyKind Body, bool IsSmtpUtf8, ReturnedPart Return, string? EnvelopeId, bool RequiresTls)
 {
-    /// <summary>RFC 3461 §4.4; of the value alone, for clients that do not count "ENVID=".</summary>
+    /// <summary>
+    /// The limit of RFC 3461 §4.4. It is applied to the value alone, because some clients do not count "ENVID=".
+    /// </summary>
     private const int EnvelopeIdOctetsMax = 100;
 
     /// <summary>size-value = 1*20DIGIT (RFC 1870 §3).</summary>
@@ -92,7 +94,7 @@ public readonly record struct MailParameters(
                 parameters = parameters with { IsSmtpUtf8 = true };
                 return !hasValue;
             case Seen.Auth:
-                // Only a trusted relay's word would count (RFC 4954 §5); from anyone else it is as good as <>.
+                // AUTH= is checked but ignored. From an untrusted client it is equivalent to <> (RFC 4954 §5).
                 return hasValue && Xtext.IsValid(value);
             case Seen.Return:
                 var isReturn = TryReturn(value, out var returned);
@@ -110,7 +112,9 @@ public readonly record struct MailParameters(
         }
     }
 
-    /// <summary>More than any message: the largest number there is, so that it is refused for its size.</summary>
+    /// <summary>
+    /// Parses SIZE=. A value that overflows becomes long.MaxValue, so the message is rejected as too large.
+    /// </summary>
     private static bool TrySize(ReadOnlySpan<byte> value, out long size)
     {
         size = 0;

@@ -6,20 +6,23 @@ namespace MailCluster.Shared.Smtp.Grammar;
 
 /// <summary>
 /// RFC 5321 §4.1.2. Path = "&lt;" [ A-d-l ":" ] Mailbox "&gt;"; Mailbox = Local-part "@" ( Domain / address-literal ).
-/// A source route is read and dropped (Appendix C). UTF-8 is taken here (RFC 6531 §3.3); the command asks for SMTPUTF8.
+/// A source route is ignored (Appendix C). UTF-8 is accepted here (RFC 6531 §3.3); the command checks for SMTPUTF8.
 /// </summary>
 /// <remarks>
-/// Addresses are given out by others, and what Postfix and Exchange take is in use: dots in a row or at an end, more
-/// than 64 octets before the @ (§4.5.3.1.1 is what a server has to take at least), and no angle brackets, too many or
-/// blanks within them (RFC 7103 §7.1). Which names our own users can have is a matter of the directory.
+/// The parser accepts the irregular addresses that Postfix and Exchange accept, because they are in real use. It allows
+/// consecutive, leading and trailing dots, local parts over 64 bytes (§4.5.3.1.1 is only a minimum), missing or extra
+/// angle brackets, and spaces inside them (RFC 7103 §7.1). The directory has its own rules for local user names.
 /// </remarks>
 public static class MailPath
 {
-    /// <summary>Of a path as we write it: its line in the header has at most 998 octets (RFC 5322 §2.1.1).</summary>
+    /// <summary>
+    /// The maximum length of a path, chosen so that a Return-Path line fits in 998 bytes (RFC 5322 §2.1.1).
+    /// </summary>
     public const int PathOctetsMax = 998 - 15;
 
     /// <summary>
-    /// Reverse-path = Path / "&lt;&gt;". Also a name without domain or a domain without name, as devices send them.
+    /// Parses Reverse-path = Path / "&lt;&gt;". A missing domain or local part is accepted, because some devices send
+    /// such addresses.
     /// </summary>
     public static bool TryParseReverse(ref AsciiCursor cursor, out SmtpPath path) =>
         TryParse(ref cursor, isForward: false, out path);
@@ -99,7 +102,7 @@ public static class MailPath
             return false;
         }
 
-        // The dot of the root is no part of the name in mail.
+        // Skip a trailing dot, which is not part of a mail domain.
         cursor.TryTake((byte)'.');
         if (isBracketed)
         {
@@ -125,7 +128,7 @@ public static class MailPath
         return cursor.TryTake((byte)':');
     }
 
-    /// <summary>Empty when there is none.</summary>
+    /// <summary>Reads a domain or an address literal. Returns an empty span if there is no valid one.</summary>
     private static ReadOnlySpan<byte> TakeDomain(ref AsciiCursor cursor)
     {
         var rest = cursor.Rest;
@@ -150,7 +153,7 @@ public static class MailPath
         return Domain.IsValid(rest[..length]) ? cursor.Take(length) : [];
     }
 
-    /// <summary>Local-part = Dot-string / Quoted-string. Without its quotes; possibly empty.</summary>
+    /// <summary>Reads Local-part = Dot-string / Quoted-string. The result is unquoted and may be empty.</summary>
     private static bool TryLocalPart(ref AsciiCursor cursor, out string local)
     {
         local = string.Empty;
@@ -179,7 +182,8 @@ public static class MailPath
     private static bool IsBeyondAscii(byte octet) => octet >= 0x80;
 
     /// <summary>
-    /// Quoted-string = DQUOTE *( qtextSMTP / quoted-pairSMTP / UTF8-non-ascii ) DQUOTE; the first quote is taken.
+    /// Reads Quoted-string = DQUOTE *( qtextSMTP / quoted-pairSMTP / UTF8-non-ascii ) DQUOTE. The caller has consumed
+    /// the opening quote.
     /// </summary>
     private static bool TryQuoted(ref AsciiCursor cursor, out string local)
     {
@@ -206,7 +210,10 @@ public static class MailPath
         return false;
     }
 
-    /// <summary>Counted as if it had to be quoted, so that what was written can be read again.</summary>
+    /// <summary>
+    /// Checks the length as if the local part were quoted, so that the path can be parsed again after it has been
+    /// written.
+    /// </summary>
     private static bool HasRoom(string local, int domainOctets)
     {
         var octets = Encoding.UTF8.GetByteCount(local) + 2 + domainOctets;

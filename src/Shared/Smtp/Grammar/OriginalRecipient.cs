@@ -10,7 +10,9 @@ namespace MailCluster.Shared.Smtp.Grammar;
 /// </summary>
 public static class OriginalRecipient
 {
-    /// <summary>RFC 3461 §4.2; of the value alone, for clients that do not count "ORCPT=".</summary>
+    /// <summary>
+    /// The limit of RFC 3461 §4.2. It is applied to the value alone, because some clients do not count "ORCPT=".
+    /// </summary>
     public const int OctetsMax = 500;
 
     private const string Utf8Type = "utf-8";
@@ -18,8 +20,8 @@ public static class OriginalRecipient
     /// <summary>HEXPOINT has 2 to 6 digits.</summary>
     private const int HexDigitsMax = 6;
 
-    /// <param name="isSmtpUtf8">MAIL had SMTPUTF8: the address may have UTF-8 as it is.</param>
-    /// <param name="decoded">"rfc822;alice@example.test".</param>
+    /// <param name="isSmtpUtf8">Whether MAIL had SMTPUTF8, which allows unescaped UTF-8 in the address.</param>
+    /// <param name="decoded">The type and the address, such as "rfc822;alice@example.test".</param>
     public static bool TryDecode(ReadOnlySpan<byte> value, bool isSmtpUtf8, out string decoded)
     {
         decoded = string.Empty;
@@ -40,9 +42,11 @@ public static class OriginalRecipient
         return true;
     }
 
-    /// <summary>For ORCPT= at the next host.</summary>
-    /// <param name="decoded">As <see cref="TryDecode"/> gives it.</param>
-    /// <param name="isSmtpUtf8">The next host offers SMTPUTF8: UTF-8 stays as it is (RFC 6533 §3).</param>
+    /// <summary>Encodes the ORCPT= value for the next server.</summary>
+    /// <param name="decoded">A value returned by <see cref="TryDecode"/>.</param>
+    /// <param name="isSmtpUtf8">
+    /// Whether the next server supports SMTPUTF8, so that UTF-8 needs no escaping (RFC 6533 §3).
+    /// </param>
     public static string Encode(string decoded, bool isSmtpUtf8)
     {
         var semicolon = decoded.IndexOf(';', StringComparison.Ordinal);
@@ -83,7 +87,7 @@ public static class OriginalRecipient
             return true;
         }
 
-        // What only claims to be of this type is kept without alteration (RFC 6533 §3).
+        // A value of type "utf-8" that does not follow that syntax is kept unchanged (RFC 6533 §3).
         address = Encoding.ASCII.GetString(text);
         return Xtext.IsValid(text);
     }
@@ -114,7 +118,10 @@ public static class OriginalRecipient
         return address.Length > 0;
     }
 
-    /// <summary>EmbeddedUnicodeChar = "\x{" HEXPOINT "}"; no control characters, which no field can have.</summary>
+    /// <summary>
+    /// Reads EmbeddedUnicodeChar = "\x{" HEXPOINT "}". Control characters are rejected, because a header field cannot
+    /// contain them.
+    /// </summary>
     private static bool TryEmbedded(ReadOnlySpan<byte> text, out Rune rune, out int octets)
     {
         rune = default;

@@ -3,12 +3,12 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Shared.Smtp.Grammar;
 
-/// <summary>The parameters of RCPT that this server offers, both of RFC 3461.</summary>
+/// <summary>The RCPT parameters that this server supports. Both are defined in RFC 3461.</summary>
 /// <param name="Notify">NOTIFY= (§4.1).</param>
 /// <param name="OriginalRecipient">ORCPT= decoded (§4.2); null when not given.</param>
 public readonly record struct RcptParameters(NotifyOn Notify, string? OriginalRecipient)
 {
-    /// <param name="isSmtpUtf8">MAIL had SMTPUTF8.</param>
+    /// <param name="isSmtpUtf8">Whether MAIL had the SMTPUTF8 parameter.</param>
     public static EsmtpParameterFault Parse(
         ref AsciiCursor cursor, EsmtpExtensions extensions, bool isSmtpUtf8, out RcptParameters parameters)
     {
@@ -29,7 +29,7 @@ public readonly record struct RcptParameters(NotifyOn Notify, string? OriginalRe
 
             if (offersReports && Ascii.EqualsIgnoreCase(keyword, "NOTIFY"u8))
             {
-                // Given twice is at fault (§4.5).
+                // A repeated parameter is a syntax error (RFC 3461 §4.5).
                 if (parameters.Notify != NotifyOn.None || !TryNotify(value, out var notify))
                 {
                     return EsmtpParameterFault.Syntax;
@@ -55,7 +55,7 @@ public readonly record struct RcptParameters(NotifyOn Notify, string? OriginalRe
     }
 
     /// <summary>
-    /// notify-esmtp-value = "NEVER" / 1#notify-list-element. Empty elements of a list count for nothing (RFC 822 §2.7).
+    /// notify-esmtp-value = "NEVER" / 1#notify-list-element. Empty list elements are ignored (RFC 822 §2.7).
     /// </summary>
     private static bool TryNotify(ReadOnlySpan<byte> value, out NotifyOn notify)
     {

@@ -31,8 +31,8 @@ public static class Xtext
     }
 
     /// <summary>
-    /// False also when something else than printable US-ASCII is encoded, which a report could not have in its fields
-    /// (RFC 3461 §4.2, §4.4).
+    /// Decodes xtext. Returns false if it is malformed or decodes to anything but printable ASCII, which the fields of
+    /// a DSN could not contain (RFC 3461 §4.2, §4.4).
     /// </summary>
     public static bool TryDecode(ReadOnlySpan<byte> text, out string decoded)
     {
