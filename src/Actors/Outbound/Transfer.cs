@@ -52,7 +52,7 @@ public sealed record RemoteReply(int Code, string Status, string Text)
     public bool Equals(RemoteReply? other) =>
         other is not null && Code == other.Code && Status == other.Status && Text == other.Text;
 
-    public override int GetHashCode() => HashCode.Combine(Code, Status, Text);
+    public override int GetHashCode() => Code;
 
     public override string ToString() => Code == 0 ? Text
         : Verbatim ?? string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Code} {Status} {Text}");

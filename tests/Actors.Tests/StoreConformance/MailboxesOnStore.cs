@@ -1,11 +1,9 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Tests.Delivery;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;

@@ -1,6 +1,5 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
-using MailCluster.Storage;
 using MailCluster.Storage.Sqlite;
 using Xunit;
 

@@ -2,7 +2,6 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
-using MailCluster.Storage;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
 using Xunit;

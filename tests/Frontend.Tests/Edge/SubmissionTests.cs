@@ -5,7 +5,6 @@ using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Shared.Accounts;
-using MailCluster.Shared.Smtp;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

@@ -24,5 +24,5 @@ public readonly record struct HostReply(int Code, string Status, string Text)
 
     public bool Equals(HostReply other) => Code == other.Code && Status == other.Status && Text == other.Text;
 
-    public override int GetHashCode() => HashCode.Combine(Code, Status, Text);
+    public override int GetHashCode() => Code;
 }
