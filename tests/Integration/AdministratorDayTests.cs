@@ -10,6 +10,7 @@ namespace MailCluster.Integration;
 /// An administrator's day, typed as the README's pages and --help say: an upgrade in the morning, three customers who
 /// move in, a renewed certificate, a complaint, a new password, and a backup that is tried out.
 /// </summary>
+[Trait("Group", "quick")]
 public sealed class AdministratorDayTests : IDisposable
 {
     private const string Sender = "sender@elsewhere.test";

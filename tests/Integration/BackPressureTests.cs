@@ -6,6 +6,7 @@ namespace MailCluster.Integration;
 
 /// <summary>OXSMTP-EV-12 on a disk that is really filled and in a container that is really small.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "quick")]
 public sealed class BackPressureTests(ITestOutputHelper output)
 {
     private const string Refusal = "452 4.3.1";

@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 /// Bodies untouched: what was sent comes back octet for octet below our own trace fields, shown by hashes over
 /// messages of every kind that is easily spoilt.
 /// </summary>
+[Trait("Group", "quick")]
 public sealed class BodyHashTests(ITestOutputHelper output)
 {
     private const int Messages = 1000;

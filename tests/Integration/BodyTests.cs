@@ -7,6 +7,7 @@ namespace MailCluster.Integration;
 
 /// <summary>What goes in comes out, octet for octet, below the trace fields that the server puts on top.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "quick")]
 public sealed class BodyTests(ITestOutputHelper output)
 {
     /// <summary>A head holds 64 KiB, a chunk 128 KiB: sizes around both.</summary>

@@ -33,6 +33,7 @@ public sealed class ClientNode : IDisposable
     }
 }
 
+[Trait("Group", "quick")]
 public sealed class ClientTests(ClientNode fixture) : IClassFixture<ClientNode>
 {
     private const string Letter =

@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 
 /// <summary>Mail of another server comes to any node, whichever the home of its mailbox is.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "cluster")]
 public sealed class ClusterImportTests : IDisposable
 {
     private const int Nodes = 3;

@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 /// what is acknowledged is there exactly once whatever happens to a node, under load (I1, I2, I4, I5, I7).
 /// </summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "cluster")]
 public sealed class ClusterTests(ITestOutputHelper output)
 {
     private const int Nodes = 3;
@@ -19,6 +20,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
             : Random.Shared.Next(1_000_000);
 
     [Fact]
+    [Trait("Group", "quick")]
     public void A_message_given_to_any_node_is_read_from_every_other()
     {
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users);

@@ -7,6 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>The program judges a node of its own, whose limits are small enough to be reached.</summary>
+[Trait("Group", "quick")]
 public sealed class ConformanceCommandTests
 {
     private const string Rate = "OXSMTP-EV-08";

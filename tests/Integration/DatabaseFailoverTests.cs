@@ -11,6 +11,7 @@ namespace MailCluster.Integration;
 /// doubled, and the nodes go on by themselves (I1, I2, I3, I5).
 /// </summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "failover")]
 public sealed class DatabaseFailoverTests(ITestOutputHelper output)
 {
     private const int Nodes = 2;

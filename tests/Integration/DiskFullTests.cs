@@ -3,6 +3,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
+[Trait("Group", "quick")]
 public sealed class DiskFullTests
 {
     [Fact]

@@ -6,6 +6,7 @@ namespace MailCluster.Integration;
 
 /// <summary>I7: a stop that is planned cuts off nobody in the middle of a message.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "quick")]
 public sealed class DrainTests
 {
     [Fact]

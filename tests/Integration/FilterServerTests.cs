@@ -10,6 +10,7 @@ namespace MailCluster.Integration;
 /// The filters that hosts run look at mail of a real node. All are in a network namespace of their own: rspamd would
 /// ask the DNS of the world.
 /// </summary>
+[Trait("Group", "filters")]
 public sealed class FilterServerTests : IDisposable
 {
     private const int ClamPort = 7357;

@@ -26,6 +26,7 @@ public sealed class FormatNode : IDisposable
 /// Formats that we carry and never interpret: a real example of each goes in by DATA and by BDAT and comes out octet
 /// for octet. What is signed or encrypted is made and checked by OpenSSL.
 /// </summary>
+[Trait("Group", "quick")]
 public sealed class FormatTests(FormatNode fixture) : IClassFixture<FormatNode>
 {
     private Node Node => fixture.Running;

@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>A new operator's first commands, with the built program in a temporary directory.</summary>
+[Trait("Group", "quick")]
 public sealed class GettingStartedTests : IDisposable
 {
     private readonly Workplace _workplace = new();

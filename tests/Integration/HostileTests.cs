@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 /// I8 and I10: whatever a client sends or refuses to read, memory stays bounded and the others are served.
 /// </summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "quick")]
 public sealed class HostileTests(ITestOutputHelper output)
 {
     private const int Connections = 100;

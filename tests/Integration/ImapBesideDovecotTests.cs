@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 /// The same dialogues against this server and Dovecot. Dialogues/differences.txt lists each difference with the clause
 /// that allows it.
 /// </summary>
+[Trait("Group", "quick")]
 public sealed class ImapBesideDovecotTests
 {
     private static readonly string[] SpecialFolders = ["Archive", "Drafts", "Junk", "Sent", "Trash"];

@@ -7,6 +7,7 @@ using static MailCluster.Integration.Support.MailKitMessages;
 namespace MailCluster.Integration;
 
 /// <summary>Mail programs of the command line at one node, each with a mailbox of its own.</summary>
+[Trait("Group", "quick")]
 public sealed class ImapClientTests(ImapNode fixture) : IClassFixture<ImapNode>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

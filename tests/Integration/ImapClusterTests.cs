@@ -12,6 +12,7 @@ namespace MailCluster.Integration;
 /// change once.
 /// </summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "failover")]
 public sealed class ImapClusterTests(ITestOutputHelper output)
 {
     private const int Nodes = 3;

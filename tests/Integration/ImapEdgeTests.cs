@@ -6,6 +6,7 @@ namespace MailCluster.Integration;
 
 /// <summary>What IMAP shares with the other protocols, through real sockets: PROXY, limits and timers.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "quick")]
 public sealed class ImapEdgeTests
 {
     [Fact]

@@ -8,6 +8,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Accounts of a running Dovecot: IMAP shows here what it showed there, and each message once.</summary>
+[Trait("Group", "quick")]
 public sealed class ImapImportTests : IDisposable
 {
     private readonly Workplace _workplace = new();

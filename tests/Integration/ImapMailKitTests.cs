@@ -12,6 +12,7 @@ using static MailCluster.Integration.Support.MailKitMessages;
 namespace MailCluster.Integration;
 
 /// <summary>IMAP's commands and extensions as a program uses them through MailKit.</summary>
+[Trait("Group", "quick")]
 public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
 {
     /// <summary>For what the server says by itself; a failure takes so long.</summary>

@@ -4,6 +4,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Rules of IMAP that need the real mailbox and store, and that Dovecot gives no comparison for.</summary>
+[Trait("Group", "quick")]
 public sealed class ImapRuleTests(ImapNode node) : IClassFixture<ImapNode>
 {
     [Fact]

@@ -7,6 +7,7 @@ using static MailCluster.Integration.Support.MailKitMessages;
 namespace MailCluster.Integration;
 
 /// <summary>Messages of every MIME structure are listed and fetched as they were stored.</summary>
+[Trait("Group", "quick")]
 public sealed class ImapStructureTests(ImapNode fixture) : IClassFixture<ImapNode>
 {
     public static TheoryData<string> Samples => [.. ImapSample.All.Select(sample => sample.Kind)];

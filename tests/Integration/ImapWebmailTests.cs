@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>A webmail program, which asks anew for every page.</summary>
+[Trait("Group", "browsers")]
 public sealed class ImapWebmailTests(ImapNode fixture) : IClassFixture<ImapNode>
 {
     [Fact]

@@ -8,6 +8,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Mail that comes from another server: ids that clients know, the octets, and each message once.</summary>
+[Trait("Group", "quick")]
 public sealed class ImportTests : IDisposable
 {
     private readonly Workplace _workplace = new();

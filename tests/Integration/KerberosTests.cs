@@ -7,6 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>GSSAPI (RFC 4752) with real tickets of a real KDC.</summary>
+[Trait("Group", "quick")]
 public sealed partial class KerberosTests(KerberosNode fixture) : IClassFixture<KerberosNode>
 {
     private Node Node => fixture.Running;

@@ -5,6 +5,7 @@ namespace MailCluster.Integration;
 
 /// <summary>I1 and I2: what was acknowledged is there after the process died, once.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "quick")]
 public sealed class KillTests(ITestOutputHelper output)
 {
     private const int Users = 25;

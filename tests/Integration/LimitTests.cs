@@ -10,6 +10,7 @@ namespace MailCluster.Integration;
 /// What a binding lets a source do: each limit at the limit and one beyond. The PROXY header plays the sources.
 /// </summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "quick")]
 public sealed class LimitTests
 {
     [Fact]

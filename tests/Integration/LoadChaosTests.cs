@@ -7,6 +7,7 @@ namespace MailCluster.Integration;
 
 /// <summary>The load test's own chaos against a cluster of real nodes, each in a network of its own.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "load")]
 public sealed class LoadChaosTests(ITestOutputHelper output) : IDisposable
 {
     private const int Nodes = 3;

@@ -11,6 +11,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>The report of "mailcluster load" as a browser shows it.</summary>
+[Trait("Group", "browsers")]
 public sealed partial class LoadReportTests : IDisposable
 {
     private const int Seconds = 120;

@@ -13,6 +13,7 @@ namespace MailCluster.Integration;
 
 /// <summary>What "mailcluster load" can do beside its smoke scenario, each against the real program.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "load")]
 public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDisposable
 {
     private readonly Workplace _workplace = new();

@@ -12,6 +12,7 @@ namespace MailCluster.Integration;
 
 /// <summary>"mailcluster load" against the real program: green when all is well, red when it is not.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "load")]
 public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
 {
     private readonly Workplace _workplace = new();

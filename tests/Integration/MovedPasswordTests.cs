@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 /// A customer who moves in with the passwords of the old server, as his mail programs see it: msmtp takes SCRAM by
 /// itself as soon as it is offered.
 /// </summary>
+[Trait("Group", "quick")]
 public sealed class MovedPasswordTests : IDisposable
 {
     private const string Ann = "ann@moved.test";

@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>What somebody does who has just cloned the repository.</summary>
+[Trait("Group", "packages")]
 public sealed partial class NewUserTests
 {
     [Fact]

@@ -49,6 +49,7 @@ public sealed class NtlmNode : IDisposable
 }
 
 /// <summary>NTLM with curl and by hand.</summary>
+[Trait("Group", "quick")]
 public sealed class NtlmTests(NtlmNode fixture) : IClassFixture<NtlmNode>
 {
     /// <summary>

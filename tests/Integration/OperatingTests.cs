@@ -8,6 +8,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>What an administrator does, from the command line and by HTTP.</summary>
+[Trait("Group", "quick")]
 public sealed class OperatingTests
 {
     [Fact]

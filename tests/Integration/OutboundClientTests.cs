@@ -92,6 +92,7 @@ public sealed class OutboundClientHosts : IDisposable
 /// <summary>
 /// Programs that people send with, each to hosts of three kinds and to the sender's own mailbox: all get the same.
 /// </summary>
+[Trait("Group", "quick")]
 public sealed class OutboundClientTests(OutboundClientHosts fixture) : IClassFixture<OutboundClientHosts>
 {
     private const string Body = "first line\n.\n..dots\n\tand a tab\nlast line\n";

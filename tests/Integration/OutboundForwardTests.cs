@@ -4,6 +4,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Aliases that lead to other hosts, and who a gateway sends nothing for.</summary>
+[Trait("Group", "quick")]
 public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<SendingNode>
 {
     private const string Stranger = "stranger@outside.test";

@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 
 /// <summary>What a cluster has accepted for other hosts is there in the end, whatever happened to its nodes.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "failover")]
 public sealed class OutboundLedgerTests(ITestOutputHelper output)
 {
     private const int Nodes = 3;

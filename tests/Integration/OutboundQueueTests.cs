@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>What an operator sees and does of mail that waits for other hosts.</summary>
+[Trait("Group", "quick")]
 public sealed class OutboundQueueTests
 {
     private const string Letter = "Subject: wait\r\n\r\nbody\r\n";

@@ -4,6 +4,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Which host of a domain gets the mail, and what the sender hears when none does.</summary>
+[Trait("Group", "quick")]
 public sealed class OutboundRouteTests(SendingNode fixture) : IClassFixture<SendingNode>
 {
     private const string Letter = "Subject: out\r\n\r\nbody\r\n";

@@ -106,6 +106,7 @@ public sealed class OutboundSettingsHosts : IDisposable
 }
 
 /// <summary>Routes, relaying, limits and REQUIRETLS, from the configuration file to the other host.</summary>
+[Trait("Group", "quick")]
 public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClassFixture<OutboundSettingsHosts>
 {
     private OtherHosts Hosts => fixture.Hosts;

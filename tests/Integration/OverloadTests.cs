@@ -6,6 +6,7 @@ namespace MailCluster.Integration;
 
 /// <summary>More comes than the store can commit: the real program on a disk that is really slow.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "load")]
 public sealed class OverloadTests
 {
     [Fact]

@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 /// What ./package.sh makes, each in an empty place that knows nothing of the checkout: it starts there, takes a message
 /// and gives it.
 /// </summary>
+[Trait("Group", "packages")]
 public sealed class PackageTests
 {
     /// <summary>What the unit says is done as systemd does it, which does not run here.</summary>

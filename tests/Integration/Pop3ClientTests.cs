@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 /// <summary>
 /// Mail programs that fetch: each finds everything once, and what it leaves on the server never twice.
 /// </summary>
+[Trait("Group", "quick")]
 public sealed class Pop3ClientTests(ClientNode fixture) : IClassFixture<ClientNode>
 {
     private Node Node => fixture.Running;

@@ -10,6 +10,7 @@ namespace MailCluster.Integration;
 /// POP3's limits of connections and logins: each at the limit and one beyond, over bindings and protocols.
 /// </summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "quick")]
 public sealed class Pop3LimitTests
 {
     [Fact]

@@ -6,6 +6,7 @@ namespace MailCluster.Integration;
 
 /// <summary>Sessions of the real program side by side, and what a client may do to one.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "quick")]
 public sealed class Pop3SessionTests(ITestOutputHelper output)
 {
     [Fact]

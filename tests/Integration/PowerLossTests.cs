@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>I1 under power loss: the order of system calls, as strace saw it.</summary>
+[Trait("Group", "quick")]
 public sealed partial class PowerLossTests
 {
     private const string EndOfMessage = "last-octets-of-this-message";

@@ -6,6 +6,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>The PROXY protocol: the client's address comes from the balancer, and from nobody else.</summary>
+[Trait("Group", "quick")]
 public sealed class ProxyTests
 {
     private static readonly byte[] Signature = [0x0D, 0x0A, 0x0D, 0x0A, 0x00, 0x0D, 0x0A, 0x51, 0x55, 0x49, 0x54, 0x0A];

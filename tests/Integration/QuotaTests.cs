@@ -7,6 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Quotas, their notices and retention on the real program, set by its own command line.</summary>
+[Trait("Group", "quick")]
 public sealed class QuotaTests
 {
     private const string Sender = "sender@elsewhere.test";

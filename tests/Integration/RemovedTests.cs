@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Mail and users that were removed by mistake come back by one command (I4).</summary>
+[Trait("Group", "quick")]
 public sealed class RemovedTests
 {
     [Fact]

@@ -10,6 +10,7 @@ namespace MailCluster.Integration;
 /// unique-id is given twice (I4).
 /// </summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "cluster")]
 public sealed class RestoreTests
 {
     private const int Users = 3;

@@ -6,6 +6,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>A mechanism of the system that cannot be had is not offered, and the log says why, once.</summary>
+[Trait("Group", "quick")]
 public sealed class SaslOfferTests
 {
     [Fact]

@@ -9,6 +9,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>SCRAM-SHA-256 (RFC 5802, RFC 7677) from the client's side, and with clients of GNU SASL.</summary>
+[Trait("Group", "quick")]
 public sealed class ScramTests
 {
     [Theory]

@@ -7,6 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Programs that other mail servers and scripts send with.</summary>
+[Trait("Group", "quick")]
 public sealed class SenderTests(ClientNode fixture) : IClassFixture<ClientNode>
 {
     private const string Letter =

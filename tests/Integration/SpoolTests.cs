@@ -12,6 +12,7 @@ namespace MailCluster.Integration;
 /// </summary>
 [Trait("Requirement", "OXSMTP-EV-18")]
 [Collection(nameof(Alone))]
+[Trait("Group", "quick")]
 public sealed class SpoolTests
 {
     [Fact]

@@ -7,6 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>A start that cannot succeed says why, ends with a code other than 0 and leaves nothing behind.</summary>
+[Trait("Group", "quick")]
 public sealed class StartTests
 {
     [Fact]

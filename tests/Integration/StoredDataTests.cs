@@ -11,6 +11,7 @@ namespace MailCluster.Integration;
 /// Stores that a released version left behind (Stored, each made by make.py with that version) open whole: every
 /// message, unique-id, password and alias is as it was, and numbers go on above those that were given.
 /// </summary>
+[Trait("Group", "quick")]
 public sealed class StoredDataTests
 {
     private static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "Stored");

@@ -5,6 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 [Collection(nameof(Alone))]
+[Trait("Group", "cluster")]
 public sealed class SuspensionClusterTests
 {
     [Fact]

@@ -6,6 +6,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Suspension and removal stop forwarding, automatic replies and mail that is already in the queue.</summary>
+[Trait("Group", "quick")]
 public sealed class SuspensionTests(SendingNode fixture) : IClassFixture<SendingNode>
 {
     private const string Password = "secret123";

@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 
 /// <summary>What a collector of OpenTelemetry gets of a message that two nodes have to do with.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "cluster")]
 public sealed class TelemetryTests
 {
     [Fact]

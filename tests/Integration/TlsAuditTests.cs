@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 /// What testssl.sh says of the TLS ports with a certificate such as an administrator would have: nothing above LOW.
 /// </summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "tls")]
 public sealed class TlsAuditTests(ITestOutputHelper output)
 {
     private const string Name = "mail.example.test";

@@ -6,6 +6,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>"What happened to my mail?", asked of the real program by its own command line.</summary>
+[Trait("Group", "quick")]
 public sealed class TraceTests
 {
     private const string Sender = "sender@elsewhere.test";

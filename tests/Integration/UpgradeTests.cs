@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 /// <see cref="StoredDataTests"/> opens stores of that version everywhere.
 /// </summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "upgrades")]
 public sealed class UpgradeTests
 {
     private const int Users = 4;

@@ -10,6 +10,7 @@ namespace MailCluster.Integration.Failover;
 /// them is in the middle of a message.
 /// </summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "failover")]
 public sealed class ImapFailoverTests(ITestOutputHelper output) : IDisposable
 {
     private const int Nodes = 3;

@@ -1,0 +1,83 @@
+#!/usr/bin/env bash
+# Installs the Debian packages that the named test suites need and that are missing. Called by ./test.sh.
+# When not run as root, it prints the command to install them instead.
+#
+#   tests/install-tools.sh SUITE...
+set -euo pipefail
+
+# Each entry is PROGRAM:PACKAGE. PROGRAM is a command, or an absolute path that may contain wildcards.
+postgres=('/usr/lib/postgresql/*/bin/initdb:postgresql')
+basics=(curl:curl python3:python3 openssl:openssl sqlite3:sqlite3 ps:procps runuser:util-linux ip:iproute2
+  script:bsdutils strace:strace "${postgres[@]}")
+readers=(getmail:getmail6 mutt:mutt mbsync:isync offlineimap:offlineimap3)
+gssapi=('/usr/lib*/*/gssntlmssp/gssntlmssp.so:gss-ntlmssp')
+
+needs() {
+  case $1 in
+    Lint) echo flake8:flake8 mypy:mypy shellcheck:shellcheck ;;
+    Actors.Tests) echo "${postgres[@]}" pgbouncer:pgbouncer ;;
+    Remote.Tests) echo /usr/sbin/opendkim:opendkim openssl:openssl ;;
+    Frontend.Tests) echo promtool:prometheus "${gssapi[@]}" "${postgres[@]}" ;;
+    Deployment)
+      echo promtool:prometheus haproxy:haproxy openssl:openssl go:golang-go
+      echo /usr/share/gocode/src/github.com/Masterminds/sprig:golang-github-masterminds-sprig-dev ;;
+    quick)
+      echo "${basics[@]}" "${readers[@]}" "${gssapi[@]}" promtool:prometheus eatmydata:eatmydata
+      echo swaks:swaks '/usr/lib/*/perl5/*/Net/SSLeay.pm:libnet-ssleay-perl' mpop:mpop fetchmail:fetchmail msmtp:msmtp
+      echo smtp-source:postfix node:nodejs /usr/share/nodejs/nodemailer:node-nodemailer
+      echo krb5kdc:krb5-kdc kadmin.local:krb5-admin-server kinit:krb5-user gsasl:gsasl
+      echo dovecot:dovecot-core /usr/lib/dovecot/pop3:dovecot-pop3d /usr/lib/dovecot/imap:dovecot-imapd ;;
+    cluster) echo "${basics[@]}" faketime:faketime ;;
+    failover) echo "${basics[@]}" "${readers[@]}" smtp-source:postfix; needs browsers ;;
+    browsers)
+      echo "${basics[@]}" chromium:chromium php:php-cli
+      echo /usr/share/roundcube/bin/gc.sh:roundcube-core /usr/share/doc/roundcube-sqlite3:roundcube-sqlite3 ;;
+    filters) echo "${basics[@]}" rspamd:rspamd clamd:clamav-daemon clamav-milter:clamav-milter ;;
+    tls) echo "${basics[@]}" testssl:testssl.sh ;;
+    load | packages | upgrades) echo "${basics[@]}" ;;
+  esac
+}
+
+is_installed() {
+  case $1 in
+    /*) compgen -G "$1" >/dev/null ;;
+    *) PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null ;;
+  esac
+}
+
+mapfile -t packages < <(
+  for suite in "$@"; do needs "$suite"; done | tr ' ' '\n' | while IFS=: read -r program package; do
+    is_installed "$program" || echo "$package"
+  done | sort -u)
+[ ${#packages[@]} -gt 0 ] || exit 0
+
+if [ "$(id -u)" != 0 ]; then
+  echo "Some tests are skipped because programs are missing. To install them:"
+  echo "  sudo apt-get install -y --no-install-recommends ${packages[*]}"
+  exit 0
+fi
+
+echo "Installing: ${packages[*]}"
+export DEBIAN_FRONTEND=noninteractive
+log=$(mktemp)
+temporary=("$log")
+trap 'rm -f "${temporary[@]}"' EXIT
+
+# The tests start their own servers, so no package may start a service or set one up.
+if [ ! -e /usr/sbin/policy-rc.d ]; then
+  temporary+=(/usr/sbin/policy-rc.d)
+  printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
+  chmod 755 /usr/sbin/policy-rc.d
+fi
+mkdir -p /etc/postgresql-common
+if [ ! -e /etc/postgresql-common/createcluster.conf ]; then
+  echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.conf
+fi
+if command -v debconf-set-selections >/dev/null; then
+  echo 'postfix postfix/main_mailer_type select No configuration' | debconf-set-selections
+fi
+
+if ! { apt-get -qq update && apt-get -qq install -y --no-install-recommends "${packages[@]}"; } >"$log" 2>&1; then
+  tail -n 20 "$log"
+  echo "The packages could not be installed. The tests that need them will fail."
+fi

@@ -1,0 +1,101 @@
+#!/usr/bin/env bash
+# Runs one test suite that is already built. Called by ./test.sh, which lists the suites.
+# Writes "PASSED FAILED SKIPPED" to TestResults/SUITE.counts.
+#
+#   [FILTER=TEXT] [FUZZ_SECONDS=N] tests/run-suite.sh SUITE
+set -uo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
+
+suite=$1 filter=${FILTER:-} fuzz_seconds=${FUZZ_SECONDS:-1}
+results=$PWD/TestResults/$suite
+time_limit=1500 # seconds after which a suite that hangs is stopped and counted as failed
+passed=0 failed=0 skipped=0
+
+# sum FILE ELEMENT ATTRIBUTE: adds up an attribute of all such elements in an XML result file.
+sum() {
+  grep -o "<$2 [^>]*" "$1" 2>/dev/null | grep -o " $3=\"[0-9]*\"" | tr -dc '0-9\n' |
+    awk '{ n += $1 } END { print n + 0 }'
+}
+
+print_slowest() {
+  grep -o '<test [^>]*' "$1" | sed -n 's/.* name="\([^"]*\)".* time="\([0-9.]*\)".*/\2 \1/p' |
+    awk '$1 >= 10' | sort -rn | head -12 | cut -c1-160
+}
+
+# run_xunit PROJECT [ARGUMENT]...
+run_xunit() {
+  local program=tests/$1/bin/Release/net10.0/MailCluster.$1 xml=$results.xml code=0
+  shift
+  [ -z "$filter" ] || set -- "$@" -method "*$filter*"
+  rm -f "$xml"
+  timeout -k 10 "$time_limit" "$program" -noLogo -noColor "$@" -xml "$xml" || code=$?
+  if [ ! -s "$xml" ]; then
+    [ $code -ne 124 ] || echo "$suite was stopped after $time_limit seconds."
+    echo "$suite wrote no results (exit code $code)."
+    failed=1
+    return
+  fi
+  passed=$(sum "$xml" assembly passed) skipped=$(sum "$xml" assembly skipped)
+  failed=$(($(sum "$xml" assembly failed) + $(sum "$xml" assembly errors)))
+  if [ "$failed" -eq 0 ]; then
+    if [ $((passed + skipped)) -eq 0 ]; then
+      [ -n "$filter" ] || failed=1 # without a filter, an empty suite is a mistake
+    elif [ $code -ne 0 ]; then
+      failed=1
+    fi
+  fi
+  print_slowest "$xml"
+}
+
+# Akka's TestKit needs xunit 2, whose test projects are not programs.
+run_xunit2() {
+  local trx=$results.trx code=0 arguments=()
+  rm -f "$trx"
+  [ -z "$filter" ] || arguments=(--filter "FullyQualifiedName~$filter")
+  timeout -k 10 "$time_limit" dotnet test "tests/$suite" -c Release --no-build --logger "trx;LogFileName=$trx" \
+    "${arguments[@]}" || code=$?
+  passed=$(sum "$trx" Counters passed) failed=$(sum "$trx" Counters failed) skipped=$(sum "$trx" Counters notExecuted)
+  [ $code -eq 0 ] || [ "$failed" -gt 0 ] || failed=1
+}
+
+# Each fuzz target counts as one test.
+run_fuzz() {
+  local program=tests/Shared.Fuzz/bin/Release/net10.0/MailCluster.Shared.Fuzz log=$results.txt code=0
+  timeout -k 10 $(($1 * 40 + 120)) "$program" --seconds "$1" 2>&1 | tee "$log" || code=$?
+  passed=$(grep -c ', no finding$' "$log") failed=$(grep -c ': finding at ' "$log")
+  if [ "$failed" -eq 0 ] && { [ $code -ne 0 ] || [ "$passed" -eq 0 ]; }; then
+    echo "Shared.Fuzz exited with code $code."
+    failed=1
+  fi
+}
+
+run_lint() {
+  if ! type flake8 mypy shellcheck >/dev/null; then
+    skipped=1
+  elif tests/lint.sh; then
+    passed=1
+  else
+    failed=1
+  fi
+}
+
+case $suite in
+  Lint) [ -n "$filter" ] || run_lint ;;
+  Shared.Fuzz) [ -n "$filter" ] || run_fuzz "$fuzz_seconds" ;;
+  fuzz) [ -n "$filter" ] || run_fuzz $((fuzz_seconds > 3 ? fuzz_seconds : 3)) ;;
+  ActorKit.Tests) run_xunit2 ;;
+  Simulation) DOTNET_TieredPGO=1 MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
+  seeds) DOTNET_TieredPGO=1 run_xunit Simulation -method '*What_is_promised*' ;;
+  [A-Z]*) run_xunit "$suite" ;;
+  quick) run_xunit Integration -trait Group=quick ;;
+  *)
+    # A checkout without history cannot build the released versions; build-old.sh has reported that.
+    old_missing=()
+    [ -x artifacts/0.3.0/mailcluster ] || old_missing=(-class- '*.UpgradeTests')
+    run_xunit Integration -trait "Group=$suite" -trait- Group=quick "${old_missing[@]}" ;;
+esac
+
+# Root can install every program, so a skipped test is a failure.
+if [ "$(id -u)" = 0 ]; then failed=$((failed + skipped)) skipped=0; fi
+echo "$passed $failed $skipped" >"$results.counts"
+echo "$suite: $passed passed, $failed failed, in $SECONDS s"
