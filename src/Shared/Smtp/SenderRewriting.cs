@@ -149,7 +149,8 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
             }
 
             // For SRS1, drop the previous forwarder's hash and keep the part that names the first forwarder.
-            if (local[(PrefixLength + 1)..].Split('=', 2) is [_, var kept] && kept.IndexOf('=', 1) > 0)
+            if (local[(PrefixLength + 1)..].Split('=', 2) is [_, { Length: > 0 } kept]
+                && kept.IndexOf('=', 1) > 0)
             {
                 return Signed(Further, kept);
             }

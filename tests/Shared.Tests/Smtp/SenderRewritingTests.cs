@@ -50,6 +50,18 @@ public sealed class SenderRewritingTests
         Assert.Equal("alice@b.test", Ours.Rewrite("alice@b.test", isOurs: true, "b.test", Now));
     }
 
+    [Theory]
+    [InlineData("SRS1=abc=@x.test")]
+    [InlineData("SRS1==@x.test")]
+    [InlineData("SRS1=abc==@x.test")]
+    public void A_sender_that_only_resembles_a_rewritten_one_is_rewritten_like_any_other(string sender)
+    {
+        var rewritten = Ours.Rewrite(sender, isOurs: false, "b.test", Now);
+
+        Assert.Equal(SenderRewritingFault.None, Ours.Restore(rewritten, Now, out var restored));
+        Assert.Equal(sender, restored);
+    }
+
     [Fact]
     public void Of_many_hosts_that_forward_the_first_and_the_last_stay_in_the_address()
     {
