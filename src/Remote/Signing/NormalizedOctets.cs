@@ -45,7 +45,8 @@ internal sealed class NormalizedOctets(IOctets source, Normalization normalizati
     public static IOctets Apply(IOctets message, Normalization? normalization) =>
         normalization is null ? message : new NormalizedOctets(message, normalization);
 
-    public static async ValueTask<IOctets> OfAsync(IOctets message, bool isBinary, CancellationToken cancellationToken) =>
+    public static async ValueTask<IOctets> OfAsync(
+        IOctets message, bool isBinary, CancellationToken cancellationToken) =>
         Apply(message, await PlanAsync(message, isBinary, cancellationToken).ConfigureAwait(false));
 
     public async ValueTask<int> ReadAsync(long offset, Memory<byte> destination, CancellationToken cancellationToken)
