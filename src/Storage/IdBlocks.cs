@@ -37,7 +37,7 @@ internal sealed class IdBlocks(string kind, long first)
             {
                 if (_following == 0)
                 {
-                    throw new StoreUnavailableException($"No {kind} id is left: the store does not write.");
+                    throw new StoreUnavailableException($"No {kind} ids are left: the store could not reserve more.");
                 }
 
                 _next = _following;

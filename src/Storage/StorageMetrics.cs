@@ -21,27 +21,27 @@ internal sealed class StorageMetrics : IDisposable
     {
         _meter = factory.Create("MailCluster");
         Commits = _meter.CreateCounter<long>(
-            "mailcluster.store.commits", "{commit}", "Transactions made durable for units of work.");
+            "mailcluster.store.commits", "{commit}", "Database transactions committed for write batches.");
         CommitUnits = _meter.CreateHistogram(
-            "mailcluster.store.commit.units", "{unit}", "Units that shared one transaction.", advice: UnitsAdvice);
+            "mailcluster.store.commit.units", "{unit}", "Write batches per transaction.", advice: UnitsAdvice);
         CommitSeconds = _meter.CreateHistogram(
-            "mailcluster.store.commit.duration", "s", "From the begin of a transaction until it was durable.",
+            "mailcluster.store.commit.duration", "s", "Time from the start of a transaction until it is durable.",
                 advice: SecondsAdvice);
         UnitsRefused = _meter.CreateCounter<long>(
-            "mailcluster.store.units.refused", "{unit}", "Units refused for their own fault.");
+            "mailcluster.store.units.refused", "{unit}", "Write batches refused as invalid or conflicting.");
         UnitsFailed = _meter.CreateCounter<long>(
-            "mailcluster.store.units.failed", "{unit}", "Units that failed because the store could not write.");
+            "mailcluster.store.units.failed", "{unit}", "Write batches that failed because the store could not write.");
         UnitsFenced = _meter.CreateCounter<long>(
             "mailcluster.store.units.fenced", "{unit}",
-            "Units that were not written because their shard has another home by now.");
+            "Write batches that were not written because their shard had changed owner.");
         LaneFull = _meter.CreateCounter<long>(
-            "mailcluster.store.lane.full", "{unit}", "Units turned away because the lane was at its bound.");
+            "mailcluster.store.lane.full", "{unit}", "Write batches rejected because the commit queue was full.");
         Checkpoints = _meter.CreateCounter<long>(
             "mailcluster.store.checkpoints", "{checkpoint}",
-                "Times that the write-ahead log was copied into the database.");
-        Reads = _meter.CreateCounter<long>("mailcluster.store.reads", "{read}", "Reads by the reader threads.");
+                "SQLite checkpoints, which copy the write-ahead log into the database.");
+        Reads = _meter.CreateCounter<long>("mailcluster.store.reads", "{read}", "Reads from the database.");
         BodiesSwept = _meter.CreateCounter<long>(
-            "mailcluster.store.bodies.swept", "{body}", "Bodies deleted because nothing refers to them.");
+            "mailcluster.store.bodies.swept", "{body}", "Message bodies deleted because nothing refers to them.");
     }
 
     public Counter<long> Commits { get; }
@@ -65,14 +65,14 @@ internal sealed class StorageMetrics : IDisposable
     public Counter<long> BodiesSwept { get; }
 
     public void ObserveLane(Func<long> octets) => _meter.CreateObservableGauge(
-        "mailcluster.store.lane.octets", octets, "By", "Octets that wait in the commit lane.");
+        "mailcluster.store.lane.octets", octets, "By", "Bytes waiting in the commit queue.");
 
     public void ObserveWal(Func<long> octets) => _meter.CreateObservableGauge(
-        "mailcluster.store.wal.size", octets, "By", "Octets in the write-ahead log.");
+        "mailcluster.store.wal.size", octets, "By", "Size of the SQLite write-ahead log.");
 
     public void ObserveFreeList(Func<long> octets) => _meter.CreateObservableGauge(
         "mailcluster.store.reusable.size", octets, "By",
-            "Octets inside the database that are filled again before its file grows.");
+            "Free space inside the database file that is reused before the file grows.");
 
     public void Dispose() => _meter.Dispose();
 }

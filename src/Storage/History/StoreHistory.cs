@@ -11,9 +11,9 @@ namespace MailCluster.Storage.History;
 internal sealed record StoreHistory(string Place, ImmutableArray<string> Identities, int? NodeId, long Position)
 {
     public const string Remedy =
-        "If that is meant, stop every node and run \"mailcluster store accept-restore\" with this node's "
-        + "configuration: every folder gets a new UIDVALIDITY and no unique-id is given twice. If not, bring the "
-        + "right database back.";
+        "If this is intended, stop every node and run \"mailcluster store accept-restore\" with this node's "
+        + "configuration. It gives every folder a new UIDVALIDITY and ensures that no POP3 unique-id is reused. "
+        + "Otherwise, put the correct database back.";
 
     public string Current => Identities[^1];
 
@@ -30,8 +30,9 @@ internal sealed record StoreHistory(string Place, ImmutableArray<string> Identit
 
         if (!Identities.Contains(remembered.History))
         {
-            return $"The store {Place} is not the one that the data directory {directory} remembers: it is another "
-                + $"one, or was restored from a backup of before the last accepted restore. {Remedy}";
+            return $"The store {Place} is not the one that the data directory {directory} was last used with. Either "
+                + "it is a different database, or it was restored from a backup older than the last accepted "
+                + $"restore. {Remedy}";
         }
 
         var isOfNow = remembered.History == Current && remembered.Node == node;
@@ -39,8 +40,8 @@ internal sealed record StoreHistory(string Place, ImmutableArray<string> Identit
             ? null
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"The store {Place} has lost commits: the data directory {directory} remembers commit "
-                    + $"{remembered.Position} of {remembered.At:yyyy-MM-dd HH:mm:ss}Z, the store holds {Position}. It "
-                    + $"was restored from an older backup, or a standby took over that was behind. {Remedy}");
+                $"The store {Place} has lost commits: the data directory {directory} recorded commit "
+                    + $"{remembered.Position} at {remembered.At:yyyy-MM-dd HH:mm:ss}Z, but the store is at commit "
+                    + $"{Position}. It was restored from an older backup, or a lagging standby was promoted. {Remedy}");
     }
 }

@@ -135,6 +135,7 @@ internal sealed class Availability(TimeProvider time, ILogger log)
 
         Volatile.Write(ref _isAway, isAway || _setBack is not null);
         Volatile.Write(
-            ref _fault, _setBack ?? (_isNodeLost ? "Another node has taken this node's place: it writes nothing any more." : fault));
+            ref _fault,
+            _setBack ?? (_isNodeLost ? "This node was declared down or replaced, and has stopped writing." : fault));
     }
 }

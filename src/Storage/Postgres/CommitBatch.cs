@@ -74,7 +74,7 @@ internal sealed class CommitBatch
         {
             if (!TryGuard(guard))
             {
-                return "a shard under two epochs";
+                return "writes to one shard under two different epochs";
             }
         }
 
@@ -147,7 +147,7 @@ internal sealed class CommitBatch
         {
             if (!TryTouchStaged(body.Body.Value))
             {
-                return "a body with something that is staged or discarded before";
+                return "a body whose chunks are staged or discarded earlier in the same transaction";
             }
 
             Columns.MadeLive.Add(body.Body.Value);
@@ -190,7 +190,7 @@ internal sealed class CommitBatch
     {
         if (!TryTouchStaged(body))
         {
-            return "a discard of what is staged just now";
+            return "a discard of chunks that are staged in the same transaction";
         }
 
         Columns.Discard.Add(body);
@@ -286,7 +286,7 @@ internal sealed class CommitBatch
     {
         if (MarkOf(import.Mailbox.Value).IsClosedBefore(_units.Count))
         {
-            return "an import behind a removal";
+            return "an import after a removal in the same transaction";
         }
 
         Columns.ImportMailbox.Add(import.Mailbox.Value);
@@ -329,7 +329,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(mailbox).TryClose(_units.Count))
         {
-            return "a change of a folder behind a removal";
+            return "a folder change after a removal in the same transaction";
         }
 
         Columns.Others.Add(operation);
@@ -346,7 +346,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(mailbox).TryClose(_units.Count))
         {
-            return "a warning behind a removal";
+            return "a quota warning after a removal in the same transaction";
         }
 
         Columns.Warned.Add(mailbox);
@@ -357,7 +357,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(rearm.Mailbox.Value).TryClose(_units.Count))
         {
-            return "a warning behind a removal";
+            return "a quota warning after a removal in the same transaction";
         }
 
         Columns.RearmMailbox.Add(rearm.Mailbox.Value);
@@ -369,7 +369,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(raise.Mailbox.Value).TryClose(_units.Count))
         {
-            return "an oldest date behind a removal";
+            return "an update of the oldest date after a removal in the same transaction";
         }
 
         Columns.RaiseMailbox.Add(raise.Mailbox.Value);

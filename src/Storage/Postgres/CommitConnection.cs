@@ -228,8 +228,8 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         {
             SetBack = string.Create(
                 CultureInfo.InvariantCulture,
-                $"The database has lost commits: lane {lane} has made {_position}, the database holds "
-                    + $"{Math.Max(token, 0)}. A standby that was behind has taken over, or a backup was restored. "
+                $"The database has lost commits: commit connection {lane} made {_position}, but the database has "
+                    + $"{Math.Max(token, 0)}. A lagging standby was promoted, or a backup was restored. "
                     + $"{History.StoreHistory.Remedy}");
             return false;
         }

@@ -281,7 +281,7 @@ internal sealed class LaneWriter(
         {
             if (await connection.LookUpAsync().ConfigureAwait(false) is { } isIn)
             {
-                PostgresLog.OutcomeKnown(surroundings.Log, units.Count, isIn ? "is in" : "is not in");
+                PostgresLog.OutcomeKnown(surroundings.Log, units.Count, isIn ? "committed" : "not committed");
 
                 // What is not in is written again, unless the database ends whoever tries.
                 return isIn ? new CommitAttempt.Committed()

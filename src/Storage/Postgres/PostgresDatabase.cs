@@ -77,8 +77,9 @@ public sealed class PostgresDatabase
             if (await PoolerCheck.SharesSessionsAsync(source, opened, cancellationToken).ConfigureAwait(false))
             {
                 throw new StoreOpenException(
-                    $"A pooler in transaction mode stands before {place}. Leases and notifications need sessions of "
-                        + "their own: set it to session mode for this database, or name the server itself.");
+                    $"The connection to {place} goes through a pooler in transaction mode. Leases and notifications "
+                        + "need dedicated sessions. Set the pooler to session mode for this database, or connect "
+                        + "directly to the server.");
             }
 
             for (var attempt = 1; ; attempt++)
@@ -195,22 +196,22 @@ public sealed class PostgresDatabase
             or InvalidOperationException)
         {
             throw new StoreOpenException(
-                $"Store.ConnectionString cannot be read: {thrown.Message} "
-                    + "It looks like Host=db.example.net;Database=mailcluster;Username=mailcluster;Password=…",
+                $"Store.ConnectionString is invalid: {thrown.Message} "
+                    + "Example: Host=db.example.net;Database=mailcluster;Username=mailcluster;Password=…",
                 thrown);
         }
 
         if (string.IsNullOrEmpty(connection.Host) || string.IsNullOrEmpty(connection.Database))
         {
             throw new StoreOpenException(
-                "Store.ConnectionString names no " + (string.IsNullOrEmpty(connection.Host) ? "Host." : "Database."));
+                "Store.ConnectionString must set " + (string.IsNullOrEmpty(connection.Host) ? "Host." : "Database."));
         }
 
         if (connection.TargetSessionAttributes is not (null or "any" or "primary" or "read-write" or "prefer-primary"))
         {
             throw new StoreOpenException(
                 $"Store.ConnectionString has Target Session Attributes={connection.TargetSessionAttributes}: "
-                    + "the store needs a server that takes writes. Leave it out.");
+                    + "the store needs a writable server. Remove this parameter.");
         }
 
         // Which server it is to be is ours to say.
@@ -239,24 +240,24 @@ public sealed class PostgresDatabase
         thrown switch
         {
             StoreOpenException => null,
-            NoWritesException => $"The database {place} takes no writes: {thrown.Message}.",
+            NoWritesException => $"The database {place} is not writable: {thrown.Message}.",
             PostgresException { SqlState: PostgresErrorCodes.InvalidPassword } =>
-                $"The database {place} does not accept the password of user {connection.Username}.",
+                $"The database {place} rejected the password of user {connection.Username}.",
             PostgresException { SqlState: PostgresErrorCodes.InvalidAuthorizationSpecification } error =>
-                $"The database {place} does not let user {connection.Username} in: {error.MessageText}. "
+                $"The database {place} denied access to user {connection.Username}: {error.MessageText}. "
                     + "See pg_hba.conf.",
             PostgresException { SqlState: PostgresErrorCodes.InvalidCatalogName } =>
-                $"The server of {place} has no database of this name. Create it: "
+                $"The database {place} does not exist. Create it with: "
                     + $"CREATE DATABASE {connection.Database} OWNER {connection.Username} ENCODING 'UTF8'",
             PostgresException { SqlState: PostgresErrorCodes.InsufficientPrivilege } error =>
-                $"User {connection.Username} may not make tables in {place}: {error.MessageText}. "
-                    + "Make it the owner of the database.",
-            PostgresException error => $"The database {place} refuses: {PostgresErrors.Text(error)}.",
+                $"User {connection.Username} is not allowed to create tables in {place}: {error.MessageText}. "
+                    + "Make this user the owner of the database.",
+            PostgresException error => $"The database {place} returned an error: {PostgresErrors.Text(error)}.",
             NpgsqlException { InnerException: SocketException or TimeoutException or IOException } =>
                 $"The database {place} cannot be reached: {PostgresErrors.Text(thrown)}",
             NpgsqlException when connection.Password is null && connection.Passfile is null
                 && thrown.Message.Contains("assword", StringComparison.Ordinal) =>
-                $"The database {place} asks for a password of user {connection.Username}, and none is set.",
+                $"The database {place} requires a password for user {connection.Username}, but none is set.",
             NpgsqlException or SocketException or TimeoutException or IOException or ArgumentException
                 or NotSupportedException or InvalidOperationException =>
                 $"The database {place} cannot be opened: {PostgresErrors.Text(thrown)}",
@@ -279,7 +280,7 @@ public sealed class PostgresDatabase
             if (row.GetInt32(0) < OldestVersion)
             {
                 throw new StoreOpenException(
-                    $"The server of {Place} is PostgreSQL {ServerVersion}; 15 or newer is needed.");
+                    $"The database {Place} runs on PostgreSQL {ServerVersion}. Version 15 or newer is required.");
             }
 
             if (row.GetString(1) != "UTF8")
@@ -312,25 +313,25 @@ public sealed class PostgresDatabase
         var advice = ImmutableArray.CreateBuilder<string>();
         if (fsync == "off")
         {
-            advice.Add("PostgreSQL has fsync off: mail that was acknowledged is lost with the power.");
+            advice.Add("PostgreSQL has fsync off: acknowledged mail can be lost in a power failure.");
         }
 
         if (fullPageWrites == "off")
         {
-            advice.Add("PostgreSQL has full_page_writes off: the database may be damaged when the power fails.");
+            advice.Add("PostgreSQL has full_page_writes off: a power failure can corrupt the database.");
         }
 
         if (standbys.Length == 0)
         {
             advice.Add(
-                "PostgreSQL has no synchronous_standby_names: mail that was acknowledged last may be lost when a "
-                    + "standby takes over.");
+                "PostgreSQL has no synchronous_standby_names: recently acknowledged mail can be lost when a "
+                    + "standby is promoted.");
         }
         else if (synchronousCommit == "local")
         {
             advice.Add(
-                "PostgreSQL has synchronous_commit local: no standby is waited for, so mail that was acknowledged "
-                    + "last may be lost when one takes over.");
+                "PostgreSQL has synchronous_commit local: commits do not wait for a standby, so recently "
+                    + "acknowledged mail can be lost when a standby is promoted.");
         }
 
         return advice.ToImmutable();

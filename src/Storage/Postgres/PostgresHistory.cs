@@ -112,7 +112,7 @@ public sealed class PostgresHistory
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
         {
             throw new StoreOpenException(
-                $"The database {database.Place} does not accept the restore: {PostgresErrors.Text(thrown)}", thrown);
+                $"Could not accept the restore of database {database.Place}: {PostgresErrors.Text(thrown)}", thrown);
         }
     }
 
@@ -129,8 +129,8 @@ public sealed class PostgresHistory
         if (!alive.IsEmpty)
         {
             throw new StoreOpenException(
-                $"Nodes are alive: {string.Join(", ", alive)}. Stop every node first, and wait some seconds for the "
-                    + "leases of those that were killed.");
+                $"These nodes are still running: {string.Join(", ", alive)}. Stop every node first. If a node was "
+                    + "killed, wait a few seconds for its lease to expire.");
         }
 
         foreach (var statement in (string[])[EndNodes, FreeShards, RaiseIncarnation])

@@ -188,7 +188,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             if (peer.Id != _node.Id)
             {
                 _availability.SetBack(
-                    $"The database has lost this node's row: it was restored. {StoreHistory.Remedy}");
+                    $"The database was restored from a backup and has no record of this node. {StoreHistory.Remedy}");
             }
 
             var (lanes, reads) = (_lanes, _reads);
@@ -247,7 +247,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             _writers.Add(writer);
             if (await writer.OpenAsync(_lanes, fence).ConfigureAwait(false) is { } fault)
             {
-                throw new StoreOpenException($"The database {_database.Place} takes no commits: {fault}");
+                throw new StoreOpenException($"The database {_database.Place} is not writable: {fault}");
             }
         }
 

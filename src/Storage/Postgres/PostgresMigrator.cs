@@ -52,8 +52,8 @@ internal static class PostgresMigrator
                 if (tries == TriesMost)
                 {
                     throw new StoreOpenException(
-                        $"The schema of the database {place} cannot be changed: another program has kept a table locked "
-                        + "for ten minutes (pg_locks names it).");
+                        $"The schema of the database {place} cannot be upgraded: another program has kept a table "
+                        + "locked for ten minutes (see pg_locks).");
                 }
 
                 await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
@@ -83,8 +83,8 @@ internal static class PostgresMigrator
         {
             throw new StoreOpenException(string.Create(
                 CultureInfo.InvariantCulture,
-                $"The database {place} has schema version {present}, this program knows up to {newest}. "
-                    + $"Start a newer program on it."));
+                $"The database {place} has schema version {present}, but this program supports only versions "
+                    + $"up to {newest}. Use a newer version of MailCluster."));
         }
 
         if (present is >= FirstWithNodes and < NewLinks)
@@ -131,8 +131,8 @@ internal static class PostgresMigrator
             cancellationToken).ConfigureAwait(false) is string names)
         {
             throw new OldNodesException(
-                $"Nodes of an older version run on {place}: {names}. This version does not understand them and would "
-                    + "lock them out, so it has changed nothing. Stop all nodes of the old version, then start this one "
+                $"Nodes of an older version are using {place}: {names}. This version is incompatible with them, so it "
+                    + "has not upgraded the database. Stop all nodes of the old version, then start this one "
                     + "(docs/deployment.md, \"From a version before Akka.NET\").");
         }
     }
@@ -153,8 +153,8 @@ internal static class PostgresMigrator
         if (state != 0)
         {
             throw new StoreOpenException(state == 1
-                ? $"The database {place} was made by another program. Give the server a database of its own."
-                : $"The database {place} has no schema in the search_path that the user may see. "
+                ? $"The database {place} was created by another program. Give MailCluster its own database."
+                : $"The database {place} has no schema in the search_path that the user can access. "
                     + "Create one, or set search_path for the user.");
         }
     }

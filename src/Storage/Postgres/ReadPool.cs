@@ -27,13 +27,13 @@ internal sealed class ReadPool(
     {
         if (availability.IsUnreachable)
         {
-            throw new StoreUnavailableException("The database is away.");
+            throw new StoreUnavailableException("The database is unavailable.");
         }
 
         if (Interlocked.Increment(ref _waiting) > options.ReadsWaitingMax)
         {
             Interlocked.Decrement(ref _waiting);
-            throw new StoreUnavailableException("Too many reads wait for the database.");
+            throw new StoreUnavailableException("Too many reads are waiting for the database.");
         }
 
         try

@@ -80,13 +80,14 @@ internal sealed class SessionSettings
         _ = await answers.ReadAsync().ConfigureAwait(false);
         if (answers.GetBoolean(0))
         {
-            throw new NoWritesException("it is a standby; name the primary, or all of them", isPassing: false);
+            throw new NoWritesException(
+                "it is a standby; set Host to the primary, or list all servers", isPassing: false);
         }
 
         if (answers.GetBoolean(1))
         {
             throw new NoWritesException(
-                "default_transaction_read_only is on, for the server, the database or the user; the store has to write",
+                "default_transaction_read_only is on for the server, the database or the user; turn it off",
                 isPassing: false);
         }
 

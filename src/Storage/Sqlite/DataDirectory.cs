@@ -46,7 +46,7 @@ internal sealed class DataDirectory : IDisposable
         {
             throw new StoreOpenException(
                 $"The data directory {path} cannot be used: {refused.Message} "
-                + "It has to be a directory that the server's user can read and write.", refused);
+                + "It must be a directory that the server's user can read and write.", refused);
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class DataDirectory : IDisposable
             var who = owner is { } pid ? string.Create(CultureInfo.InvariantCulture, $"process {pid}")
                 : "another process";
             throw new DataDirectoryInUseException(
-                $"The data directory {directory} is in use by {who}. Stop it, or give this one another directory.",
+                $"The data directory {directory} is in use by {who}. Stop that process, or use a different directory.",
                     owner);
         }
 

@@ -157,7 +157,7 @@ internal sealed class FolderWriter(Database database, CounterBook counters, Remo
     {
         if (counters.Find(uids.Mailbox.Value)?.Find(uids.Folder.Value) is not { } folder)
         {
-            return "UIDs of a folder that is not there";
+            return "UIDs for a folder that does not exist";
         }
 
         Run(

@@ -25,8 +25,8 @@ internal static class Migrator
             if (present > newest)
             {
                 throw new StoreOpenException(
-                    $"The database has schema version {present}, this program knows up to {newest}. Start a newer "
-                        + "program on it.");
+                    $"The database has schema version {present}, but this program supports only versions up to "
+                        + $"{newest}. Use a newer version of MailCluster.");
             }
 
             var applied = 0;
@@ -62,7 +62,7 @@ internal static class Migrator
             && database.Scalar("SELECT count(*) FROM sqlite_master WHERE name = 'schema_version'") == 0)
         {
             throw new StoreOpenException(
-                "The database was made by another program. Give the server a directory of its own.");
+                "The database was created by another program. Give MailCluster its own data directory.");
         }
     }
 

@@ -43,7 +43,7 @@ public static class SqliteBackup
 
         if (!isReplacing && File.Exists(target))
         {
-            throw new StoreOpenException($"{target} exists already: name another file, or say --replace.");
+            throw new StoreOpenException($"{target} already exists. Choose another file name, or use --replace.");
         }
 
         var partial = target + ".partial";
@@ -85,8 +85,8 @@ public static class SqliteBackup
         if (File.Exists(directory.DatabasePath))
         {
             throw new StoreOpenException(
-                $"{directory.Root} has a store already. To replace it, move {DataDirectory.DatabaseName} and the files "
-                    + "that begin with this name away first; nothing was changed.");
+                $"{directory.Root} already contains a store, so nothing was restored. To replace it, first move away "
+                    + $"{DataDirectory.DatabaseName} and all files whose names begin with that name.");
         }
 
         var beside = directory.DatabasePath + ".new";
@@ -134,7 +134,7 @@ public static class SqliteBackup
         using var source = Database.Open(from, create: false, 1024, patience, isReadOnly: true);
         if (source.Scalar("SELECT count(*) FROM sqlite_master WHERE name = 'schema_version'") == 0)
         {
-            throw new StoreOpenException($"{from} is no store of this program.");
+            throw new StoreOpenException($"{from} is not a MailCluster store.");
         }
 
         var pageOctets = source.Scalar("PRAGMA page_size");
@@ -165,7 +165,7 @@ public static class SqliteBackup
         {
             throw new StoreOpenException(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{octets:N0} octets are needed in {Path.GetDirectoryName(file)}, {free:N0} are free."));
+                $"{octets:N0} bytes are needed in {Path.GetDirectoryName(file)}, but only {free:N0} are free."));
         }
     }
 
@@ -196,7 +196,7 @@ public static class SqliteBackup
         }
         catch (IOException busy) when (File.Exists(path))
         {
-            throw new InUseException($"Another program writes to {path}.", busy);
+            throw new InUseException($"Another program is writing to {path}.", busy);
         }
 
         held.SetLength(0);
@@ -206,9 +206,9 @@ public static class SqliteBackup
     private static Exception Explain(Exception thrown, string from, string to) => thrown switch
     {
         SqliteFault { Code: raw.SQLITE_FULL or raw.SQLITE_IOERR } full => new StoreOpenException(
-            $"{to} was not written: the disk is full, or failed. {full.Message}", full),
+            $"{to} was not written: the disk is full or has an I/O error. {full.Message}", full),
         SqliteFault { Code: raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB } damaged => new StoreOpenException(
-            $"{from} is damaged, or no store of this program. {damaged.Message}", damaged),
+            $"{from} is damaged or is not a MailCluster store. {damaged.Message}", damaged),
         SqliteFault fault => new StoreOpenException($"{from} could not be copied to {to}: {fault.Message}", fault),
         InUseException busy => new StoreOpenException(busy.Message, busy),
         IOException or UnauthorizedAccessException => new StoreOpenException(

@@ -29,8 +29,8 @@ internal static class SqliteLibrary
             catch (Exception missing) when (missing is DllNotFoundException or BadImageFormatException)
             {
                 throw new StoreOpenException(
-                    $"The program's own SQLite library (e_sqlite3) is not in {AppContext.BaseDirectory}, or not for this "
-                        + "kind of machine. Install the program anew, with all of its files.",
+                    $"The bundled SQLite library (e_sqlite3) is missing from {AppContext.BaseDirectory}, or was built "
+                        + "for another platform. Reinstall MailCluster with all of its files.",
                     missing);
             }
 
@@ -38,8 +38,8 @@ internal static class SqliteLibrary
             {
                 throw new StoreOpenException(
                     $"The SQLite library in use is {raw.sqlite3_libversion().utf8_to_string()}, which can damage the "
-                        + "database (https://sqlite.org/wal.html, \"The WAL-Reset Bug\"). 3.51.3 or newer is needed: "
-                        + "put the one back that comes with the program.");
+                        + "database (https://sqlite.org/wal.html, \"The WAL-Reset Bug\"). 3.51.3 or newer is required. "
+                        + "Restore the library that is shipped with MailCluster.");
             }
 
             // Nobody reads its memory statistics, which take a lock for each allocation (SQLITE_CONFIG_MEMSTATUS).

@@ -150,7 +150,7 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane) : ISqlEn
         {
             var failure = task.AsTask().Exception?.InnerException;
             ExceptionDispatchInfo.Throw(
-                failure ?? new InvalidOperationException("A statement of SQLite is never waited for."));
+                failure ?? new InvalidOperationException("SQLite statements must complete synchronously."));
         }
 
         return task.IsCompletedSuccessfully ? task.Result : default!;
@@ -164,7 +164,7 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane) : ISqlEn
         var work = new WriterWork<T>(database => Completed(write(new SqliteQueries(database))), touchesMailboxes);
         if (!lane.TryEnqueue(work))
         {
-            work.Failed(new StoreUnavailableException("The commit lane is full."));
+            work.Failed(new StoreUnavailableException("The commit queue is full."));
         }
 
         return work.Completion;

@@ -43,10 +43,10 @@ internal static class StoreFile
         var advice = fault.Code switch
         {
             raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB =>
-                "It is damaged or no database of this program: restore a backup.",
+                "It is damaged or is not a MailCluster database: restore a backup.",
             raw.SQLITE_FULL => "The disk is full.",
             raw.SQLITE_CANTOPEN or raw.SQLITE_PERM or raw.SQLITE_READONLY =>
-                "It has to be readable and writable by the server's user.",
+                "It must be readable and writable by the server's user.",
             raw.SQLITE_BUSY or raw.SQLITE_LOCKED => "Another program has it open.",
             _ => "The disk or its file system failed.",
         };

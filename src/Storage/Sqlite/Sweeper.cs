@@ -155,7 +155,7 @@ internal sealed class Sweeper : IAsyncDisposable
         var work = new WriterWork<TResult>(write, touchesMailboxes: false);
         if (!_lane.TryEnqueue(work))
         {
-            work.Failed(new StoreUnavailableException("The commit lane is full."));
+            work.Failed(new StoreUnavailableException("The commit queue is full."));
         }
 
         return work.Completion;

@@ -300,7 +300,7 @@ internal sealed class UnitWriter(
         {
             if (TakeOut(mailbox.Mailbox, folder, number, isKept) is not var (uid, body))
             {
-                return "a removal of a message that is not there";
+                return "a removal of a message that does not exist";
             }
 
             _insertTombstone.Bind(1, mailbox.Mailbox);

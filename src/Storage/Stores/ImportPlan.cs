@@ -105,7 +105,8 @@ internal sealed class ImportPlan
         {
             _faults.Add(new ImportFault(
                 added[(int)Math.Max(UsersLeft, 0)].Line,
-                $"the tenant {Tenant} may have {Math.Max(UsersLeft, 0)} more users, the import has {added.Length}"));
+                $"the tenant {Tenant} may have {Math.Max(UsersLeft, 0)} more users, "
+                    + $"but the import adds {added.Length}"));
         }
 
         return new ImportResult(
@@ -131,11 +132,11 @@ internal sealed class ImportPlan
             if (!lines.TryAdd((domain, name), user.Line))
             {
                 _faults.Add(new ImportFault(
-                    user.Line, $"the user {address} stands in line {lines[(domain, name)]} already"));
+                    user.Line, $"the user {address} already appears in line {lines[(domain, name)]}"));
             }
             else if (domain.Users.TryGetValue(name, out var taken) && taken == TakenBy.User)
             {
-                Meet(user.Line, $"there is a user {address} already");
+                Meet(user.Line, $"the user {address} already exists");
             }
             else if (domain.Aliases.Contains(name))
             {
@@ -166,17 +167,18 @@ internal sealed class ImportPlan
             {
                 if (!domain.Users.ContainsKey(name) && !users.ContainsKey((domain, name)))
                 {
-                    _faults.Add(new ImportFault(alias.Line, $"the alias {address} leads to itself, and is no user"));
+                    _faults.Add(new ImportFault(
+                        alias.Line, $"the alias {address} points only to itself, and no user has this address"));
                 }
             }
             else if (!lines.TryAdd((domain, name), alias.Line))
             {
                 _faults.Add(new ImportFault(
-                    alias.Line, $"the alias {address} stands in line {lines[(domain, name)]} already"));
+                    alias.Line, $"the alias {address} already appears in line {lines[(domain, name)]}"));
             }
             else if (domain.Aliases.Contains(name))
             {
-                Meet(alias.Line, $"there is an alias {address} already");
+                Meet(alias.Line, $"the alias {address} already exists");
             }
             else
             {

@@ -137,7 +137,7 @@ public abstract class PasswordSuite(IStoreEngine engine) : StoreSuite(engine)
             new DirectoryImport(null, users, [new(7, "info", "example.test", ["new@example.test"])]), Token);
 
         Assert.Equal([3, 4, 5, 6, 7], refused.Faults.Select(fault => fault.Line));
-        Assert.Contains("stands in line 2 already", refused.Faults[0].Reason, StringComparison.Ordinal);
+        Assert.Contains("already appears in line 2", refused.Faults[0].Reason, StringComparison.Ordinal);
         Assert.Contains("belongs to another tenant", refused.Faults[3].Reason, StringComparison.Ordinal);
         Assert.Null(await Directory.FindAccountAsync("new", "example.test", Token));
 

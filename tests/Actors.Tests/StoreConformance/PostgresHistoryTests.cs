@@ -53,7 +53,7 @@ public sealed class PostgresHistoryTests : IDisposable
 
         // As in the dump, the node is up and its lease runs.
         var alive = await Assert.ThrowsAsync<StoreOpenException>(() => AcceptAsync(connection));
-        Assert.Contains("Nodes are alive: a.", alive.Message, StringComparison.Ordinal);
+        Assert.Contains("nodes are still running: a.", alive.Message, StringComparison.Ordinal);
         await engine.ExecuteAsync("UPDATE node SET lease_until = clock_timestamp()");
         await engine.ExecuteAsync("UPDATE shard SET owner = 1, incarnation = 1, epoch = 5");
         Assert.Equal(2, await AcceptAsync(connection));
@@ -82,7 +82,7 @@ public sealed class PostgresHistoryTests : IDisposable
         await other.ExecuteAsync("UPDATE history SET id = 'ffffffffffffffffffffffffffffffff'");
         var connection = await other.ConnectionAsync();
         var refused = await Assert.ThrowsAsync<StoreOpenException>(() => CheckAsync(connection));
-        Assert.Contains("another one", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("a different database", refused.Message, StringComparison.Ordinal);
 
         await engine.ExecuteAsync("DELETE FROM node");
         connection = await engine.ConnectionAsync();

@@ -261,7 +261,7 @@ public sealed class PostgresStoreTests : IDisposable
         await RefusedAsync("Hots=127.0.0.1;Password=not-a-secret", "Store.ConnectionString");
         await RefusedAsync("Database=x;Password=not-a-secret", "Host");
         await RefusedAsync("Host=x;Password=not-a-secret", "Database");
-        await RefusedAsync(good.ConnectionString + ";Target Session Attributes=standby", "takes writes");
+        await RefusedAsync(good.ConnectionString + ";Target Session Attributes=standby", "writable server");
         await RefusedAsync(With(c => c.Password = null), place, "password");
     }
 

@@ -90,18 +90,18 @@ public sealed class SqliteBackupTests : IAsyncLifetime
     {
         await _store.DeliverAsync(_alice, 1);
         Backup();
-        Assert.Contains("exists already", Assert.Throws<StoreOpenException>(() => Backup()).Message,
+        Assert.Contains("already exists", Assert.Throws<StoreOpenException>(() => Backup()).Message,
             StringComparison.Ordinal);
         Assert.Contains("in use", Refusal(File, _engine.DataDirectory), StringComparison.Ordinal);
         Restore(File);
-        Assert.Contains("has a store already", Refusal(File, Place), StringComparison.Ordinal);
+        Assert.Contains("already contains a store", Refusal(File, Place), StringComparison.Ordinal);
 
         var elsewhere = Path.Combine(_folder.FullName, "elsewhere");
         var half = Write("half.db", System.IO.File.ReadAllBytes(File).AsSpan(0, 100_000));
         Assert.Contains("damaged", Refusal(half, elsewhere), StringComparison.Ordinal);
-        Assert.Contains("no store of this program", Refusal(Write("text", "hello"u8), elsewhere),
+        Assert.Contains("not a MailCluster store", Refusal(Write("text", "hello"u8), elsewhere),
             StringComparison.Ordinal);
-        Assert.Contains("no store of this program", Refusal(Write("empty", []), elsewhere), StringComparison.Ordinal);
+        Assert.Contains("not a MailCluster store", Refusal(Write("empty", []), elsewhere), StringComparison.Ordinal);
         var newer = Write("newer.db", System.IO.File.ReadAllBytes(File));
         await RunAsync("sqlite3", newer, "INSERT INTO schema_version VALUES (999, 'later', 0)");
         Assert.Contains("999", Refusal(newer, elsewhere), StringComparison.Ordinal);
@@ -138,7 +138,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
 
             var small = Assert.Throws<StoreOpenException>(() => SqliteBackup.Write(
                 _engine.DataDirectory, file, false, (_, _) => { }, CancellationToken.None));
-            Assert.Contains("octets are needed", small.Message, StringComparison.Ordinal);
+            Assert.Contains("bytes are needed", small.Message, StringComparison.Ordinal);
             Assert.Equal([Ballast(disk)], Directory.GetFiles(disk));
             await _store.DeliverAsync(_alice, 301);
         }

@@ -87,14 +87,14 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
         Assert.Equal((0, "2 users, 1 aliases and 1 new domains were imported.\n"), (done.Code, done.Output));
         Assert.Equal("Warning: the tenant \"Bulk\" did not exist; a new tenant was created.\n", done.Error);
         Assert.Equal(ExitCode.NoInput, again.Code);
-        Assert.Contains("line 3: there is a user bob@bulk.test already\n", again.Error, StringComparison.Ordinal);
+        Assert.Contains("line 3: the user bob@bulk.test already exists\n", again.Error, StringComparison.Ordinal);
         Assert.Equal("0 users, 0 aliases and 0 new domains were imported. 3 were there already.\n", kept.Output);
         var bob = (await node.Node.Store.Directory.FindAccountAsync("bob", "bulk.test", Cancelled))!;
         Assert.True(ScramSha256.Matches(bob.Keys!, "in clear"));
     }
 
     [Theory]
-    [InlineData("address,password\nann@f.test,a\nANN@f.test,b\n", "line 3: the user ANN@f.test stands in line 2 already")]
+    [InlineData("address,password\nann@f.test,a\nANN@f.test,b\n", "line 3: the user ANN@f.test already appears in line 2")]
     [InlineData("address,password\nann@f.test,a\nbob@f.te", "line 3: it has 1 columns, the row of column names has 2")]
     [InlineData("address,password\nann@f.test,a\nx@taken.test,b\n", "line 3: the domain taken.test belongs to another tenant, Theirs")]
     [InlineData("address,password\nann@f.test,{SHA257}a\n", "line 2: the password of ann@f.test: {SHA257} is not supported")]

@@ -272,8 +272,9 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
             return await row.ReadAsync(cancellationToken).ConfigureAwait(false)
                 ? string.Create(
                     CultureInfo.InvariantCulture,
-                    $"A node named {name} is alive at {row.GetString(0)}, its lease ends in {row.GetDouble(1):0.0} s.")
-                : $"A node named {name} joined at the same moment.";
+                    $"A node named {name} is already running at {row.GetString(0)}. "
+                        + $"Its lease expires in {row.GetDouble(1):0.0} s.")
+                : $"Another node named {name} joined at the same time.";
         }
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
         {
