@@ -1,4 +1,4 @@
-# For prometheus-adapter (the chart's values, or the rules of its configuration): serves the metric by which
+# Rules for prometheus-adapter (use them as its chart's values or in its configuration). They serve the metric on which
 # k8s/base/horizontalpodautoscaler.yaml scales, summed over protocols for each pod.
 rules:
   default: false

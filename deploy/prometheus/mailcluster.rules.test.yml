@@ -3,7 +3,7 @@ rule_files:
   - mailcluster.rules.yml
 evaluation_interval: 15s
 tests:
-  - name: a node that is away for a minute, and a second one
+  - name: one node is down for a minute, then a second one
     interval: 15s
     input_series:
       - { series: 'up{job="mailcluster",instance="node1:8080"}', values: "1x40" }
@@ -16,17 +16,17 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: mailcluster, instance: "node2:8080" }
             exp_annotations:
-              summary: "node2:8080 does not answer"
-              description: Its shards have moved to the other nodes within seconds; look at the node's log and at its machine.
+              summary: "node2:8080  is not responding"
+              description: Prometheus cannot scrape this node. In a cluster, the other nodes take over a dead node's shards within seconds. Check the node's log and its host.
       - { eval_time: 4m, alertname: MailClusterTooFewNodes, exp_alerts: [] }
       - eval_time: 7m
         alertname: MailClusterTooFewNodes
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: Fewer than two nodes answer
-              description: One more failure, or the next update, takes mail away altogether.
-  - name: a lone node that is well, and one that is away
+              summary: Fewer than two nodes are responding
+              description: The mail service is down, or will go down with the next node failure or update.
+  - name: a single node is healthy, then goes down
     interval: 1m
     input_series:
       - { series: 'up{job="mailcluster",instance="mx1:8080"}', values: "1x500 0x20" }
@@ -38,9 +38,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: Fewer than two nodes answer
-              description: One more failure, or the next update, takes mail away altogether.
-  - name: a certificate of which six days are left, and one that was renewed
+              summary: Fewer than two nodes are responding
+              description: The mail service is down, or will go down with the next node failure or update.
+  - name: one certificate expires in six days, and another was renewed
     interval: 1m
     input_series:
       - { series: 'mailcluster_tls_certificate_expiry_seconds{instance="mx1:8080",file="old.pem"}', values: "525600x180" }
@@ -51,9 +51,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, file: old.pem }
             exp_annotations:
-              summary: The certificate old.pem ends in 6d 0h 0m 0s
-              description: Clients refuse the node when it has ended. Renew the file in place; nodes read it again by themselves.
-  - name: a store that fails twice and then not again
+              summary: The certificate old.pem expires in 6d 0h 0m 0s
+              description: Clients will reject the certificate once it has expired. Replace the file in place; nodes reload it automatically.
+  - name: the store fails twice and then recovers
     interval: 15s
     input_series:
       - { series: 'mailcluster_store_units_failed_total{instance="node1:8080"}', values: "0x19 3x10 5x80" }
@@ -65,10 +65,10 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: "node1:8080" }
             exp_annotations:
-              summary: "node1:8080 cannot write"
-              description: Senders get 451 and come again; nothing acknowledged is lost. See /health/ready and PostgreSQL.
+              summary: "node1:8080 cannot write to the database"
+              description: Senders get a 451 reply and will retry. No acknowledged mail is lost. Check /health/ready and PostgreSQL.
       - { eval_time: 20m, alertname: MailClusterStoreFails, exp_alerts: [] }
-  - name: commits of which one in fifty takes seconds
+  - name: one commit in fifty takes seconds
     interval: 15s
     input_series:
       - { series: 'mailcluster_store_commit_duration_seconds_bucket{instance="node1:8080",le="1"}', values: "0+98x100" }
@@ -80,8 +80,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: "node1:8080" }
             exp_annotations:
-              summary: "Commits of node1:8080 take longer than a second (p99)"
-              description: Look at PostgreSQL's disk and at its synchronous standbys; every 250 waits for them.
+              summary: "Database commits on node1:8080 take longer than a second (p99)"
+              description: Check PostgreSQL's disk and its synchronous standbys. Every 250 reply to a message waits for them.
   - name: a quarter of the replies are temporary refusals, and an old spool, and a full disk
     interval: 15s
     input_series:
@@ -101,30 +101,30 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: "node1:8080" }
             exp_annotations:
-              summary: A fifth of the SMTP replies of node1:8080 are temporary refusals
-              description: A flood that limits hold back, or a store that does not answer; the refused connections' reasons say which.
+              summary: More than 20 % of the SMTP replies from node1:8080 are temporary failures (4xx)
+              description: Either rate limits are holding back a flood, or the store is not responding. The reason label of the refusal metrics shows which.
       - eval_time: 11m
         alertname: MailClusterSpoolOld
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: Messages wait in the spool because a mailbox does not take them
-              description: "See `mailcluster queue list`: it names the mailbox and the last error."
+              summary: Messages are stuck in the spool because delivery to a local mailbox keeps failing
+              description: "Run `mailcluster queue list` to see the mailbox and the last error."
       - eval_time: 11m
         alertname: MailClusterResourceShort
         exp_alerts:
           - exp_labels: { severity: warning, instance: "node1:8080", resource: disk }
             exp_annotations:
-              summary: "node1:8080 refuses new mail for want of disk"
-              description: Senders get 452 4.3.1; mail can be read. Give it more, or let the autoscaler add nodes.
+              summary: "node1:8080 is refusing new mail because it is low on disk"
+              description: Senders get 452 4.3.1, but users can still read mail. Add disk space or memory, or let the autoscaler add nodes.
       - eval_time: 11m
         alertname: MailClusterDescriptorsShort
         exp_alerts:
           - exp_labels: { severity: warning, job: mailcluster, instance: "node1:8080" }
             exp_annotations:
               summary: "node1:8080 uses more than 80 % of its file descriptors"
-              description: Every connection is one. Raise the limit of open files or add nodes.
-  - name: a burst that is turned away, and a node that has too much to do for minutes
+              description: Each connection uses one file descriptor. Raise the open file limit or add nodes.
+  - name: one node rejects a short burst, and another is overloaded for minutes
     interval: 15s
     input_series:
       - { series: 'mailcluster_edge_connections_shed_total{instance="node1:8080",protocol="smtp",who="stranger",why="turn"}', values: "0x19 20x60" }
@@ -136,9 +136,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: "node2:8080" }
             exp_annotations:
-              summary: "node2:8080 turns new connections away"
-              description: More comes than it can do; who is connected is served. The counter says who and why, and the autoscaler may add nodes.
-  - name: shards that nobody takes, and a lease that is hardly renewed
+              summary: "node2:8080 is overloaded and is rejecting new connections"
+              description: Existing connections are still served. The labels of mailcluster_edge_connections_shed_total show which clients are rejected and why. Add nodes, or let the autoscaler do so.
+  - name: shards have no owner, and lease renewals fail
     interval: 15s
     input_series:
       - { series: 'mailcluster_cluster_shards_moving{instance="node1:8080"}', values: "0x4 341x3 0x8 341x40" }
@@ -152,16 +152,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: Some mailboxes have had no home for a minute
-              description: "Nobody takes a dead node's shards: see `mailcluster cluster status`, and PostgreSQL."
+              summary: Some mailboxes have had no owning node for a minute
+              description: "No node is taking over the shards of a dead node. Run `mailcluster cluster status` and check PostgreSQL."
       - eval_time: 8m
         alertname: MailClusterLeaseRenewalsFail
         exp_alerts:
           - exp_labels: { severity: warning, instance: "node2:8080", outcome: failed }
             exp_annotations:
-              summary: "node2:8080 renews its lease with difficulty"
-              description: A node that cannot renew for 2.5 seconds gives its mailboxes away. Look at CPU, network and PostgreSQL.
-  - name: mail for other hosts that waits while other mail leaves, a user who sends too much, and a filter that is away
+              summary: "node2:8080 has repeatedly failed to renew its cluster lease"
+              description: A node that cannot renew its lease for 2.5 seconds gives up its mailboxes. Check CPU load, the network and PostgreSQL.
+  - name: some outbound mail is deferred, a user exceeds the recipient limit, and a milter is down
     interval: 15s
     input_series:
       - { series: 'mailcluster_spool_oldest_age_seconds{instance="node1:8080"}', values: "9000x120" }
@@ -180,23 +180,23 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: Mail is held because a user sends to more recipients than one may
-              description: "Whoever has stolen a password does that. `mailcluster queue list --held` names the user; docs/outbound.md says what to do."
+              summary: Outbound mail is on hold because a user has exceeded the recipient limit
+              description: "The user's password may have been stolen. Run `mailcluster queue list --held` to find the user, and see docs/outbound.md for what to do."
       - eval_time: 12m
         alertname: MailClusterPerhapsSentTwice
         exp_alerts:
           - exp_labels: { severity: warning, instance: "node1:8080" }
             exp_annotations:
-              summary: "node1:8080 could not write down what other hosts have taken"
-              description: Recipients may get those messages twice; the log names them. See /health/ready and PostgreSQL.
+              summary: "node1:8080 could not record that remote servers accepted messages"
+              description: Recipients may get these messages twice. The log lists the messages. Check /health/ready and PostgreSQL.
       - eval_time: 15m
         alertname: MailClusterMilterAway
         exp_alerts:
           - exp_labels: { severity: warning, instance: "node1:8080", reason: away }
             exp_annotations:
-              summary: "A filter of node1:8080 comes to no verdict (away)"
-              description: WhenUnavailable says what becomes of mail meanwhile; senders are put off by default. The log names the filter.
-  - name: port 25 outwards is closed
+              summary: "A milter on node1:8080 is failing (away)"
+              description: The milter's WhenUnavailable setting decides what happens to mail in the meantime. By default, mail is deferred. The log names the milter.
+  - name: outbound port 25 is blocked
     interval: 1m
     input_series:
       - { series: 'mailcluster_spool_length{instance="node1:8080"}', values: "0+5x240" }
@@ -209,5 +209,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: "600 messages wait, and no other host has taken one for an hour"
-              description: "`mailcluster queue why` says what hosts answer. Port 25 outwards may be closed, DNS away, or the address on a blocklist."
+              summary: "600 messages are queued, and no remote server has accepted any for an hour"
+              description: "Run `mailcluster queue why` to see the replies of remote servers. Outbound port 25 may be blocked, DNS may be down, or your IP address may be on a blocklist."

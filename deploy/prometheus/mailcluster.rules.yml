@@ -1,4 +1,4 @@
-# Alerts: each says what it means and where to look. promtool tests them with mailcluster.rules.test.yml.
+# Alerting rules. Each description says what the alert means and what to check. promtool tests them with mailcluster.rules.test.yml.
 groups:
   - name: mailcluster
     rules:
@@ -7,71 +7,71 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: Its shards have moved to the other nodes within seconds; look at the node's log and at its machine.
+          summary: "{{ $labels.instance }}  is not responding"
+          description: Prometheus cannot scrape this node. In a cluster, the other nodes take over a dead node's shards within seconds. Check the node's log and its host.
       - alert: MailClusterTooFewNodes
-        # One node that was never more is not too few.
+        # A single-node installation does not fire this alert while its node is up.
         expr: >-
           (count(up{job="mailcluster"} == 1) < 2 and max_over_time(count(up{job="mailcluster"} == 1)[6h:1m]) > 1)
           or absent(up{job="mailcluster"} == 1)
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Fewer than two nodes answer
-          description: One more failure, or the next update, takes mail away altogether.
+          summary: Fewer than two nodes are responding
+          description: The mail service is down, or will go down with the next node failure or update.
       - alert: MailClusterCertificateEnds
         expr: min by (file) (mailcluster_tls_certificate_expiry_seconds) - time() < 7 * 86400
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "The certificate {{ $labels.file }} ends in {{ $value | humanizeDuration }}"
-          description: Clients refuse the node when it has ended. Renew the file in place; nodes read it again by themselves.
+          summary: "The certificate {{ $labels.file }} expires in {{ $value | humanizeDuration }}"
+          description: Clients will reject the certificate once it has expired. Replace the file in place; nodes reload it automatically.
       - alert: MailClusterNodeRestarts
         expr: changes(process_start_time_seconds{job="mailcluster"}[15m]) > 2
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has started more than twice in 15 minutes"
-          description: Look at the end of the log of the start before this one; memory limits end a process without a line.
+          summary: "{{ $labels.instance }} has restarted more than twice in 15 minutes"
+          description: Check the end of the previous run's log. A process that is killed for exceeding its memory limit logs nothing.
       - alert: MailClusterStoreFails
         expr: increase(mailcluster_store_units_failed_total[5m]) > 0
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} cannot write"
-          description: Senders get 451 and come again; nothing acknowledged is lost. See /health/ready and PostgreSQL.
+          summary: "{{ $labels.instance }} cannot write to the database"
+          description: Senders get a 451 reply and will retry. No acknowledged mail is lost. Check /health/ready and PostgreSQL.
       - alert: MailClusterCommitsSlow
         expr: >-
           histogram_quantile(0.99, sum by (le, instance) (rate(mailcluster_store_commit_duration_seconds_bucket[5m]))) > 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Commits of {{ $labels.instance }} take longer than a second (p99)"
-          description: Look at PostgreSQL's disk and at its synchronous standbys; every 250 waits for them.
+          summary: "Database commits on {{ $labels.instance }} take longer than a second (p99)"
+          description: Check PostgreSQL's disk and its synchronous standbys. Every 250 reply to a message waits for them.
       - alert: MailClusterLaneFull
         expr: rate(mailcluster_store_lane_full_total[5m]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} turns work away because its commit lanes are full"
-          description: More arrives than PostgreSQL commits; senders get 451 4.3.0.
+          summary: "{{ $labels.instance }} is rejecting writes because its commit queue is full"
+          description: Writes arrive faster than the database can commit them. Senders get 451 4.3.0.
       - alert: MailClusterSpoolOld
-        # The spool has mail for other hosts too, which may wait for days: only mailboxes that were tried in vain count.
+        # Outbound mail may wait in the spool for days, so the alert also requires a deferred local delivery.
         expr: >-
           max(mailcluster_spool_oldest_age_seconds) > 600
           and sum(increase(mailcluster_spool_attempts_total{verdict="deferred"}[15m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Messages wait in the spool because a mailbox does not take them
-          description: "See `mailcluster queue list`: it names the mailbox and the last error."
+          summary: Messages are stuck in the spool because delivery to a local mailbox keeps failing
+          description: "Run `mailcluster queue list` to see the mailbox and the last error."
       - alert: MailClusterMailHeld
         expr: sum(increase(mailcluster_outbound_held_total[15m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: Mail is held because a user sends to more recipients than one may
-          description: "Whoever has stolen a password does that. `mailcluster queue list --held` names the user; docs/outbound.md says what to do."
+          summary: Outbound mail is on hold because a user has exceeded the recipient limit
+          description: "The user's password may have been stolen. Run `mailcluster queue list --held` to find the user, and see docs/outbound.md for what to do."
       - alert: MailClusterNothingLeaves
-        # Attempts fail, so it is not a quiet night; a host that is away is tried again after two hours at most.
+        # Failed attempts distinguish an outage from a quiet night. An unreachable host is retried within two hours.
         expr: >-
           max(mailcluster_spool_length) > 100
           and sum(increase(mailcluster_outbound_recipients_total{verdict="taken"}[1h])) == 0
@@ -79,42 +79,42 @@ groups:
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} messages wait, and no other host has taken one for an hour"
-          description: "`mailcluster queue why` says what hosts answer. Port 25 outwards may be closed, DNS away, or the address on a blocklist."
+          summary: "{{ $value }} messages are queued, and no remote server has accepted any for an hour"
+          description: "Run `mailcluster queue why` to see the replies of remote servers. Outbound port 25 may be blocked, DNS may be down, or your IP address may be on a blocklist."
       - alert: MailClusterPerhapsSentTwice
         expr: sum by (instance) (increase(mailcluster_outbound_perhaps_twice_total[15m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} could not write down what other hosts have taken"
-          description: Recipients may get those messages twice; the log names them. See /health/ready and PostgreSQL.
+          summary: "{{ $labels.instance }} could not record that remote servers accepted messages"
+          description: Recipients may get these messages twice. The log lists the messages. Check /health/ready and PostgreSQL.
       - alert: MailClusterMilterAway
         expr: sum by (instance, reason) (increase(mailcluster_milter_failures_total[5m])) > 0
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "A filter of {{ $labels.instance }} comes to no verdict ({{ $labels.reason }})"
-          description: WhenUnavailable says what becomes of mail meanwhile; senders are put off by default. The log names the filter.
+          summary: "A milter on {{ $labels.instance }} is failing ({{ $labels.reason }})"
+          description: The milter's WhenUnavailable setting decides what happens to mail in the meantime. By default, mail is deferred. The log names the milter.
       - alert: MailClusterResourceShort
         expr: mailcluster_resource_short == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} refuses new mail for want of {{ $labels.resource }}"
-          description: Senders get 452 4.3.1; mail can be read. Give it more, or let the autoscaler add nodes.
+          summary: "{{ $labels.instance }} is refusing new mail because it is low on {{ $labels.resource }}"
+          description: Senders get 452 4.3.1, but users can still read mail. Add disk space or memory, or let the autoscaler add nodes.
       - alert: MailClusterTurnsAway
         expr: sum by (instance) (rate(mailcluster_edge_connections_shed_total[5m])) > 0.1
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} turns new connections away"
-          description: More comes than it can do; who is connected is served. The counter says who and why, and the autoscaler may add nodes.
+          summary: "{{ $labels.instance }} is overloaded and is rejecting new connections"
+          description: Existing connections are still served. The labels of mailcluster_edge_connections_shed_total show which clients are rejected and why. Add nodes, or let the autoscaler do so.
       - alert: MailClusterDescriptorsShort
         expr: process_open_fds{job="mailcluster"} / process_max_fds{job="mailcluster"} > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors"
-          description: Every connection is one. Raise the limit of open files or add nodes.
+          description: Each connection uses one file descriptor. Raise the open file limit or add nodes.
       - alert: MailClusterTemporaryRefusals
         expr: >-
           sum by (instance) (rate(mailcluster_edge_replies_total{protocol="smtp",class="4"}[10m]))
@@ -122,25 +122,25 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "A fifth of the SMTP replies of {{ $labels.instance }} are temporary refusals"
-          description: A flood that limits hold back, or a store that does not answer; the refused connections' reasons say which.
+          summary: "More than 20 % of the SMTP replies from {{ $labels.instance }} are temporary failures (4xx)"
+          description: Either rate limits are holding back a flood, or the store is not responding. The reason label of the refusal metrics shows which.
       - alert: MailClusterMailboxesReload
         expr: rate(mailcluster_mailbox_reloads_total[10m]) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Mailboxes of {{ $labels.instance }} keep giving up their state"
-          description: Writes fail or shards move again and again; see the log for the store's refusals.
+          summary: "Mailboxes on {{ $labels.instance }} are repeatedly reloaded from the database"
+          description: Writes keep failing, or shards keep moving between nodes. Check the log for store errors.
       - alert: MailClusterShardsWithoutHome
         expr: max(mailcluster_cluster_shards_moving) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Some mailboxes have had no home for a minute
-          description: "Nobody takes a dead node's shards: see `mailcluster cluster status`, and PostgreSQL."
+          summary: Some mailboxes have had no owning node for a minute
+          description: "No node is taking over the shards of a dead node. Run `mailcluster cluster status` and check PostgreSQL."
       - alert: MailClusterLeaseRenewalsFail
         expr: increase(mailcluster_cluster_lease_renewals_total{outcome!="renewed"}[5m]) > 3
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} renews its lease with difficulty"
-          description: A node that cannot renew for 2.5 seconds gives its mailboxes away. Look at CPU, network and PostgreSQL.
+          summary: "{{ $labels.instance }} has repeatedly failed to renew its cluster lease"
+          description: A node that cannot renew its lease for 2.5 seconds gives up its mailboxes. Check CPU load, the network and PostgreSQL.

@@ -1,4 +1,4 @@
-# Of docker-compose.yml. On Kubernetes the pods carry the annotations prometheus.io/scrape, port and path.
+# Used by docker-compose.yml. On Kubernetes the pods carry the annotations prometheus.io/scrape, port and path.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
