@@ -41,6 +41,7 @@ IDLE_MAILBOXES = 15  # of each size; a mailbox is idle only for its first delive
 WARM_UP_MAILBOXES = 300
 RCPT_SECONDS = 11  # includes one refresh of the tenant's total, which is due every ten seconds
 SAMPLES, COMMANDS_PER_SAMPLE = 50, 20
+SETTLE_TRIES, IDLE_CPU_MS = 30, 10
 FOLDERS = 5000
 USERS_PER_IMPORT = 20_000  # the most that "import users" accepts
 FIRST_BODY = 10 ** 12  # above the ids that the node gives out
@@ -96,6 +97,10 @@ class Node:
     def compare(self, pairs: Iterable[tuple[Work, Work]]) -> tuple[float, float]:
         """Returns the median CPU time of each side. The sides alternate, so that background work hits both alike."""
         self.pids = self.server.m.pids()
+        for _ in range(SETTLE_TRIES):
+            # The runtime goes on compiling hot methods for some time after the warm-up.
+            if self.cpu_ms(functools.partial(time.sleep, 0.3)) < IDLE_CPU_MS:
+                break
         costs = [(self.cpu_ms(small), self.cpu_ms(large)) for small, large in pairs]
         return statistics.median(cost[0] for cost in costs), statistics.median(cost[1] for cost in costs)
 
@@ -166,6 +171,8 @@ def delivery_costs(node: Node) -> tuple[float, float]:
 
 def rcpt_cost(node: Node, domain: str, seconds: float) -> float:
     """The mean over a period, which includes the node's background work. Each RCPT has a transaction of its own."""
+    count = 0
+
     def send() -> None:
         nonlocal count
         end = time.monotonic() + seconds
@@ -178,7 +185,6 @@ def rcpt_cost(node: Node, domain: str, seconds: float) -> float:
             count += 1
             time.sleep(0.001)
 
-    count = 0
     with node.smtp() as client:
         return node.cpu_ms(send) / count
 
