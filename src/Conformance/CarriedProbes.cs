@@ -68,9 +68,9 @@ internal static class CarriedProbes
         var checks = new Checks();
         var isFields = fields.Split("\r\n", StringSplitOptions.RemoveEmptyEntries)
             .All(field => message.Contains($"\n{field}\r\n", StringComparison.Ordinal));
-        checks.Must(isFields, isFields ? "MIME fields as sent" : "MIME fields changed");
+        checks.Must(isFields, isFields ? "MIME fields unchanged" : "MIME fields changed");
         var isBody = message.EndsWith("\r\n\r\n" + body, StringComparison.Ordinal);
-        checks.Must(isBody, isBody ? $"{body.Length} octets as sent" : "the body changed");
+        checks.Must(isBody, isBody ? $"{body.Length} bytes unchanged" : "the body changed");
         return checks.Finding();
     }
 }

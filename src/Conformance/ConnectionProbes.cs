@@ -20,7 +20,7 @@ internal static class ConnectionProbes
         var limit = visit.Target.ConnectionsPerSource;
         if (limit > FloodAbove && !visit.Target.Flood)
         {
-            return Finding.NotRun($"--flood, for {limit + 1} connections");
+            return Finding.NotRun($"give --flood to open {limit + 1} connections");
         }
 
         var source = await IsLoopbackAsync(visit) ? IPAddress.Parse("127.0.0.16") : null;
@@ -52,13 +52,13 @@ internal static class ConnectionProbes
         var limit = visit.Target.Connections;
         if (limit > FloodAbove && !visit.Target.Flood)
         {
-            return Finding.NotRun($"--flood, for {limit + 1} connections, or a lower --connections");
+            return Finding.NotRun($"give --flood to open {limit + 1} connections, or lower --connections");
         }
 
         var isLoopback = await IsLoopbackAsync(visit);
         if (!isLoopback && limit >= visit.Target.ConnectionsPerSource)
         {
-            return Finding.NotRun("from the server's own host: one source may not have so many connections");
+            return Finding.NotRun("run it on the server's host: one client address may not open that many connections");
         }
 
         List<SmtpPeer> held = [];
@@ -97,7 +97,7 @@ internal static class ConnectionProbes
             }
         }
 
-        return Finding.Fail($"{limit + 1} connections: all taken");
+        return Finding.Fail($"{limit + 1} connections: all accepted");
     }
 
     private static async Task<bool> IsLoopbackAsync(Visit visit) =>

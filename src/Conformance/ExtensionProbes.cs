@@ -58,11 +58,11 @@ internal static class ExtensionProbes
         {
             var above = await peer.MailAsync(visit, $" SIZE={limit + 1}");
             checks.Must(above.Code == 552, $"SIZE={limit + 1}: {above}");
-            checks.Should(above.Enhanced is null or "5.3.4", $"its code: {above}");
+            checks.Should(above.Enhanced is null or "5.3.4", $"enhanced code: {above}");
         }
         else
         {
-            checks.Untried("above the limit: none is announced");
+            checks.Untried("a size above the limit, because no limit is announced");
         }
 
         return checks.Finding();
@@ -101,7 +101,7 @@ internal static class ExtensionProbes
         var checks = new Checks();
         await using var peer = await visit.GreetedAsync();
         var order = await peer.AskAsync("RCPT TO:<postmaster>");
-        checks.Must(order.Enhanced == "5.5.1", $"RCPT first: {order}");
+        checks.Must(order.Enhanced == "5.5.1", $"RCPT before MAIL: {order}");
         var unknown = await peer.AskAsync("XYZZY");
         checks.Must(unknown.Enhanced is "5.5.1" or "5.5.2", $"unknown verb: {unknown}");
         var syntax = await peer.AskAsync("MAIL FROM");
@@ -136,7 +136,7 @@ internal static class ExtensionProbes
         var early = await peer.AskAsync("BDAT 6\r\nNOOP");
         checks.Must(early.IsPermanent, $"BDAT without MAIL: {early}");
         var noop = await peer.AskAsync("NOOP");
-        checks.Must(noop.Code == 250, $"its chunk is read, NOOP: {noop}");
+        checks.Must(noop.Code == 250, $"NOOP after the rejected chunk: {noop}");
         await peer.AskAsync("RSET");
         var recipient = visit.Target.Recipient;
         if (recipient is null)
@@ -159,7 +159,7 @@ internal static class ExtensionProbes
         var first = await peer.Client.ReadSmtpAsync();
         checks.Must(first.Code == 250, $"BDAT: {first}");
         var mixed = await peer.AskAsync("DATA");
-        checks.Must(mixed.IsPermanent, $"DATA after it: {mixed}");
+        checks.Must(mixed.IsPermanent, $"DATA after BDAT: {mixed}");
         await peer.AskAsync("RSET");
         await peer.AskAllAsync($"MAIL FROM:<{visit.Target.Sender}>", $"RCPT TO:<{recipient}>");
         await peer.Client.SendAsync($"BDAT {text.Length} LAST\r\n{text}");
@@ -173,7 +173,7 @@ internal static class ExtensionProbes
     {
         if (visit.Target.Tls == TlsUse.Implicit)
         {
-            return Finding.NotRun("all is in TLS by --tls implicit");
+            return Finding.NotRun("STARTTLS does not apply with --tls implicit");
         }
 
         var checks = new Checks();
@@ -202,7 +202,7 @@ internal static class ExtensionProbes
         await peer.Client.UpgradeAsync();
         await peer.Client.SendAsync("RCPT TO:<postmaster>\r\n");
         var forgotten = await peer.Client.ReadSmtpAsync();
-        checks.Must(forgotten.IsPermanent, $"MAIL is forgotten, RCPT: {forgotten}");
+        checks.Must(forgotten.IsPermanent, $"RCPT after the handshake, without a new MAIL: {forgotten}");
         var hello = await peer.HelloAsync();
         checks.Must(hello.Code == 250, $"EHLO: {hello.Code}");
         checks.Must(!peer.Offers("STARTTLS"), peer.Offers("STARTTLS") ? "offered again in TLS" : "not offered again");
@@ -218,19 +218,19 @@ internal static class ExtensionProbes
         var ready = await peer.Client.ReadSmtpAsync();
         if (ready.Code != 220 || await peer.Client.TryUpgradeAsync() is not null)
         {
-            checks.Must(true, "refused with a command behind it");
+            checks.Must(true, "STARTTLS with a pipelined command is refused");
             return;
         }
 
         var hello = await peer.HelloAsync();
-        checks.Must(hello.Lines.Count > 1, $"a command behind it is dropped, EHLO: {hello}, {hello.Lines.Count} lines");
+        checks.Must(hello.Lines.Count > 1, $"a pipelined command is discarded; EHLO: {hello}, {hello.Lines.Count} lines");
     }
 
     private static async Task<Finding> TlsVersionAsync(Visit visit)
     {
         if (visit.Target.Tls == TlsUse.None)
         {
-            return Finding.NotRun("no TLS by --tls none");
+            return Finding.NotRun("TLS is disabled by --tls none");
         }
 
         await using var peer = await visit.SecuredAsync();

@@ -101,13 +101,13 @@ internal static class ImapProbes
         var capability = await peer.AskAsync("CAPABILITY");
         checks.Must(capability.Says(" LITERAL+"), capability.Says(" LITERAL+") ? "LITERAL+" : "no LITERAL+");
         var answer = await peer.AskAsync("STATUS {5+}\r\nINBOX (MESSAGES)");
-        checks.Must(answer.IsOk, $"a literal that does not wait: {answer}");
+        checks.Must(answer.IsOk, $"non-synchronizing literal: {answer}");
         answer = await peer.AskAsync("STATUS {5}");
-        checks.Must(answer.Status == "+", $"one that waits: {answer}");
+        checks.Must(answer.Status == "+", $"synchronizing literal: {answer}");
         if (answer.Status == "+")
         {
             answer = await peer.GoOnAsync("INBOX (MESSAGES)");
-            checks.Must(answer.IsOk, $"after it: {answer}");
+            checks.Must(answer.IsOk, $"after the literal: {answer}");
         }
 
         return checks.Finding();
@@ -157,7 +157,7 @@ internal static class ImapProbes
         var flags = await peer.AskAsync($"UID FETCH {uid} FLAGS");
         checks.Must(flags.Says("$MDNSent"), flags.Says("$MDNSent") ? "kept by APPEND" : "lost by APPEND");
         var removed = await peer.AskAsync($"UID STORE {uid} -FLAGS ($MDNSent)");
-        checks.Must(removed.IsOk, $"taken away: {removed}");
+        checks.Must(removed.IsOk, $"keyword removed: {removed}");
         await RemoveAsync(peer, uid);
         return checks.Finding();
     }
@@ -190,7 +190,7 @@ internal static class ImapProbes
         var numbers = found.Before.LastOrDefault(static line =>
             line.StartsWith("* SEARCH ", StringComparison.OrdinalIgnoreCase));
         return numbers?.TrimEnd().Split(' ')[^1]
-            ?? throw new ProbeStoppedException(Finding.Fail($"UID SEARCH does not find what was appended: {found}"));
+            ?? throw new ProbeStoppedException(Finding.Fail($"UID SEARCH missed the appended message: {found}"));
     }
 
     private static async Task RemoveAsync(ImapPeer peer, string uid)

@@ -63,7 +63,7 @@ internal static class MailboxProbes
             if (visit.Time.GetElapsedTime(start) > visit.Target.Patience)
             {
                 throw new ProbeStoppedException(
-                    Finding.Fail("mail to --recipient does not show in the mailbox of --user"));
+                    Finding.Fail("mail to --recipient does not appear in the mailbox of --user"));
             }
 
             await Task.Delay(PollPause, visit.Time, visit.Stop);
@@ -128,7 +128,7 @@ internal static class MailboxProbes
         var listed = Numbers((await peer.AskAsync("LIST 1")).First) is [_, var size] ? size : 0;
         var (_, lines) = await peer.AskLinesAsync("RETR 1");
         var sent = lines.Sum(line => (long)Unstuffed(line).Length + 2);
-        var seen = $"LIST 1: {listed}; RETR 1 has {sent} octets";
+        var seen = $"LIST 1: {listed}; RETR 1 has {sent} bytes";
         return listed == sent ? Finding.Pass(seen)
             : Math.Abs(listed - sent) <= Math.Max(256, sent / 10) ? Finding.Pass($"{seen}, an estimate")
             : Finding.Fail(seen);
@@ -154,7 +154,7 @@ internal static class MailboxProbes
         }
 
         checks.Must(reply.Took >= limit - TimeSpan.FromMilliseconds(500), $"after {took} of {Seconds.Text(limit)}");
-        checks.Must(reply.IsError, $"a line before the end: {reply}");
+        checks.Must(reply.IsError, $"reply before closing: {reply}");
         checks.Must(reply.IsClosed || await peer.Client.ClosesAsync(), "closed");
         await using var next = await visit.MailboxAsync();
         var isThere = (await next.UidsAsync(0)).Any(message => message.Uid == uid);
@@ -172,11 +172,11 @@ internal static class MailboxProbes
         {
             await other.AskAsync($"DELE {last}");
             var quit = await other.AskAsync("QUIT");
-            checks.Must(quit.IsOk, $"deleted elsewhere: {quit}");
+            checks.Must(quit.IsOk, $"deleted by another session: {quit}");
         }
 
         var after = await peer.UidsAsync(0);
-        checks.Must(before.SequenceEqual(after), before.SequenceEqual(after) ? "numbers stay" : "numbers moved");
+        checks.Must(before.SequenceEqual(after), before.SequenceEqual(after) ? "same numbers" : "numbers changed");
         var (retrieved, _) = await peer.AskLinesAsync($"RETR {last}");
         checks.Must(retrieved.IsError, $"RETR: {retrieved}");
         var (top, _) = await peer.AskLinesAsync($"TOP {last} 0");
@@ -263,7 +263,7 @@ internal static class MailboxProbes
 
         await using var next = await visit.MailboxAsync();
         var isKept = first.SequenceEqual(await next.UidsAsync(0));
-        checks.Must(isKept, isKept ? "the same in the next session" : "others in the next session");
+        checks.Must(isKept, isKept ? "unchanged in the next session" : "changed in the next session");
         return checks.Finding();
     }
 
@@ -284,7 +284,7 @@ internal static class MailboxProbes
         await visit.DeliverAsync("STANXPOP3-C0008", "\r\nagain\r\n");
         await using var next = await ArrivedAsync(visit, count);
         var now = (await next.UidsAsync(1))[^1].Uid;
-        return now == old ? Finding.Fail($"{old} was used again") : Finding.Pass($"{old} deleted, then {now}");
+        return now == old ? Finding.Fail($"{old} was reused") : Finding.Pass($"{old} deleted, then {now}");
     }
 
     private static async Task<Finding> UidOfCopiesAsync(Visit visit)

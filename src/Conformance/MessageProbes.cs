@@ -34,7 +34,7 @@ internal static class MessageProbes
 
     private static async Task<Finding> LocalHopsAsync(Visit visit) =>
         visit.Target.MaxLocalHops == 0
-            ? Finding.NotRun("off by --max-local-hops 0")
+            ? Finding.NotRun("disabled by --max-local-hops 0")
             : await JudgeHopsAsync(visit, "OXSMTP-EV-06", visit.Target.MaxLocalHops,
                 host => $"Received: from a.example by {host}; Mon, 1 Jan 2024 00:00:00 +0000\r\n");
 
@@ -62,7 +62,7 @@ internal static class MessageProbes
         var limit = visit.Target.MaxRecipients;
         if (limit > FloodAbove && !visit.Target.Flood)
         {
-            return Finding.NotRun($"--flood, for {limit + 1} recipients");
+            return Finding.NotRun($"give --flood to send {limit + 1} recipients");
         }
 
         var checks = new Checks();
@@ -92,12 +92,12 @@ internal static class MessageProbes
         var limit = visit.Target.RateLimit;
         if (limit == 0)
         {
-            return Finding.NotRun("off by --rate-limit 0");
+            return Finding.NotRun("disabled by --rate-limit 0");
         }
 
         if (limit > RateFloodAbove && !visit.Target.Flood)
         {
-            return Finding.NotRun($"--flood, for {limit + 1} MAIL in a minute, or a lower --rate-limit");
+            return Finding.NotRun($"give --flood to send {limit + 1} MAIL commands in a minute, or lower --rate-limit");
         }
 
         var start = visit.Time.GetTimestamp();
@@ -117,8 +117,8 @@ internal static class MessageProbes
 
         var took = visit.Time.GetElapsedTime(start);
         return took < TimeSpan.FromMinutes(1)
-            ? Finding.Fail($"{limit + 1} MAIL in {Seconds.Text(took)}: all taken")
-            : Finding.NotRun($"a quicker way: {limit + 1} MAIL took {Seconds.Text(took)}");
+            ? Finding.Fail($"{limit + 1} MAIL in {Seconds.Text(took)}: all accepted")
+            : Finding.NotRun($"too slow to reach the limit: {limit + 1} MAIL commands took {Seconds.Text(took)}");
     }
 
     private static async Task<Finding> HeaderAsync(Visit visit)
@@ -129,9 +129,9 @@ internal static class MessageProbes
         var checks = new Checks();
         await using var peer = await visit.GreetedAsync();
         var below = await peer.SendMessageAsync(visit, WithHeader(visit, limit - margin));
-        checks.Should(below.Code == 250, $"{limit - margin} octets: {below}");
+        checks.Should(below.Code == 250, $"{limit - margin} bytes: {below}");
         var above = await peer.SendMessageAsync(visit, WithHeader(visit, limit + margin));
-        checks.Must(above.Is(552, "5.3.4"), $"{limit + margin} octets: {above}");
+        checks.Must(above.Is(552, "5.3.4"), $"{limit + margin} bytes: {above}");
         var noop = await peer.AskAsync("NOOP");
         checks.Must(noop.Code == 250, $"NOOP: {noop}");
         return checks.Finding();
@@ -172,7 +172,7 @@ internal static class MessageProbes
 
         if (limit > LargeMessage && !visit.Target.Flood)
         {
-            checks.Untried($"a message of {limit} octets: give --flood");
+            checks.Untried($"a message of {limit} bytes: give --flood");
             return checks.Finding();
         }
 
@@ -180,13 +180,13 @@ internal static class MessageProbes
             $"MAIL FROM:<{visit.Target.Sender}>", $"RCPT TO:<{visit.Recipient}>", "DATA");
         if (ready.Code != 354)
         {
-            return Finding.Fail($"no message is taken for --recipient: {ready}");
+            return Finding.Fail($"mail to --recipient is refused: {ready}");
         }
 
         await peer.Client.SendAsync(visit.Message("OXSMTP-EV-10") + "\r\n");
         await FillAsync(peer, limit);
         var above = await peer.AskAsync(".");
-        checks.Must(above.Is(552, "5.3.4"), $"a message above it: {above}");
+        checks.Must(above.Is(552, "5.3.4"), $"an oversized message: {above}");
         var noop = await peer.AskAsync("NOOP");
         checks.Must(noop.Code == 250, $"NOOP: {noop}");
         return checks.Finding();

@@ -35,7 +35,7 @@ internal static class Pop3Probes
     {
         await using var peer = await visit.SecuredPop3Async();
         var reply = await peer.AskAsync($"USER {new string('x', 100)}");
-        return reply.IsOk ? Finding.Pass($"USER of 100 octets: +OK") : Finding.Fail($"USER of 100 octets: {reply}");
+        return reply.IsOk ? Finding.Pass($"USER of 100 bytes: +OK") : Finding.Fail($"USER of 100 bytes: {reply}");
     }
 
     private static async Task<Finding> ResponseLengthAsync(Visit visit)
@@ -49,7 +49,7 @@ internal static class Pop3Probes
             await peer.AskAsync("NOOP"),
         ];
         var longest = replies.Max(reply => reply.First.Length + 2);
-        var seen = $"longest of {replies.Count}: {longest} octets";
+        var seen = $"longest of {replies.Count}: {longest} bytes";
         return longest <= ResponseOctets ? Finding.Pass(seen) : Finding.Fail(seen);
     }
 
@@ -65,7 +65,7 @@ internal static class Pop3Probes
         }
 
         var user = await peer.AskAsync("USER someone");
-        checks.Must(user.IsOk, $"USER after them: {user}");
+        checks.Must(user.IsOk, $"USER afterwards: {user}");
         return checks.Finding();
     }
 
@@ -137,7 +137,7 @@ internal static class Pop3Probes
     {
         await using var peer = await visit.SecuredPop3Async();
         var reply = await peer.AskAsync("USER nobody-has-this-name@example.invalid");
-        return reply.IsOk ? Finding.Pass("USER of no mailbox: +OK") : Finding.Fail($"USER of no mailbox: {reply}");
+        return reply.IsOk ? Finding.Pass("unknown USER: +OK") : Finding.Fail($"unknown USER: {reply}");
     }
 
     private static async Task<Finding> PlainTextAsync(Visit visit)
@@ -145,15 +145,15 @@ internal static class Pop3Probes
         var (user, _) = visit.Account;
         if (visit.Target.Pop3Tls == TlsUse.Implicit)
         {
-            return Finding.NotRun("all is in TLS by --pop3-tls implicit");
+            return Finding.NotRun("STLS does not apply with --pop3-tls implicit");
         }
 
         await using var peer = await visit.Pop3Async();
         var known = await peer.AskAsync($"USER {user}");
         await using var other = await visit.Pop3Async();
         var unknown = await other.AskAsync("USER nobody@example.invalid");
-        var seen = $"USER in the clear: {known}";
-        return known.IsOk && unknown.IsOk ? Finding.NotObservable("a login in the clear is permitted here")
+        var seen = $"USER without TLS: {known}";
+        return known.IsOk && unknown.IsOk ? Finding.NotObservable("the server permits login without TLS")
             : known.IsError && unknown.IsError ? Finding.Pass($"{seen}, for any name")
             : known.IsError ? Finding.Partly($"{seen}, but +OK for an unknown name")
             : Finding.Fail($"{seen}; for an unknown name: {unknown}");
@@ -198,12 +198,12 @@ internal static class Pop3Probes
         var checks = new Checks();
         await using var peer = await visit.SecuredPop3Async();
         var at = await peer.AskAsync($"USER {new string('x', limit - "USER ".Length - 2)}");
-        checks.Must(at.IsOk, $"{limit} octets: {at}");
+        checks.Must(at.IsOk, $"{limit} bytes: {at}");
         await using var other = await visit.SecuredPop3Async();
         var above = await other.AskAsync($"USER {new string('x', limit - "USER ".Length + 1)}");
-        checks.Must(above.IsError, $"{limit + 3} octets: {above}");
+        checks.Must(above.IsError, $"{limit + 3} bytes: {above}");
         var capa = await other.AskLinesAsync("CAPA");
-        checks.Must(capa.Reply.IsOk, $"CAPA after it: {capa.Reply}");
+        checks.Must(capa.Reply.IsOk, $"CAPA afterwards: {capa.Reply}");
         return checks.Finding();
     }
 
@@ -214,7 +214,7 @@ internal static class Pop3Probes
         var (reply, _) = await peer.AskLinesAsync("CAPA");
         var user = await peer.AskAsync($"USER {new string('x', CapaOctets - "USER ".Length - 2)}");
         var isBoth = (reply.IsOk && user.IsOk) || (reply.IsError && user.IsError);
-        checks.Must(isBoth, $"CAPA: {reply}, {CapaOctets} octets: {user}");
+        checks.Must(isBoth, $"CAPA: {reply}, {CapaOctets} bytes: {user}");
         return checks.Finding();
     }
 
@@ -273,7 +273,7 @@ internal static class Pop3Probes
     {
         if (visit.Target.Pop3Tls == TlsUse.Implicit)
         {
-            return Finding.NotRun("all is in TLS by --pop3-tls implicit");
+            return Finding.NotRun("STLS does not apply with --pop3-tls implicit");
         }
 
         var checks = new Checks();
@@ -308,12 +308,12 @@ internal static class Pop3Probes
         var ready = await peer.Client.ReadSingleAsync();
         if (!ready.IsOk || await peer.Client.TryUpgradeAsync() is not null)
         {
-            checks.Must(true, "refused with a command behind it");
+            checks.Must(true, "STLS with a pipelined command is refused");
             return;
         }
 
         var (reply, _) = await peer.AskLinesAsync("CAPA");
         var (next, _) = await peer.AskLinesAsync("CAPA");
-        checks.Must(reply.IsOk && next.IsOk, $"a command behind it is dropped: {next}");
+        checks.Must(reply.IsOk && next.IsOk, $"a pipelined command is discarded: {next}");
     }
 }

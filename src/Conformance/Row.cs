@@ -12,7 +12,7 @@ internal sealed record Row(string Id, string Clause, string Expected, string Rea
     private static IEnumerable<Row> Read()
     {
         using var stream = typeof(Row).Assembly.GetManifestResourceStream(Resource)
-            ?? throw new InvalidOperationException($"{Resource} is not in the program.");
+            ?? throw new InvalidOperationException($"The embedded resource {Resource} is missing.");
         using var reader = new StreamReader(stream);
         while (reader.ReadLine() is { } line)
         {

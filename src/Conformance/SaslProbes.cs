@@ -102,7 +102,7 @@ internal static class SaslProbes
         checks.Must(cancelled.Code == 501, $"*: {cancelled}");
         var wrong = await peer.AskAsync($"AUTH PLAIN {SaslText.Plain("nobody@example.invalid", "wrong")}");
         checks.Must(wrong.Code == 535, $"wrong password: {wrong}");
-        checks.Should(wrong.Enhanced is null or "5.7.8", $"its code: {wrong}");
+        checks.Should(wrong.Enhanced is null or "5.7.8", $"enhanced code: {wrong}");
         if (visit.Target is not { User: { } user, Password: { } password })
         {
             checks.Untried("a login: give --user and --password-stdin");

@@ -113,7 +113,7 @@ internal static class SessionProbes
 
         if (visit.Target.LogonFailures == 0)
         {
-            checks.Untried("logon failures: off by --logon-failures 0");
+            checks.Untried("logon failures: disabled by --logon-failures 0");
             return checks.Finding();
         }
 
@@ -155,7 +155,7 @@ internal static class SessionProbes
         var hold = visit.Target.Tarpit;
         if (hold == TimeSpan.Zero)
         {
-            return Finding.NotRun("off by --tarpit 0");
+            return Finding.NotRun("disabled by --tarpit 0");
         }
 
         var checks = new Checks();

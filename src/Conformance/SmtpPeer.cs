@@ -102,7 +102,7 @@ internal sealed class SmtpPeer(LineClient client, Reply greeting) : IAsyncDispos
         var ready = await AskAllAsync($"MAIL FROM:<{visit.Target.Sender}>", $"RCPT TO:<{visit.Recipient}>", "DATA");
         if (ready.Code != 354)
         {
-            throw new ProbeStoppedException(Finding.Fail($"no message is taken for --recipient: {ready}"));
+            throw new ProbeStoppedException(Finding.Fail($"mail to --recipient is refused: {ready}"));
         }
 
         await client.SendAsync(message);

@@ -26,7 +26,7 @@ internal static class SmtpProbes
         await using var peer = await visit.ConnectAsync(visit.Target.Smtp);
         checks.Must(peer.Greeting.Code == 220, $"greeting: {peer.Greeting}");
         var early = await peer.AskAsync("RCPT TO:<postmaster>");
-        checks.Must(early.Code == 503, $"RCPT first: {early}");
+        checks.Must(early.Code == 503, $"RCPT before MAIL: {early}");
         var hello = await peer.HelloAsync();
         checks.Must(hello.Code == 250, $"EHLO: {hello.Code}");
         var data = await peer.AskAsync("DATA");
@@ -123,7 +123,7 @@ internal static class SmtpProbes
             $"MAIL FROM:<{visit.Target.Sender}>", $"RCPT TO:<{visit.Recipient}>", "DATA");
         if (ready.Code != 354)
         {
-            checks.Must(false, $"no message is taken for --recipient: {ready}");
+            checks.Must(false, $"mail to --recipient is refused: {ready}");
             return;
         }
 
@@ -146,11 +146,11 @@ internal static class SmtpProbes
         await using var peer = await visit.GreetedAsync();
         if (!peer.Offers("SMTPUTF8"))
         {
-            return Finding.NotObservable("SMTPUTF8 is not offered, so nothing is asked of it");
+            return Finding.NotObservable("SMTPUTF8 is not offered, so the requirement does not apply");
         }
 
         var checks = new Checks();
-        checks.Must(peer.Offers("8BITMIME"), peer.Offers("8BITMIME") ? "8BITMIME with it" : "without 8BITMIME");
+        checks.Must(peer.Offers("8BITMIME"), peer.Offers("8BITMIME") ? "8BITMIME offered" : "without 8BITMIME");
         // "jörg" in UTF-8, written in the Latin-1 characters of its octets.
         var address = Encoding.Latin1.GetString("jörg@example.test"u8);
         var mail = await peer.AskAsync($"MAIL FROM:<{address}> SMTPUTF8");
@@ -158,7 +158,7 @@ internal static class SmtpProbes
             $"UTF-8 sender with SMTPUTF8: {mail}");
         await peer.AskAsync("RSET");
         var without = await peer.AskAsync($"MAIL FROM:<{address}>");
-        checks.Should(without.IsPermanent, $"without it: {without}");
+        checks.Should(without.IsPermanent, $"without SMTPUTF8: {without}");
         await peer.AskAsync("RSET");
         var valued = await peer.AskAsync("MAIL FROM:<> SMTPUTF8=1");
         checks.Must(valued.IsPermanent, $"SMTPUTF8=1: {valued}");
@@ -211,7 +211,7 @@ internal static class SmtpProbes
         var login = await known.AskAsync($"AUTH PLAIN {SaslText.Plain(user, password)}");
         checks.Must(login.Code == 235, $"AUTH PLAIN: {login}");
         var mail = await known.AskAsync($"MAIL FROM:<{user}>");
-        checks.Must(mail.Code == 250, $"MAIL after it: {mail}");
+        checks.Must(mail.Code == 250, $"MAIL after AUTH: {mail}");
         return checks.Finding();
     }
 }

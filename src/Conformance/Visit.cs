@@ -28,7 +28,7 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
     {
         if (wait > ShortWait && !target.Slow)
         {
-            throw Missing("--slow");
+            throw Missing("give --slow");
         }
     }
 

@@ -88,7 +88,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         places.FirstOrDefault(place => FolderName.Equals(place.Name, folder.Name))
             ?? places.FirstOrDefault(place => folder.SpecialUse is not null
                 && string.Equals(place.SpecialUse, folder.SpecialUse, StringComparison.OrdinalIgnoreCase))
-            ?? throw new CommandException(ExitCode.Refused, $"The folder {folder.Name} was removed meanwhile.");
+            ?? throw new CommandException(ExitCode.Refused, $"The folder {folder.Name} was deleted during the import.");
 
     private async Task<IReadOnlyList<FolderImageView>> PrepareAsync(
         IReadOnlyList<SourceFolder> folders, CancellationToken cancellationToken) =>

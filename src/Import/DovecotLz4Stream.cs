@@ -69,7 +69,7 @@ internal sealed class DovecotLz4Stream(Stream packed) : ReadOnlyStream
         packed.ReadExactly(_packedBlock, 0, length);
         _from = 0;
         _to = LZ4Codec.Decode(_packedBlock.AsSpan(0, length), _block);
-        return _to > 0 ? true : throw new InvalidDataException("A block of it cannot be unpacked.");
+        return _to > 0 ? true : throw new InvalidDataException("An LZ4 block cannot be decompressed.");
     }
 
     /// <summary>Null at the end.</summary>
@@ -84,6 +84,6 @@ internal sealed class DovecotLz4Stream(Stream packed) : ReadOnlyStream
 
         var number = BinaryPrimitives.ReadInt32BigEndian(octets);
         return count == octets.Length && number > 0 && number <= most
-            ? number : throw new InvalidDataException("A block of it has no possible length.");
+            ? number : throw new InvalidDataException("An LZ4 block has an invalid length.");
     }
 }

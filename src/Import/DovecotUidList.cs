@@ -30,7 +30,7 @@ internal sealed class DovecotUidList
         if (header.Length < 2 || header[0] != "3")
         {
             throw new SourceFault(
-                $"{FileName} is not of version 3, which Dovecot has written since 1.1; open the mailbox with a newer one.");
+                $"{FileName} is not in format version 3, which Dovecot has used since 1.1. Open the mailbox with a newer Dovecot first.");
         }
 
         var validity = Array.Find(header, word => word.StartsWith('V'));

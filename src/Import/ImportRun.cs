@@ -128,8 +128,8 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
             {
                 throw new CommandException(
                     failure?.Code ?? ExitCode.NoNode,
-                    $"{failure?.Message ?? "The node takes no messages now."}{Environment.NewLine}"
-                        + "Begin the import again later: it goes on where it stopped.");
+                    $"{failure?.Message ?? "The node is not accepting messages at the moment."}{Environment.NewLine}"
+                        + "Run the import again later; it resumes where it stopped.");
             }
 
             await Task.Delay(wait, time, cancellationToken);
@@ -210,7 +210,7 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
                 report.AlreadyThere++;
                 break;
             case UploadOutcome.Refused:
-                report.Skip(message.Name, result.Reason ?? "The node refused it.");
+                report.Skip(message.Name, result.Reason ?? "The node refused the message.");
                 break;
             default:
                 // Stays in the batch.

@@ -33,7 +33,7 @@ internal sealed class MaildirSource : IMessageSource
         if (below.Length == 0
             && !(Directory.Exists(Path.Combine(root, "cur")) && Directory.Exists(Path.Combine(root, "new"))))
         {
-            throw new SourceFault($"{root} is no Maildir: it has no folders \"cur\" and \"new\".");
+            throw new SourceFault($"{root} is not a Maildir: the directory \"cur\" or \"new\" is missing.");
         }
 
         _keywords = DovecotKeywords.Read(_folder);

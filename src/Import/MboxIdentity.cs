@@ -52,7 +52,7 @@ internal sealed record MboxIdentity(byte[] Digest, IReadOnlyList<byte[]> Earlier
 
     private static int ReadSome(ReadOctets read, Span<byte> buffer, long offset) =>
         read(buffer, offset) is > 0 and var count ? count
-            : throw new SourceFault("It became shorter while it was read.");
+            : throw new SourceFault("The file was truncated while it was being read.");
 
     private static IncrementalHash StartDigest(byte[] header)
     {

@@ -84,7 +84,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
         if (!_hasDates && !(HeaderLine.IsFrom(first.Text) && IsFieldNext()))
         {
             throw new SourceFault(
-                $"It is no mbox: line {first.Number} is no \"From \" line with a date, as each message has before it.");
+                $"The file is not an mbox: line {first.Number} is not a \"From \" line with a date, which must precede each message.");
         }
     }
 
@@ -124,7 +124,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
         if (isDated || isMailNext)
         {
             _doubt ??= $"Line {line.Number} may begin another message or be text: "
-                + "if it begins one, it needs an empty line before it and a date; if it is text, a \">\" in front.";
+                + "if it begins one, it needs an empty line before it and a date; if it is text, put \">\" in front of it.";
         }
 
         return false;

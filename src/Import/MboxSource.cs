@@ -28,7 +28,7 @@ internal sealed class MboxSource : IMessageSource
         var beginning = buffer[..RandomAccess.Read(handle, buffer, 0)];
         if (Packing.Of(beginning) is { } packing)
         {
-            throw new SourceFault($"It is packed with {packing.Name}: unpack it first.");
+            throw new SourceFault($"The file is compressed with {packing.Name}: unpack it first.");
         }
 
         _form = TextForm.Of(beginning);

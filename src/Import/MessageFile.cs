@@ -20,7 +20,7 @@ internal static class MessageFile
     {
         if (FilesOfWindows.Contains(Path.GetFileName(path), StringComparer.OrdinalIgnoreCase))
         {
-            throw new SourceFault("It is a file of Windows, no message.");
+            throw new SourceFault("The file is a Windows system file, not a message.");
         }
 
         Span<byte> buffer = stackalloc byte[BeginningOctets];
@@ -54,12 +54,12 @@ internal static class MessageFile
     {
         if (beginning.IsEmpty)
         {
-            throw new SourceFault("It is empty.");
+            throw new SourceFault("The file is empty.");
         }
 
         if (beginning.StartsWith(Encrypted))
         {
-            throw new SourceFault("It is encrypted by Dovecot's mail_crypt plugin: have Dovecot decrypt it first.");
+            throw new SourceFault("The file is encrypted by Dovecot's mail_crypt plugin: have Dovecot decrypt it first.");
         }
 
         form = TextForm.Of(beginning);
@@ -74,7 +74,7 @@ internal static class MessageFile
         // Without a header behind them they are text.
         return !HeaderLine.NameOf(beginning[at..]).IsEmpty ? at
             : !IsBinary(beginning) ? form.MarkOctets
-            : throw new SourceFault("It is no message: it begins with other than text.");
+            : throw new SourceFault("The file is not a message: it begins with binary data.");
     }
 
     /// <summary>Control characters that no text has.</summary>

@@ -63,17 +63,17 @@ internal sealed record Packing(string Name, byte[] FirstOctets, Func<Stream, Str
         catch (Exception fault)
         {
             // Each library has exceptions of its own for octets that do not fit.
-            throw new SourceFault($"It is packed with {Name} and damaged: {fault.Message}");
+            throw new SourceFault($"The file is compressed with {Name} and damaged: {fault.Message}");
         }
 
         if (octets > octetsMax)
         {
             throw new SourceFault(
-                $"It is packed with {Name} and has more than the {octetsMax} octets that a message may have.");
+                $"The file is compressed with {Name} and expands beyond the message size limit of {octetsMax} bytes.");
         }
 
         return this != Gzip || EndsWithLength(open, octets) ? octets
-            : throw new SourceFault($"It is packed with {Name} and damaged: its end is missing.");
+            : throw new SourceFault($"The file is compressed with {Name} and damaged: its end is missing.");
     }
 
     /// <summary>RFC 1952 §2.3.1, ISIZE: GZipStream takes a file that was cut off for a whole one.</summary>

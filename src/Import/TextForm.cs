@@ -10,7 +10,7 @@ internal readonly record struct TextForm(int MarkOctets, bool EndsLinesInCr)
     /// <exception cref="SourceFault">It has two octets or four for each character.</exception>
     public static TextForm Of(ReadOnlySpan<byte> beginning) =>
         beginning is [0xFE, 0xFF, ..] or [0xFF, 0xFE, ..] or [0, > 0, 0, > 0, ..] or [> 0, 0, > 0, 0, ..]
-            ? throw new SourceFault("It is in UTF-16: save it in UTF-8 or as it came (iconv -f UTF-16 -t UTF-8).")
+            ? throw new SourceFault("The file is in UTF-16: convert it to UTF-8 or its original encoding (iconv -f UTF-16 -t UTF-8).")
             : new(
                 beginning.StartsWith(Utf8Mark) ? Utf8Mark.Length : 0,
                 beginning.Contains((byte)'\r') && !beginning.Contains((byte)'\n'));

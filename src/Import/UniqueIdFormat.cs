@@ -42,8 +42,8 @@ internal sealed class UniqueIdFormat
             if (percent >= 0 && !format.TryAddVariable(text, ref at))
             {
                 fault = text.Contains("%m", StringComparison.Ordinal)
-                    ? "%m (a digest of the headers) is not known; have Dovecot keep its ids with pop3_save_uidl=yes"
-                    : $"\"{text[percent..]}\" is not %u, %v, %f or %g with X and 01 to {WidthMax} before the letter";
+                    ? "%m (a digest of the headers) is not supported; have Dovecot keep its ids with pop3_save_uidl=yes"
+                    : $"\"{text[percent..]}\" is not %u, %v, %f or %g (a width of 01 to {WidthMax} and X may precede u and v)";
                 return null;
             }
         }

@@ -103,8 +103,8 @@ internal sealed class AdminApi : IDisposable
         catch (HttpRequestException exception)
         {
             throw new LoadFaultException(
-                $"No node answers at {_http.BaseAddress}: {exception.Message}",
-                "Start one with ./run.sh, or say where its admin API is with \"admin\" of the target.");
+                $"Cannot reach a node at {_http.BaseAddress}: {exception.Message}",
+                "Start one with ./run.sh, or set the target's \"admin\" key to the URL of its admin API.");
         }
         catch (TaskCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -116,7 +116,7 @@ internal sealed class AdminApi : IDisposable
             if (answer.StatusCode == HttpStatusCode.Unauthorized)
             {
                 throw new LoadFaultException(
-                    $"The node at {_http.BaseAddress} does not take this admin token. It is in admin.token of the node's data directory: --token-file names it.");
+                    $"The node at {_http.BaseAddress} rejected the admin token. Use --token-file to name the admin.token file in the node's data directory.");
             }
 
             return answer.IsSuccessStatusCode || answer.StatusCode == HttpStatusCode.Conflict

@@ -177,11 +177,11 @@ public static class LoadRun
                 Volatile.Write(ref tenths, (int)(made * 10L / users.Count));
                 if (users.Count >= 1000)
                 {
-                    wishes.Happened?.Invoke(FormattableString.Invariant($"{made:N0} of {users.Count:N0} users made"));
+                    wishes.Happened?.Invoke(FormattableString.Invariant($"{made:N0} of {users.Count:N0} users added"));
                 }
             }
         }, cancellationToken);
-        wishes.Happened?.Invoke(FormattableString.Invariant($"{users.Count:N0} users are there"));
+        wishes.Happened?.Invoke(FormattableString.Invariant($"{users.Count:N0} users are ready"));
     }
 
     private static Scenario WithReadyFiles(LoadWishes wishes) => wishes.ReadyFiles.Count == 0

@@ -27,7 +27,7 @@ internal sealed class MessageStream(MessageText text, Action<long> beforeRead) :
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     public override int Read(byte[] buffer, int offset, int count) =>
-        throw new NotSupportedException("It is read without blocking only.");
+        throw new NotSupportedException("Only asynchronous reads are supported.");
 
     public override long Seek(long offset, SeekOrigin origin) => Position = origin switch
     {

@@ -25,7 +25,7 @@ internal sealed record MessageStructure(
         try
         {
             var tree = await MimeTree.ReadAsync(text).ConfigureAwait(false);
-            var root = tree.Message.Body ?? throw new FormatException("There is nothing in it.");
+            var root = tree.Message.Body ?? throw new FormatException("The message has no body.");
             await tree.CountLinesAsync().ConfigureAwait(false);
             return new(
                 Write(output => new StructureWriter(output, tree, isExtended: true, isRevision2).Write(root)),

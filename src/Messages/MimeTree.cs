@@ -136,7 +136,7 @@ internal sealed class MimeTree
         if (_places.Count > PartsMost || (!_isInText
             && (position - _textOctets > HeldOctetsMost || position - _lastBorder > HeaderOctetsMost)))
         {
-            throw new FormatException("It has too many parts, or too much in their headers.");
+            throw new FormatException("The message has too many MIME parts, or their headers are too large.");
         }
     }
 }

@@ -18,7 +18,7 @@ internal sealed class SearchDeadline(TimeProvider time, CancellationToken gone)
     {
         if (time.GetElapsedTime(_started) > (gone.IsCancellationRequested ? TimeMostWhenGone : TimeMost))
         {
-            throw new TimeoutException("The search takes too long.");
+            throw new TimeoutException("The search exceeded its time limit.");
         }
     }
 

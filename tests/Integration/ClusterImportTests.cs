@@ -40,7 +40,7 @@ public sealed class ClusterImportTests : IDisposable
             }
 
             Assert.Contains(
-                $" 0 messages (0 octets) were imported, {Messages} were there already",
+                $" 0 messages (0 bytes) were imported, {Messages} were there already",
                 Import(cluster, 1 + ((user + 1) % Nodes), user, mbox), StringComparison.Ordinal);
         }
 

@@ -114,8 +114,8 @@ public sealed class ImapImportTests : IDisposable
         ToolResult result = Tool.Try(ImportStart(node, dovecot, ["--list", list], isOne: false), null);
 
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains($"does not let {Node.User(1)} in", result.Output, StringComparison.Ordinal);
-        Assert.Contains("1 of 2 accounts did not come", result.Output, StringComparison.Ordinal);
+        Assert.Contains($"refused the login of {Node.User(1)}", result.Output, StringComparison.Ordinal);
+        Assert.Contains("1 of 2 accounts could not be imported", result.Output, StringComparison.Ordinal);
         Assert.Empty(node.Mailbox(1));
         AssertSame(dovecot, node, Node.User(2), 2);
     }
@@ -134,7 +134,7 @@ public sealed class ImapImportTests : IDisposable
 
         Assert.Equal(66, unchecked_.ExitCode);
         Assert.Contains("--insecure", unchecked_.Output, StringComparison.Ordinal);
-        Assert.Contains("does not let", refused.Output, StringComparison.Ordinal);
+        Assert.Contains("refused the login", refused.Output, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -184,7 +184,7 @@ public sealed class ImportTests : IDisposable
         Assert.Empty(node.Mailbox(1));
         string said = Import(node, 0, "mbox", mbox, "--uidl-from", "x-uidl").Output;
         Assert.Contains("3 messages", said, StringComparison.Ordinal);
-        Assert.Contains("2 had no unique-id", said, StringComparison.Ordinal);
+        Assert.Contains("2 messages had no usable POP3 unique-id", said, StringComparison.Ordinal);
         Import(node, 0, "mbox", mbox, "--uidl-from", "x-uidl");
 
         List<StoredMessage> messages = node.Mailbox(1);
@@ -223,9 +223,9 @@ public sealed class ImportTests : IDisposable
         using Node node = Node.Start(new NodeSettings(_workplace));
         string mbox = _workplace.Write("mbox", "Subject: x\n\nbody\n");
 
-        Assert.Contains("is no Maildir", Import(node, 66, "maildir", _workplace.Folder).Output,
+        Assert.Contains("is not a Maildir", Import(node, 66, "maildir", _workplace.Folder).Output,
             StringComparison.Ordinal);
-        Assert.Contains("is no mbox", Import(node, 66, "mbox", mbox).Output, StringComparison.Ordinal);
+        Assert.Contains("is not an mbox", Import(node, 66, "mbox", mbox).Output, StringComparison.Ordinal);
         Assert.Contains("cannot be read", Import(node, 66, "mbox", _workplace.File("missing")).Output,
             StringComparison.Ordinal);
         Assert.Contains("dovecot-uidlist",

@@ -32,7 +32,8 @@ public sealed class LoadChaosTests(ITestOutputHelper output) : IDisposable
             Assert.Matches(@", [1-9][\d,]* removed and gone", result.Output);
             string[] happenings =
             [
-                "node 1 was cut off for 5 s", "node 1 is connected again", "was stopped for 4 s", "node 2 goes on",
+                "node 1 was disconnected from the cluster for 5 s", "node 1 is connected again",
+                "was paused for 4 s", "node 2 was resumed",
                 $"node 3 (process {killed}) was killed",
             ];
             Assert.All(happenings, text => Assert.Contains(text, result.Output, StringComparison.Ordinal));

@@ -73,7 +73,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
             Assert.True(result.Verdict.Removed > 0, result.Verdict.ToString());
             Assert.NotEqual(node.ProcessId, restarted.Id);
             Assert.Contains(result.Happenings, one => one.Text.Contains("was killed", StringComparison.Ordinal));
-            Assert.Contains(result.Happenings, one => one.Text.Contains("serves again", StringComparison.Ordinal));
+            Assert.Contains(result.Happenings, one => one.Text.Contains("is serving again", StringComparison.Ordinal));
             Assert.Contains(result.Reasons, reason =>
                 reason.Reason is "connection refused" or "closed by the server" or "reset by the server");
         }
@@ -143,7 +143,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
     {
         ToolResult result = Try("load", Path.Combine(Programs.Root, "scenarios/smoke.json"), "--dry-run");
         Assert.Equal(0, result.ExitCode);
-        Assert.Contains("20 a second at random (Poisson)", result.Output, StringComparison.Ordinal);
+        Assert.Contains("20 per second at random (Poisson)", result.Output, StringComparison.Ordinal);
     }
 
     private NodeSettings DefaultLimits()

@@ -27,15 +27,15 @@ public sealed class ImapViewTests
     }
 
     [Theory]
-    [InlineData("1 EXISTS", "there were 2")]
-    [InlineData("3 EXPUNGE", "there are 2")]
-    [InlineData("0 EXPUNGE", "there are 2")]
-    [InlineData("3 FETCH (FLAGS ())", "there are 2")]
-    [InlineData("1 FETCH (UID 5 FLAGS ())", "it was 4")]
-    [InlineData("1 FETCH (UID 4 FLAGS () MODSEQ (8))", "it was 9")]
-    [InlineData("1 FETCH (UID 4 FLAGS () MODSEQ (9))", "another session was told (\\Seen)")]
-    [InlineData("2 FETCH (UID 3 FLAGS ())", "before it is 4")]
-    [InlineData("OK [UIDVALIDITY 8] valid", "it was 7")]
+    [InlineData("1 EXISTS", "the message count was already 2")]
+    [InlineData("3 EXPUNGE", "the count is 2")]
+    [InlineData("0 EXPUNGE", "the count is 2")]
+    [InlineData("3 FETCH (FLAGS ())", "the count is 2")]
+    [InlineData("1 FETCH (UID 5 FLAGS ())", "its UID was 4")]
+    [InlineData("1 FETCH (UID 4 FLAGS () MODSEQ (8))", "MODSEQ was 9")]
+    [InlineData("1 FETCH (UID 4 FLAGS () MODSEQ (9))", "another session received the flags (\\Seen)")]
+    [InlineData("2 FETCH (UID 3 FLAGS ())", "preceding message has UID 4")]
+    [InlineData("OK [UIDVALIDITY 8] valid", "UIDVALIDITY was 7")]
     public void What_does_not_is_told_with_the_reason(string response, string why)
     {
         var view = View(0);
@@ -50,7 +50,7 @@ public sealed class ImapViewTests
         Say(View(Second), "1 EXISTS", "1 FETCH (UID 4 FLAGS ())"); // at another node, a moment later
         Assert.Empty(_contradictions);
         Say(View(5 * Second), "1 EXISTS", "1 FETCH (UID 4 FLAGS ())");
-        Assert.Equal(["1 FETCH (UID 4 FLAGS ()): it had been removed"], _contradictions);
+        Assert.Equal(["1 FETCH (UID 4 FLAGS ()): the message had been expunged"], _contradictions);
     }
 
     private ImapView View(long since) =>

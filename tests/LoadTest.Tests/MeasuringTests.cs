@@ -58,7 +58,7 @@ public sealed class MeasuringTests
         Assert.Empty(Bottleneck.Find(calm, [], []));
         Assert.Contains("was the bottleneck", Assert.Single(Bottleneck.Find(full, [], [])), StringComparison.Ordinal);
         Assert.Contains("up to 300 ms late", Assert.Single(Bottleneck.Find(late, [], [])), StringComparison.Ordinal);
-        Assert.Contains("for want of ports", Assert.Single(Bottleneck.Find(
+        Assert.Contains("ran out of ports", Assert.Single(Bottleneck.Find(
             calm, [], [new ReasonCount("a", "CONNECT", "no free port here", 3)])), StringComparison.Ordinal);
         Assert.Contains("did not begin", Assert.Single(Bottleneck.Find(
             calm, [new OperationTotal("a", ClientKind.Pop3, 10, 5, 0, 5, 0, 0, new LatencyHistogram())], [])),

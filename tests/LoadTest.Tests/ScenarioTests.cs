@@ -42,14 +42,14 @@ public sealed class ScenarioTests
     }
 
     [Theory]
-    [InlineData("\"rate\": 5", "\"ratee\": 5", "clients[0].arrivals.ratee: there is no such key; here may stand")]
+    [InlineData("\"rate\": 5", "\"ratee\": 5", "clients[0].arrivals.ratee: there is no such key; the valid keys are")]
     [InlineData("\"rate\": 5", "\"rate\": -5", "clients[0].arrivals.rate: must be a number from 0.001 to")]
-    [InlineData("\"rate\": 5", "\"rate\": 5, \"steps\": []", "needs either \"rate\" (a second) or \"steps\"")]
+    [InlineData("\"rate\": 5", "\"rate\": 5, \"steps\": []", "needs either \"rate\" (per second) or \"steps\"")]
     [InlineData("\"10s\"", "\"ten seconds\"", "duration: must be a duration")]
     [InlineData("\"inbound\"", "\"outbound\"", "clients[0].kind: must be one of inbound, submission, pop3")]
     [InlineData("127.0.0.1:2525", "localhost", "targets[0].smtp: must be address:port")]
     [InlineData("\"kind\": \"inbound\",", "\"kind\": \"inbound\", \"delete\": 1,", "clients[0].delete: there is no such")]
-    [InlineData("\"kind\": \"inbound\",", "\"kind\": \"inbound\", \"tenant\": 2,", "is of tenant 2, of 1")]
+    [InlineData("\"kind\": \"inbound\",", "\"kind\": \"inbound\", \"tenant\": 2,", "uses tenant 2, but the number of tenants is 1")]
     [InlineData("\"clients\": [{ \"kind\": \"inbound\", \"arrivals\": { \"rate\": 5 } }]", "\"clients\": []", "at least one kind")]
     [InlineData("\"duration\"", "\"sizes\": { \"histogram\": [[4, 1], [2, 1]], \"source\": \"x\" }, \"duration\"", "must rise")]
     [InlineData("\"duration\"", "\"sizes\": { \"histogram\": [[4, 1], [8, 1]] }, \"duration\"", "where the histogram comes from")]
@@ -84,7 +84,7 @@ public sealed class ScenarioTests
         var thrown = Assert.Throws<LoadFaultException>(() => ScenarioFile.Read(file));
         File.Delete(file);
 
-        Assert.Equal($"{file} has letters in line 2 that are not UTF-8. Save the file as UTF-8.", thrown.Message);
+        Assert.Equal($"{file} has characters in line 2 that are not UTF-8. Save the file as UTF-8.", thrown.Message);
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class ScenarioTests
     }
 
     [Theory]
-    [InlineData("203.0.113.1", "127.0.0.1", "203.0.113.1 is no address of this machine")]
+    [InlineData("203.0.113.1", "127.0.0.1", "203.0.113.1 is not an address of this machine")]
     [InlineData("127.1.0.1", "198.51.100.1", "loopback addresses, from which 198.51.100.1 cannot be reached")]
     public async Task Sources_that_cannot_be_or_cannot_reach_a_target_are_named_before_the_run(
         string first, string target, string fault)
@@ -140,7 +140,7 @@ public sealed class ScenarioTests
         };
         var refused = await Assert.ThrowsAsync<LoadFaultException>(() =>
             Preflight.CheckAsync(refusing, true, TestContext.Current.CancellationToken));
-        Assert.Contains("nobody listens there", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("connection refused", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -171,8 +171,8 @@ public sealed class ScenarioTests
     }
 
     [Theory]
-    [InlineData("kill=soon", "is none of kill=20s")]
-    [InlineData("burn=20s", "is none of kill=20s")]
+    [InlineData("kill=soon", "is not a valid event. Examples: kill=20s")]
+    [InlineData("burn=20s", "is not a valid event. Examples: kill=20s")]
     public void Chaos_that_cannot_be_understood_is_refused(string text, string fault) =>
         Assert.Contains(fault, Assert.Throws<LoadFaultException>(() => ChaosPlan.Parse(text)).Message,
             StringComparison.Ordinal);

@@ -14,7 +14,7 @@ internal static class ImportCommand
     public static Command Make(Terminal terminal)
     {
         var command = new Command(
-            "import", "Brings another server's users and mail into a running node; mail that was brought is not brought again")
+            "import", "Imports users and mail from another server into a running node; skips mail that is already imported")
         {
             Maildir(terminal),
             Mbox(terminal),
@@ -26,10 +26,10 @@ internal static class ImportCommand
 
     private static Command Maildir(Terminal terminal)
     {
-        var path = new Argument<string>("path") { Description = "The folder that has cur and new" };
+        var path = new Argument<string>("path") { Description = "The directory that contains cur and new" };
         var uidl = new Option<string?>("--uidl-from")
         {
-            Description = "dovecot: keeps the POP3 unique-ids that Dovecot gave, by its dovecot-uidlist. Default: new ones",
+            Description = "dovecot: keeps the POP3 unique-ids from Dovecot's dovecot-uidlist. Default: assigns new ids",
         };
         uidl.AcceptOnlyFromAmong(Dovecot);
         var format = new Option<string>("--uidl-format")
@@ -37,8 +37,8 @@ internal static class ImportCommand
             Description = "Dovecot's pop3_uidl_format",
             DefaultValueFactory = _ => UniqueIdFormat.Default,
         };
-        var inboxOnly = new Option<bool>("--inbox-only") { Description = "Leaves the folders beside the inbox out" };
-        var command = new Command("maildir", "Brings a Maildir with its folders") { path, uidl, format, inboxOnly };
+        var inboxOnly = new Option<bool>("--inbox-only") { Description = "Imports only the inbox, no other folders" };
+        var command = new Command("maildir", "Imports a Maildir with its folders") { path, uidl, format, inboxOnly };
         var common = new ImportOptions(command);
         command.SetExamples(
             "import maildir /var/mail/ann/Maildir --mailbox ann@example.test --uidl-from dovecot",
@@ -62,19 +62,19 @@ internal static class ImportCommand
 
     private static Command Mbox(Terminal terminal)
     {
-        var path = new Argument<string>("path") { Description = "The file" };
+        var path = new Argument<string>("path") { Description = "The mbox file" };
         var format = new Option<string>("--mbox-format")
         {
-            Description = "rd: every \">\" before \">From \" was put there; o: only one before \"From \"",
+            Description = "How \"From \" lines are quoted. rd (mboxrd): unquotes \">From \", \">>From \" and so on; o (mboxo): only \">From \"",
             DefaultValueFactory = _ => "rd",
         };
         format.AcceptOnlyFromAmong("rd", "o");
         var uidl = new Option<string?>("--uidl-from")
         {
-            Description = "x-uidl: keeps the POP3 unique-ids that stand in X-UIDL fields. Default: new ones",
+            Description = "x-uidl: keeps the POP3 unique-ids from the X-UIDL fields. Default: assigns new ids",
         };
         uidl.AcceptOnlyFromAmong(XUidl);
-        var command = new Command("mbox", "Brings an mbox") { path, format, uidl };
+        var command = new Command("mbox", "Imports an mbox file") { path, format, uidl };
         var common = new ImportOptions(command);
         command.SetExamples("import mbox /var/mail/ann --mailbox ann@example.test");
         command.SetAction((arguments, cancellationToken) =>

@@ -15,12 +15,12 @@ internal sealed class ImportImapCommand
 
     private readonly Option<string> _from = new("--from")
     {
-        Description = "HOST or HOST:PORT of the old server. TLS from the beginning; STARTTLS at port 143", Required = true,
+        Description = "HOST or HOST:PORT of the old server. Uses implicit TLS, or STARTTLS on port 143", Required = true,
     };
 
     private readonly Option<string?> _user = new("--user")
     {
-        Description = "The name to log in with there. Default: that of --mailbox",
+        Description = "The login name on the old server. Default: the value of --mailbox",
     };
 
     private readonly Option<string?> _list = new("--list")
@@ -30,12 +30,12 @@ internal sealed class ImportImapCommand
 
     private readonly Option<string?> _passwordFile = new("--password-file")
     {
-        Description = $"Its first line is the password. Default: {PasswordVariable}, then a question",
+        Description = $"A file whose first line is the password. Default: reads {PasswordVariable}, or prompts",
     };
 
     private readonly Option<bool> _insecure = new("--insecure")
     {
-        Description = "Takes any certificate: whoever is between the servers can read everything",
+        Description = "Skips certificate verification, so a man in the middle could read passwords and mail",
     };
 
     private ImportImapCommand(Terminal terminal, Command command)
@@ -51,14 +51,14 @@ internal sealed class ImportImapCommand
         {
             if (result.GetValue(_list) is null == result.GetValue(_common.Mailbox) is null)
             {
-                result.AddError("Give either --mailbox or a --list.");
+                result.AddError("Give either --mailbox or --list.");
             }
         });
     }
 
     public static Command Make(Terminal terminal)
     {
-        var command = new Command("imap", "Copies accounts of a running IMAP server: folders, flags and subscriptions");
+        var command = new Command("imap", "Imports accounts from a running IMAP server, with folders, flags and subscriptions");
         command.SetExamples(
             "import imap --from mail.old.test --user ann --mailbox ann@example.test",
             "import imap --from mail.old.test --list accounts.csv --dry-run");
@@ -98,7 +98,7 @@ internal sealed class ImportImapCommand
     {
         var isJson = _common.IsJson(arguments);
         var users = ReadList(arguments.GetValue(_list)!);
-        var common = users.Any(static user => user.Password is null) ? PasswordOf(arguments, "all others") : "";
+        var common = users.Any(static user => user.Password is null) ? PasswordOf(arguments, "other users") : "";
         List<ImportReport> reports = [];
         List<SkippedMessage> failed = [];
         foreach (var user in users)
@@ -131,7 +131,7 @@ internal sealed class ImportImapCommand
         {
             throw new CommandException(
                 ExitCode.Refused,
-                $"{failed.Count} of {users.Count} accounts did not come: {string.Join(", ", failed.Select(static one => one.Name))}.");
+                $"{failed.Count} of {users.Count} accounts could not be imported: {string.Join(", ", failed.Select(static one => one.Name))}.");
         }
 
         ImportScreen.Refuse(reports.Sum(static report => report.SkippedCount));
@@ -180,8 +180,8 @@ internal sealed class ImportImapCommand
         }
 
         return EnvironmentText.Password(PasswordVariable) is { } password ? password
-            : _terminal.Secret($"Password of {whose} there:") is { Length: > 0 } typed ? typed
+            : _terminal.Secret($"Old server's password for {whose}:") is { Length: > 0 } typed ? typed
             : throw new CommandException(
-                ExitCode.Usage, $"There is no password: give --password-file, or set {PasswordVariable}.");
+                ExitCode.Usage, $"No password was given: use --password-file, or set {PasswordVariable}.");
     }
 }

@@ -7,15 +7,15 @@ internal sealed class ImportOptions
 {
     private readonly Option<string?> _mailbox = new("--mailbox")
     {
-        Description = "name@domain of a user that exists",
+        Description = "The address (name@domain) of the existing user to import into",
     };
 
     private readonly Option<bool> _dryRun = new("--dry-run")
     {
-        Description = "Reads everything, writes nothing",
+        Description = "Reads the source and reports what would be imported, without writing anything",
     };
 
-    private readonly Option<bool> _json = new("--json") { Description = "One JSON object, no progress" };
+    private readonly Option<bool> _json = new("--json") { Description = "Prints the result as JSON, without progress" };
 
     /// <param name="isOneMailbox">False: there may be a list of them.</param>
     public ImportOptions(Command command, bool isOneMailbox = true)

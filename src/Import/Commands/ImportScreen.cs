@@ -13,7 +13,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
     {
         if (skipped > 0)
         {
-            throw new CommandException(ExitCode.Refused, $"{Number(skipped)} messages are not in the mailbox.");
+            throw new CommandException(ExitCode.Refused, $"{Number(skipped)} messages were not imported.");
         }
     }
 
@@ -79,7 +79,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
         }
 
         terminal.Line(
-            $"{report.Mailbox}: {Number(report.Imported)} messages ({Number(report.Octets)} octets) "
+            $"{report.Mailbox}: {Number(report.Imported)} messages ({Number(report.Octets)} bytes) "
             + (report.DryRun ? "would be imported; nothing was written."
                 : $"were imported, {Number(report.AlreadyThere)} were there already, "
                     + $"{Number(report.SkippedCount)} were skipped."));
@@ -87,7 +87,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
         if (report.LeftOut > 0)
         {
             terminal.Line(
-                $"{Number(report.LeftOut)} were left out: deleted there, or data of the old mail program.");
+                $"{Number(report.LeftOut)} were left out: they were marked as deleted, or are internal data of the old mail software.");
         }
 
         if (report.OtherFolders.Count > 0)
@@ -98,12 +98,12 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
         if (report.WithoutUniqueId > 0)
         {
             terminal.Line(
-                $"{Number(report.WithoutUniqueId)} had no unique-id that can be kept and get new ones: clients may fetch them again.");
+                $"{Number(report.WithoutUniqueId)} messages had no usable POP3 unique-id and got a new one, so clients may download them again.");
         }
 
         if (report.WithoutFlags > 0)
         {
-            terminal.Line($"{Number(report.WithoutFlags)} had keywords that are not kept.");
+            terminal.Line($"{Number(report.WithoutFlags)} messages had keywords that could not be kept.");
         }
     }
 
@@ -119,7 +119,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
         if (others.Count > 0)
         {
             Line(
-                $"Of them in other folders: {string.Join(", ", others.Select(static folder => $"{folder.Name} ({Number(folder.Imported)})"))}.");
+                $"Messages in other folders: {string.Join(", ", others.Select(static folder => $"{folder.Name} ({Number(folder.Imported)})"))}.");
         }
 
         var renumbered = report.Folders.Where(static folder => folder is { KeepsUids: false, Imported: > 0 })
@@ -127,7 +127,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
         if (renumbered.Count > 0)
         {
             Line(
-                $"New UIDs and UIDVALIDITY, so IMAP clients fetch these anew: {string.Join(", ", renumbered)}.");
+                $"These folders have new UIDs and a new UIDVALIDITY, so IMAP clients will download them again: {string.Join(", ", renumbered)}.");
         }
     }
 }

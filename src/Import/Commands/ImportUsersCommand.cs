@@ -25,35 +25,35 @@ internal sealed class ImportUsersCommand
 
     private readonly Option<string?> _format = new("--format")
     {
-        Description = "csv, or passwd-file as Dovecot has it. Default: by what the file looks like",
+        Description = "The file format: csv, or Dovecot's passwd-file. Default: detected from the content",
     };
 
     private readonly Option<string?> _aliases = new("--aliases")
     {
-        Description = "A file of aliases as well, in the form of virtual(5) or aliases(5), or as CSV",
+        Description = "Also imports the aliases in this file, in virtual(5), aliases(5) or CSV format",
     };
 
-    private readonly Option<string?> _domain = new("--domain") { Description = "Of names in the files without one" };
+    private readonly Option<string?> _domain = new("--domain") { Description = "The domain for names that lack one" };
 
     private readonly Option<string?> _scheme = new("--password-scheme")
     {
-        Description = "The scheme of passwords that name none, such as PLAIN or PLAIN-MD5. "
+        Description = "The scheme of passwords that have no scheme prefix, such as PLAIN or PLAIN-MD5. "
             + "Default: PLAIN in CSV unless the value looks like a hash",
     };
 
     private readonly Option<string?> _tenant = new("--tenant")
     {
-        Description = "The customer whose all domains are. Default: that of the first domain, or its name",
+        Description = "The tenant that owns all imported domains. Default: the first domain's tenant, or a tenant named after that domain",
     };
 
     private readonly Option<bool> _skip = new("--skip-existing")
     {
-        Description = "Leaves users and aliases as they are that are there already, instead of refusing the file",
+        Description = "Skips users and aliases that already exist, instead of refusing the file",
     };
 
-    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Checks everything, writes nothing" };
+    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Checks the files but writes nothing" };
 
-    private readonly Option<bool> _json = new("--json") { Description = "One JSON object" };
+    private readonly Option<bool> _json = new("--json") { Description = "Prints the result as one JSON object" };
 
     private ImportUsersCommand(Terminal terminal) => _terminal = terminal;
 
@@ -62,7 +62,7 @@ internal sealed class ImportUsersCommand
         var made = new ImportUsersCommand(terminal);
         made._format.AcceptOnlyFromAmong(Csv, Passwd);
         var command = new Command(
-            "users", "Adds users with their old passwords, and aliases: all of a file or, when a line is wrong, none")
+            "users", "Imports users with their existing passwords, and aliases; imports nothing if any line is invalid")
         {
             made._path, made._format, made._aliases, made._domain, made._scheme, made._tenant, made._skip,
             made._dryRun, made._json,
@@ -205,7 +205,7 @@ internal sealed class ImportUsersCommand
         if (list.Unused.Count > 0)
         {
             var unused = string.Join(", ", list.Unused.Select(SourceFiles.Visible));
-            _terminal.Line($"Columns that nothing was taken from: {unused}");
+            _terminal.Line($"Ignored columns: {unused}");
         }
 
         if (result.Faults.Count > 0)
@@ -222,7 +222,7 @@ internal sealed class ImportUsersCommand
         if (list.Users.Count(user => user.Suspended) is > 0 and var suspended)
         {
             _terminal.Line(
-                $"{Number(suspended)} users are disabled in the file and get suspended: "
+                $"{Number(suspended)} users are disabled in the file and are imported as suspended: "
                 + "they cannot log in, and mail for them is refused.");
         }
 

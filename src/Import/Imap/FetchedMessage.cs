@@ -23,7 +23,7 @@ internal sealed class FetchedMessage : IDisposable
 
     /// <summary>As often as it has to be sent.</summary>
     /// <exception cref="SourceFault">There is nothing in it.</exception>
-    public OpenedMessage Open() => Octets == 0 ? throw new SourceFault("It is empty.")
+    public OpenedMessage Open() => Octets == 0 ? throw new SourceFault("The message is empty.")
         : new OpenedMessage(
             new StoredFormStream(
                 _memory is null ? new Reader(_file!) : new MemoryStream(_memory), Octets, MboxQuoting.None),

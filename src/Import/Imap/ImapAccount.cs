@@ -44,7 +44,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                 {
                     if ((folder.Attributes & FolderAttributes.Flagged) != 0)
                     {
-                        leftOut($"{folder.FullName} (it shows messages of other folders)");
+                        leftOut($"{folder.FullName} (a virtual folder)");
                     }
                     else if ((folder.Attributes & Unreadable) == 0)
                     {
@@ -80,7 +80,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                 }
                 catch (Exception fault) when (IsRefusal(fault))
                 {
-                    throw new FolderFault($"Its server does not give it: {fault.Message}");
+                    throw new FolderFault($"The old server refused to read the folder: {fault.Message}");
                 }
             },
             cancellationToken);
@@ -146,17 +146,17 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             }
             catch (AuthenticationException fault)
             {
-                throw new SourceFault($"{server} does not let {user} in: {fault.Message}");
+                throw new SourceFault($"{server} refused the login of {user}: {fault.Message}");
             }
             catch (SslHandshakeException)
             {
                 throw new SourceFault(
-                    $"The certificate of {server} cannot be checked, or it speaks no TLS there; --insecure takes any certificate.");
+                    $"The certificate of {server} cannot be verified, or that port does not use TLS. Use --insecure to accept any certificate.");
             }
             catch (Exception fault) when (IsOfConnection(fault) || IsRefusal(fault))
             {
                 throw new SourceFault(
-                    $"{server} cannot be read: {fault.Message}{(_hasLoggedIn ? " Begin the import again later: it goes on where it stopped." : "")}");
+                    $"{server} cannot be read: {fault.Message}{(_hasLoggedIn ? " Run the import again later; it resumes where it stopped." : "")}");
             }
 
             await Task.Delay(wait, time, cancellationToken);

@@ -59,6 +59,6 @@ internal static class ImapAccountList
                     ? cells[at] : null;
         }
 
-        return users.Count > 0 ? users : throw new SourceFault("It names nobody.");
+        return users.Count > 0 ? users : throw new SourceFault("The file lists no accounts.");
     }
 }

@@ -61,7 +61,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
                 message.Size ?? 0,
                 Math.Min(index + 1, Total),
                 () => _fetched.TryGetValue(uid, out var fetched) ? fetched.Open()
-                    : throw new SourceFault("Its server does not give it: it was removed, or is damaged."))
+                    : throw new SourceFault("The old server did not return the message: it was deleted or is damaged."))
             {
                 Uid = uid,
                 Keywords = [.. keywords.Where(UploadHeaders.IsKeyword)],
@@ -184,7 +184,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
             {
                 if (folder.UidValidity != _uidValidity)
                 {
-                    throw new SourceFault($"{path} was made anew meanwhile. Begin the import again.");
+                    throw new SourceFault($"{path} was recreated on the old server during the import. Run the import again.");
                 }
 
                 await read(folder);

@@ -120,7 +120,7 @@ internal sealed class UserList(string? defaultDomain)
 
         if (!name.Contains('@') && defaultDomain is null)
         {
-            Fault(line, $"{name} has no domain; --domain says which it is");
+            Fault(line, $"{name} has no domain; give one with --domain");
             return null;
         }
 

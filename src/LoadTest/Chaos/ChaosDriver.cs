@@ -37,7 +37,7 @@ internal sealed class ChaosDriver(
                 case ChaosKind.Pause:
                     var process = ReadyFile.Read(readyFiles[node]).ProcessId;
                     Signal(process, Libc.SignalStop);
-                    happened($"node {node + 1} (process {process}) was stopped for {DurationText.Say(one.For)}");
+                    happened($"node {node + 1} (process {process}) was paused for {DurationText.Say(one.For)}");
                     try
                     {
                         await Task.Delay(one.For, time, cancellationToken);
@@ -47,11 +47,11 @@ internal sealed class ChaosDriver(
                         Signal(process, Libc.SignalContinue);
                     }
 
-                    happened($"node {node + 1} goes on");
+                    happened($"node {node + 1} was resumed");
                     break;
                 default:
                     await PartitionAsync(node, "cut", cancellationToken);
-                    happened($"node {node + 1} was cut off for {DurationText.Say(one.For)}");
+                    happened($"node {node + 1} was disconnected from the cluster for {DurationText.Say(one.For)}");
                     try
                     {
                         await Task.Delay(one.For, time, cancellationToken);
@@ -93,8 +93,8 @@ internal sealed class ChaosDriver(
             if (time.GetElapsedTime(begun) > LongestStart)
             {
                 throw new LoadFaultException(restart is null
-                    ? $"Nobody started the killed node again within {LongestStart.TotalSeconds} s: give --restart, a command that does."
-                    : $"The killed node did not come back within {LongestStart.TotalSeconds} s; what it said is in {log}.");
+                    ? $"The killed node was not restarted within {LongestStart.TotalSeconds} s. Use --restart to give a command that restarts it."
+                    : $"The killed node did not come back within {LongestStart.TotalSeconds} s. Its output is in {log}.");
             }
 
             await Task.Delay(Poll, time, cancellationToken);
@@ -102,7 +102,7 @@ internal sealed class ChaosDriver(
 
         replaced(node, ready.Target);
         happened(System.FormattableString.Invariant(
-            $"node {node + 1} (process {ready.ProcessId}) serves again, after {time.GetElapsedTime(begun).TotalSeconds:0.0} s"));
+            $"node {node + 1} (process {ready.ProcessId}) is serving again after {time.GetElapsedTime(begun).TotalSeconds:0.0} s"));
     }
 
     private async Task PartitionAsync(int node, string what, CancellationToken cancellationToken)
@@ -112,7 +112,7 @@ internal sealed class ChaosDriver(
         await process.WaitForExitAsync(cancellationToken);
         if (process.ExitCode != 0)
         {
-            throw new LoadFaultException($"\"{command}\" ended with {process.ExitCode}; what it said is in {log}.");
+            throw new LoadFaultException($"\"{command}\" exited with code {process.ExitCode}. Its output is in {log}.");
         }
     }
 
@@ -130,7 +130,7 @@ internal sealed class ChaosDriver(
         if (process <= 1 || Libc.Kill(process, signal) != 0)
         {
             throw new LoadFaultException(
-                $"Process {process} of the ready file cannot be signalled: it is gone, or belongs to somebody else.");
+                $"Process {process} from the ready file cannot be signalled: it has exited, or belongs to another user.");
         }
     }
 

@@ -38,7 +38,7 @@ public sealed record ChaosPlan(ImmutableArray<ChaosEvent> Events)
                 || (times.Length == 2 && !DurationText.TryParse(times[1], out length)))
             {
                 throw new LoadFaultException(
-                    $"--chaos: \"{part}\" is none of kill=20s, pause=30s or pause=30s/5s (at 30 s for 5 s).");
+                    $"--chaos: \"{part}\" is not a valid event. Examples: kill=20s, pause=30s, pause=30s/5s (pause at 30 s for 5 s).");
             }
 
             events.Add(new ChaosEvent(kind, at, length));
@@ -56,13 +56,13 @@ public sealed record ChaosPlan(ImmutableArray<ChaosEvent> Events)
         if (!Events.IsEmpty && readyFiles.Count == 0)
         {
             faults.Add(
-                "--chaos needs to know the processes: --ready-file names the file that \"mailcluster serve --ready-file\" wrote.");
+                "--chaos needs the process ids of the nodes. Use --ready-file to name the file that \"mailcluster serve --ready-file\" wrote.");
         }
 
         if (Events.Any(one => one.Kind == ChaosKind.Partition) && (readyFiles.Count < 2 || !canPartition))
         {
             faults.Add(
-                "--chaos partition needs a cluster, and --partition-command: a command that cuts the node off whose ready file is its first argument (\"cut\" or \"heal\" is the second).");
+                "--chaos partition needs a cluster and --partition-command. That command disconnects or reconnects a node; its arguments are the node's ready file and \"cut\" or \"heal\".");
         }
 
         faults.AddRange(Events.Where(one => one.At + one.For > duration && one.Kind != ChaosKind.Kill)

@@ -23,7 +23,7 @@ internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, s
         if (words[0] is "OK" && Number(response, "[UIDVALIDITY ") is { } validity)
         {
             var before = mailbox.UidValidity;
-            Check(before == 0 || before == validity, response, $"it was {before}");
+            Check(before == 0 || before == validity, response, $"the UIDVALIDITY was {before}");
             mailbox.UidValidity = (uint)validity;
         }
 
@@ -36,17 +36,17 @@ internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, s
         switch (words[1].TrimEnd())
         {
             case "EXISTS":
-                if (Check(number >= _uids.Count, response, $"there were {_uids.Count}"))
+                if (Check(number >= _uids.Count, response, $"the message count was already {_uids.Count}"))
                 {
                     _uids.AddRange(Enumerable.Repeat(0u, number - _uids.Count));
                 }
 
                 break;
-            case "EXPUNGE" when Check(number >= 1 && number <= _uids.Count, response, $"there are {_uids.Count}"):
+            case "EXPUNGE" when Check(number >= 1 && number <= _uids.Count, response, $"the count is {_uids.Count}"):
                 mailbox.Remove(_uids[number - 1], now);
                 _uids.RemoveAt(number - 1);
                 break;
-            case "FETCH" when Check(number >= 1 && number <= _uids.Count, response, $"there are {_uids.Count}"):
+            case "FETCH" when Check(number >= 1 && number <= _uids.Count, response, $"the count is {_uids.Count}"):
                 Take(response, number - 1);
                 break;
         }
@@ -54,7 +54,7 @@ internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, s
 
     /// <summary>A UID that nobody has told of is a contradiction.</summary>
     public void Find(string response, uint uid) =>
-        Check(_uids.Contains(uid) || _uids.Contains(0), response, $"there is no message {uid}");
+        Check(_uids.Contains(uid) || _uids.Contains(0), response, $"no message has UID {uid}");
 
     private void Take(string response, int place)
     {
@@ -68,21 +68,21 @@ internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, s
         if (known == 0)
         {
             var before = _uids.Take(place).LastOrDefault(static other => other > 0);
-            Check(uid > before, response, $"before it is {before}");
-            Check(!mailbox.IsGone(uid, since), response, "it had been removed");
+            Check(uid > before, response, $"the preceding message has UID {before}");
+            Check(!mailbox.IsGone(uid, since), response, "the message had been expunged");
             _uids[place] = uid;
         }
         else
         {
-            Check(known == uid, response, $"it was {known}");
+            Check(known == uid, response, $"its UID was {known}");
         }
 
         if (Number(response, "MODSEQ (") is { } modSeq && FlagsOf(response) is { } flags)
         {
-            Check(_modSeqs.GetValueOrDefault(uid) <= modSeq, response, $"it was {_modSeqs.GetValueOrDefault(uid)}");
+            Check(_modSeqs.GetValueOrDefault(uid) <= modSeq, response, $"MODSEQ was {_modSeqs.GetValueOrDefault(uid)}");
             _modSeqs[uid] = modSeq;
             var otherwise = mailbox.Tell(uid, modSeq, flags);
-            Check(otherwise is null, response, $"another session was told ({otherwise})");
+            Check(otherwise is null, response, $"another session received the flags ({otherwise})");
         }
     }
 

@@ -52,7 +52,7 @@ public sealed class Ledger : IDisposable
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new LoadFaultException(
-                $"The ledger {path} cannot be made: {exception.Message} Name another file with --ledger.");
+                $"The ledger {path} cannot be created: {exception.Message} Name another file with --ledger.");
         }
     }
 

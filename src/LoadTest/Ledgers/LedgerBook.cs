@@ -65,11 +65,11 @@ internal sealed class LedgerBook
                     var head = JsonSerializer.Deserialize(text.Span, LedgerJson.Default.LedgerHead);
                     book = head is { Version: LedgerHead.CurrentVersion }
                         ? new LedgerBook(head)
-                        : throw new JsonException($"It is of version {head?.Version}.");
+                        : throw new JsonException($"Version {head?.Version} is not supported.");
                 }
                 else if (!book.Take(text.Span, sessions))
                 {
-                    throw new JsonException("The line is none of a ledger.");
+                    throw new JsonException("The line is not a valid ledger entry.");
                 }
             }
         }
@@ -80,10 +80,10 @@ internal sealed class LedgerBook
         catch (JsonException exception)
         {
             throw new LoadFaultException(
-                $"{path} is not a ledger of this program: line {line}: {exception.Message} Give the file that a run named.");
+                $"{path} is not a ledger file: line {line}: {exception.Message} Name the ledger that a load run wrote.");
         }
 
-        return book ?? throw new LoadFaultException($"{path} is empty: the run ended before it began.");
+        return book ?? throw new LoadFaultException($"{path} is empty: the run stopped before it wrote anything.");
     }
 
     /// <summary>The queue ids of some acknowledged messages, read from the file again.</summary>

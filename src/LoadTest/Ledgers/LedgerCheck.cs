@@ -83,7 +83,7 @@ public static class LedgerCheck
         if (target.Pop3 is null && target.Pop3s is null)
         {
             throw new LoadFaultException(
-                $"{path} names no POP3 server, so no mailbox can be looked into. Say where it is with --pop3s or --pop3.");
+                $"{path} names no POP3 server, so the mailboxes cannot be checked. Give the server's address with --pop3s or --pop3.");
         }
 
         using var loop = new EventLoop(wishes.Time);

@@ -94,7 +94,7 @@ internal sealed class LedgerTally(LedgerBook book, Population users)
             {
                 if (count > 1)
                 {
-                    Add(FindingKind.Duplicate, user, number, $"is there {count} times");
+                    Add(FindingKind.Duplicate, user, number, $"is stored {count} times");
                 }
 
                 if ((noted.GetValueOrDefault(number) & Entry.Acknowledged) != 0)
@@ -105,14 +105,14 @@ internal sealed class LedgerTally(LedgerBook book, Population users)
                 unacknowledged++;
                 if (book.IsAcknowledged(number))
                 {
-                    Add(FindingKind.Stray, user, number, "was acknowledged, but for others");
+                    Add(FindingKind.Stray, user, number, "was acknowledged, but for other recipients");
                 }
             }
         }
 
         foreach (var copy in _changed)
         {
-            Add(FindingKind.Changed, copy.User, copy.Number, "has another body than was sent");
+            Add(FindingKind.Changed, copy.User, copy.Number, "has a body that differs from the one sent");
         }
 
         JudgeMissing(missing);
@@ -138,7 +138,7 @@ internal sealed class LedgerTally(LedgerBook book, Population users)
         if (count > 0)
         {
             Add(FindingKind.Resurrected, user, number,
-                "its removal was acknowledged, and it is there");
+                "is still in the mailbox, although its deletion was acknowledged");
         }
     }
 
@@ -149,11 +149,11 @@ internal sealed class LedgerTally(LedgerBook book, Population users)
             if ((book.Users[copy.User]![copy.Number] & Entry.Seen) != 0)
             {
                 Add(FindingKind.RemovedUnmarked, copy.User, copy.Number,
-                    "was retrieved, was not removed by anybody, and is gone");
+                    "was retrieved earlier and is now missing, although no client deleted it");
             }
             else
             {
-                Add(FindingKind.Lost, copy.User, copy.Number, "was acknowledged and is not there");
+                Add(FindingKind.Lost, copy.User, copy.Number, "was acknowledged but is missing");
             }
         }
     }

@@ -49,7 +49,7 @@ internal sealed class MailboxReading(
                     if (loop.Now - begun > patience.Ticks * 100)
                     {
                         _ended.TrySetResult(
-                            $"The mailbox of {users.AddressText(user)} could not be read within {patience.TotalSeconds} s: {outcome.Stage.ToString().ToUpperInvariant()}: {outcome.Reason}. Is the node there, and does it know the user by this password?");
+                            $"The mailbox of {users.AddressText(user)} could not be read within {patience.TotalSeconds} s: {outcome.Stage.ToString().ToUpperInvariant()}: {outcome.Reason}. Check that the node is running and accepts this user's password.");
                         return;
                     }
 

@@ -26,7 +26,7 @@ internal sealed class Listener : IPollable
             || Libc.Listen(_descriptor, Backlog) < 0)
         {
             throw new LoadFaultException(
-                $"{endpoint}: {Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError())}. Give the sink another port, or 0.");
+                $"{endpoint}: {Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError())}. Give the sink another port, or 0 for any free port.");
         }
 
         var length = address.Size;

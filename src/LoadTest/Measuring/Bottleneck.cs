@@ -26,20 +26,20 @@ internal static class Bottleneck
         if (busy > chance)
         {
             found.Add(Invariant(
-                $"The generator was the bottleneck: in {busy} of {seconds.Count} seconds it used more than {BusyMax * 100:0} % of its core, so latencies are its own. Lower the rate, or run several with a part each."));
+                $"The generator was the bottleneck: in {busy} of {seconds.Count} seconds it used more than {BusyMax * 100:0} % of its core, so the latencies include its own delays. Lower the rate, or split the load across several generators."));
         }
 
         var late = seconds.Count(second => second.Lag > LagMax);
         if (late > chance)
         {
             found.Add(Invariant(
-                $"The generator began arrivals up to {seconds.Max(second => second.Lag) / 1000.0:0} ms late, by more than {LagMax / 1000} ms in {late} of {seconds.Count} seconds: its processor was taken by others, or it was too slow."));
+                $"The generator started operations up to {seconds.Max(second => second.Lag) / 1000.0:0} ms late, by more than {LagMax / 1000} ms in {late} of {seconds.Count} seconds: other processes used its CPU, or it was too slow."));
         }
 
         foreach (var operation in operations.Where(operation => operation.NotBegun > 0))
         {
             found.Add(Invariant(
-                $"{operation.NotBegun:N0} of {operation.Arrived:N0} arrivals of {operation.Client} did not begin, because \"inFlightMax\" of its operations were open already."));
+                $"{operation.NotBegun:N0} of {operation.Arrived:N0} arrivals of {operation.Client} did not begin, because \"inFlightMax\" operations were already in progress."));
         }
 
         var own = reasons.Where(reason => reason.Reason.EndsWith(" here", StringComparison.Ordinal)
@@ -47,7 +47,7 @@ internal static class Bottleneck
         if (own > 0)
         {
             found.Add(Invariant(
-                $"{own:N0} connections were not made for want of ports or descriptors of the generator: more \"addresses\" of \"sources\", or a higher ulimit -n."));
+                $"{own:N0} connections failed because the generator ran out of ports or file descriptors. Raise \"addresses\" in \"sources\", or ulimit -n."));
         }
 
         return found;

@@ -35,9 +35,9 @@ internal sealed class ProcessGroup
             .Concat(mounts.Where(words => words[2] == "cgroup2")
                 .Select(words => new ProcessGroup(Path.Combine(words[1], name.Trim('/')), false)));
         return name.Trim('/').Length == 0 || name.Split('/').Contains("..")
-            ? throw new LoadFaultException($"--cgroup: \"{name}\" is no name of a control group.")
+            ? throw new LoadFaultException($"--cgroup: \"{name}\" is not a valid control group name.")
             : places.FirstOrDefault(group => !double.IsNaN(group.Cpu())) ?? throw new LoadFaultException(
-                $"--cgroup: no control group {name} counts processor time here. Start the server within it (benchmarks/load/cgrun.sh {name} 0 COMMAND), or leave the option out.");
+                $"--cgroup: no control group {name} with CPU accounting exists on this host. Start the server in that group (benchmarks/load/cgrun.sh {name} 0 COMMAND), or leave the option out.");
     }
 
     /// <summary>Seconds of all its processes since it was made; NaN: it is not there.</summary>

@@ -39,8 +39,8 @@ public static class HtmlReport
         page.Append(CultureInfo.InvariantCulture,
             $"<p class=\"soft\">{Html.Text(result.Scenario.About)}. Run {result.Run}, ended {now:yyyy-MM-dd HH:mm:ss zzz}.</p>");
         WriteVerdict(page, result);
-        WriteList(page, "contradictions", "What the server said against its own word", result.Contradictions);
-        WriteList(page, "bottlenecks", "What the generator could not do", result.Bottlenecks);
+        WriteList(page, "contradictions", "Inconsistent IMAP responses", result.Contradictions);
+        WriteList(page, "bottlenecks", "Load generator bottlenecks", result.Bottlenecks);
         WriteTable(page, result);
         WriteTimeline(page, result);
         WriteCurve(page, result);
@@ -54,23 +54,23 @@ public static class HtmlReport
     {
         if (result.Verdict is not { } verdict)
         {
-            page.Append("<section id=\"verdict\" class=\"verdict\"><strong>Nothing was compared</strong></section>");
+            page.Append("<section id=\"verdict\" class=\"verdict\"><strong>The mailboxes were not checked</strong></section>");
             return;
         }
 
         page.Append(CultureInfo.InvariantCulture,
             $"<section id=\"verdict\" class=\"verdict {(verdict.IsGreen ? "green" : "red")}\"><strong>{(verdict.IsGreen ? "The ledger is green" : $"The ledger is red: {verdict.FindingCount:N0} findings")}</strong>");
         page.Append(verdict.IsGreen
-            ? "<p>Every acknowledged message is in each of its mailboxes exactly once, every acknowledged removal is gone, and nothing else is missing.</p>"
-            : "<p>What the server acknowledged and what is in the mailboxes are not the same.</p>");
+            ? "<p>Every acknowledged message is in each of its mailboxes exactly once, every acknowledged deletion took effect, and nothing else is missing.</p>"
+            : "<p>The contents of the mailboxes do not match what the server acknowledged.</p>");
         page.Append("<div class=\"tiles\">");
         Tile(page, verdict.Acknowledged, "messages acknowledged");
-        Tile(page, verdict.Copies, "copies for their recipients");
+        Tile(page, verdict.Copies, "copies (one per recipient)");
         Tile(page, verdict.Found, "found exactly once");
-        Tile(page, verdict.Removed, "removed and gone");
-        Tile(page, verdict.InSpool, "in the spool");
-        Tile(page, verdict.Undecided, "removals without an answer");
-        Tile(page, verdict.Unacknowledged, "there without a 250");
+        Tile(page, verdict.Removed, "deleted as requested");
+        Tile(page, verdict.InSpool, "still queued");
+        Tile(page, verdict.Undecided, "deletions without a reply");
+        Tile(page, verdict.Unacknowledged, "stored without a 250 reply");
         page.Append("</div>");
         if (!verdict.IsGreen)
         {
@@ -104,7 +104,7 @@ public static class HtmlReport
 
     private static void WriteTable(StringBuilder page, LoadResult result)
     {
-        page.Append("<section><h2>Clients</h2><div class=\"wide\"><table id=\"clients\"><tr><th>Client</th><th>Arrived</th><th>Done</th><th>Failed</th><th>Left</th><th>per s</th><th>p50 ms</th><th>p90 ms</th><th>p99 ms</th><th>p99.9 ms</th><th>max ms</th></tr>");
+        page.Append("<section><h2>Clients</h2><div class=\"wide\"><table id=\"clients\"><tr><th>Client</th><th>Arrived</th><th>Done</th><th>Failed</th><th>Unfinished</th><th>per s</th><th>p50 ms</th><th>p90 ms</th><th>p99 ms</th><th>p99.9 ms</th><th>max ms</th></tr>");
         foreach (var operation in result.Operations)
         {
             var latency = operation.Latency;
@@ -124,8 +124,8 @@ public static class HtmlReport
     private static void WriteTimeline(StringBuilder page, LoadResult result)
     {
         var clients = Timed(result);
-        page.Append("<section><h2>Done a second</h2>");
-        new LineChart { Id = "throughput", XTitle = "seconds", YTitle = "a second", Events = result.Happenings }
+        page.Append("<section><h2>Operations completed per second</h2>");
+        new LineChart { Id = "throughput", XTitle = "seconds", YTitle = "per second", Events = result.Happenings }
             .Draw(page, [.. clients.Select(client => Over(result, client, row => row.Done))]);
         page.Append("</section><section><h2>Latency over time (99th percentile of each second)</h2>");
         new LineChart
@@ -137,7 +137,7 @@ public static class HtmlReport
         page.Append("</section>");
         if (result.Happenings.Count > 0)
         {
-            page.Append("<section><h2>What happened</h2><ul>");
+            page.Append("<section><h2>Events</h2><ul>");
             foreach (var (at, text) in result.Happenings)
             {
                 page.Append(CultureInfo.InvariantCulture, $"<li>{at:0.0} s: {Html.Text(text)}</li>");
@@ -196,7 +196,7 @@ public static class HtmlReport
 
     private static void WriteServer(StringBuilder page, LoadResult result)
     {
-        page.Append("<section><h2>Processors: server and generator</h2>");
+        page.Append("<section><h2>CPU usage of the server and the generator</h2>");
         var generator = new ChartSeries(
             "generator", 6, [.. result.Seconds.Select(second => (second.At, second.Busy * 100))]);
         var server = new ChartSeries(
@@ -207,11 +207,11 @@ public static class HtmlReport
         page.Append("</section>");
         if (!isKnown)
         {
-            page.Append("<p class=\"soft\">No target has \"admin\", so nothing is known about the server's processor and memory.</p>");
+            page.Append("<p class=\"soft\">No target has an \"admin\" URL, so the server's CPU and memory usage are unknown.</p>");
             return;
         }
 
-        page.Append("<section><h2>Memory of the server, and connections</h2>");
+        page.Append("<section><h2>Server memory and open connections</h2>");
         new LineChart { Id = "memory", XTitle = "seconds", YTitle = "MiB resident", Events = result.Happenings }
             .Draw(page, [new ChartSeries("server (all nodes)", 0, [.. result.Seconds.Select(second =>
                 (second.At, second.ServerMemory == 0 ? double.NaN : second.ServerMemory / 1048576.0))])]);
@@ -223,7 +223,7 @@ public static class HtmlReport
 
     private static void WriteHow(StringBuilder page, LoadResult result)
     {
-        page.Append("<section><h2>How this was measured</h2><p>The load is open: clients begin at the times that the scenario's arrival process gives, whether or not the server has answered those before. Latency counts from the moment at which a client wanted to begin, so what waited because the server (or the generator) was slow is in the figures: coordinated omission is avoided. Percentiles are read from buckets and are at most 1.6 % too great.</p><ul>");
+        page.Append("<section><h2>How this was measured</h2><p>The load is open-loop: clients start at the times set by the scenario's arrival process, whether or not the server has answered earlier clients. Latency is measured from the scheduled start, so it includes any wait caused by a slow server or generator. This avoids coordinated omission. Percentiles come from histogram buckets and are at most 1.6 % too high.</p><ul>");
         foreach (var line in ScenarioText.Explain(result.Scenario))
         {
             page.Append(CultureInfo.InvariantCulture, $"<li>{Html.Text(line)}</li>");

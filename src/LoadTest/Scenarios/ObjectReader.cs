@@ -29,7 +29,7 @@ internal sealed class ObjectReader
         {
             if (!_members.TryAdd(member.Name, member.Value))
             {
-                Fault(member.Name, "stands twice");
+                Fault(member.Name, "appears twice");
             }
         }
     }
@@ -75,7 +75,7 @@ internal sealed class ObjectReader
             var numbers = row.ValueKind == JsonValueKind.Array ? row.EnumerateArray().ToArray() : [];
             if (numbers.Length != 2 || numbers.Any(number => number.ValueKind != JsonValueKind.Number))
             {
-                Fault(key, $"each row must be two numbers, as [1024, 0.5], not {Say(row)}");
+                Fault(key, $"each row must be two numbers, such as [1024, 0.5], not {Say(row)}");
                 yield break;
             }
 
@@ -84,7 +84,7 @@ internal sealed class ObjectReader
 
         if (rows.Length == 0)
         {
-            Fault(key, "must be a list of rows with two numbers, as [[1024, 0.5], [4096, 0.5]]");
+            Fault(key, "must be a list of rows with two numbers, such as [[1024, 0.5], [4096, 0.5]]");
         }
     }
 
@@ -100,7 +100,7 @@ internal sealed class ObjectReader
             return text;
         }
 
-        Fault(key, $"must be a text that is not empty, not {Say(element)}");
+        Fault(key, $"must be a non-empty string, not {Say(element)}");
         return otherwise;
     }
 
@@ -175,7 +175,7 @@ internal sealed class ObjectReader
         {
             if (otherwise is null)
             {
-                Fault(key, "must be given, as \"60s\"");
+                Fault(key, "must be given, such as \"60s\"");
             }
 
             return otherwise ?? TimeSpan.FromSeconds(1);
@@ -186,7 +186,7 @@ internal sealed class ObjectReader
             return duration;
         }
 
-        Fault(key, $"must be a duration from 1ms to 24h, as \"90s\", \"2m\" or \"500ms\", not {Say(element)}");
+        Fault(key, $"must be a duration from 1ms to 24h, such as \"90s\", \"2m\" or \"500ms\", not {Say(element)}");
         return otherwise ?? TimeSpan.FromSeconds(1);
     }
 
@@ -203,7 +203,7 @@ internal sealed class ObjectReader
             return endpoint;
         }
 
-        Fault(key, $"must be address:port, as \"127.0.0.1:2525\", not \"{text}\"");
+        Fault(key, $"must be address:port, such as \"127.0.0.1:2525\", not \"{text}\"");
         return null;
     }
 
@@ -216,7 +216,7 @@ internal sealed class ObjectReader
             return address;
         }
 
-        Fault(key, $"must be an IPv4 address, as \"{otherwise}\", not \"{text}\"");
+        Fault(key, $"must be an IPv4 address, such as \"{otherwise}\", not \"{text}\"");
         return IPAddress.Loopback;
     }
 
@@ -227,7 +227,7 @@ internal sealed class ObjectReader
     {
         foreach (var key in _members.Keys.Where(key => !_known.Contains(key)))
         {
-            _faults.Add($"{Path(key)}: there is no such key; here may stand {string.Join(", ", _known)}.");
+            _faults.Add($"{Path(key)}: there is no such key; the valid keys are {string.Join(", ", _known)}.");
         }
     }
 

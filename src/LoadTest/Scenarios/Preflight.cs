@@ -26,7 +26,7 @@ internal static class Preflight
                 if (await RefusalAsync(place, cancellationToken) is { } refusal)
                 {
                     faults.Add(
-                        $"{name} at {place}: {refusal}. Start the server (./run.sh), or name another place in \"targets\" of the scenario.");
+                        $"{name} at {place}: {refusal}. Start the server (./run.sh), or correct the address in the scenario's \"targets\".");
                 }
             }
         }
@@ -67,25 +67,25 @@ internal static class Preflight
             if (scenario.Checks && target.Pop3 is null && target.Pop3s is null)
             {
                 faults.Add(
-                    "Mailboxes are read at the end, so each of \"targets\" needs \"pop3s\" or \"pop3\"; or set \"check\" to false.");
+                    "The mailboxes are checked after the run, so each target needs \"pop3s\" or \"pop3\". To skip the check, set \"check\" to false.");
             }
         }
 
         if (scenario.Users.Makes && scenario.Targets.All(target => target.Admin is null))
         {
             faults.Add(
-                "Users are made by the admin API: a target needs \"admin\"; or set \"make\" of \"users\" to false.");
+                "Users are created through the admin API, so a target needs \"admin\". To use existing users, set \"make\" in \"users\" to false.");
         }
         else if (scenario.Users.Makes && !hasToken)
         {
             faults.Add(
-                "Users are made by the admin API, which wants its token: --token-file names the file (admin.token in the node's data directory).");
+                "Users are created through the admin API, which requires a token. Use --token-file to name the token file (admin.token in the node's data directory).");
         }
 
         var largest = scenario.Clients.Max(client => client.RecipientsMax);
         if (largest > scenario.Users.Count)
         {
-            faults.Add($"{largest} recipients of a message are wanted, of {scenario.Users.Count} users.");
+            faults.Add($"A message may have {largest} recipients, but the scenario has only {scenario.Users.Count} users.");
         }
     }
 
@@ -99,7 +99,7 @@ internal static class Preflight
         if (Descriptors() is { } most && descriptors > most)
         {
             faults.Add(string.Create(CultureInfo.InvariantCulture,
-                $"The scenario needs about {descriptors} open files at once, {most} are allowed. Raise the limit (ulimit -n {descriptors * 2}), or have fewer clients."));
+                $"The scenario needs about {descriptors} open files at once, but only {most} are allowed. Raise the limit (ulimit -n {descriptors * 2}), or use fewer clients."));
         }
 
         var tuples = Math.Max(1, scenario.Sources.Addresses) * (long)Math.Max(1, scenario.Targets.Length);
@@ -129,7 +129,7 @@ internal static class Preflight
         catch (SocketException)
         {
             faults.Add(
-                $"\"sources\": {first} is no address of this machine. Make it one (ip route add local NETWORK/PREFIX dev lo does it for all of a network), or name another \"first\" (--source-first), as 127.1.0.1.");
+                $"\"sources\": {first} is not an address of this machine. Add it (ip route add local NETWORK/PREFIX dev lo adds a whole network), or set \"first\" (--source-first) to another address, such as 127.1.0.1.");
             return;
         }
 
@@ -138,7 +138,7 @@ internal static class Preflight
         if (IPAddress.IsLoopback(first) && far is not null)
         {
             faults.Add(
-                $"\"sources\" are loopback addresses, from which {far} cannot be reached. Name others as \"first\" (--source-first), or set \"addresses\" to 0.");
+                $"\"sources\" are loopback addresses, from which {far} cannot be reached. Set \"first\" (--source-first) to another address, or set \"addresses\" to 0.");
         }
     }
 
@@ -162,11 +162,11 @@ internal static class Preflight
         catch (SocketException exception)
         {
             return exception.SocketErrorCode == SocketError.ConnectionRefused
-                ? "nobody listens there" : exception.Message;
+                ? "connection refused" : exception.Message;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return "nobody answers there";
+            return "connection timed out";
         }
     }
 

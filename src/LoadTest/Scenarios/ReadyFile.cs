@@ -42,5 +42,5 @@ internal sealed record ReadyFile(int ProcessId, Target Target)
     }
 
     public static ReadyFile Read(string path) => TryRead(path) ?? throw new LoadFaultException(
-        $"{path} is no ready file of a node. Start the node with \"mailcluster serve --ready-file {path}\".");
+        $"{path} is missing or is not a valid ready file. Start the node with \"mailcluster serve --ready-file {path}\".");
 }

@@ -31,13 +31,13 @@ public static class ScenarioFile
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new LoadFaultException(
-                $"{path} cannot be read: {exception.Message} Scenarios to begin with are in scenarios/.");
+                $"{path} cannot be read: {exception.Message} Example scenarios are in scenarios/.");
         }
 
         return misreadLine == 0
             ? Parse(Encoding.UTF8.GetString(json), path)
             : throw new LoadFaultException(
-                $"{path} has letters in line {misreadLine} that are not UTF-8. Save the file as UTF-8.");
+                $"{path} has characters in line {misreadLine} that are not UTF-8. Save the file as UTF-8.");
     }
 
     /// <param name="name">Names the text in messages.</param>
@@ -66,7 +66,7 @@ public static class ScenarioFile
         var duration = root.Duration("duration", null);
         var sizes = root.Object("sizes") is { } given
             ? ReadSizes(given)
-            : new SizePlan("none: all the same", [new SizeBin(4096, 1)]);
+            : new SizePlan("default (fixed size)", [new SizeBin(4096, 1)]);
         var scenario = new Scenario
         {
             Name = root.Text("name", "unnamed"),
@@ -89,7 +89,7 @@ public static class ScenarioFile
         faults.AddRange(scenario.Clients.GroupBy(client => client.Name).Where(same => same.Count() > 1)
             .Select(same => $"clients: two are called \"{same.Key}\"; give one another \"name\"."));
         faults.AddRange(scenario.Clients.Where(client => client.Tenant > scenario.Users.Tenants)
-            .Select(client => $"clients: {client.Name} is of tenant {client.Tenant}, of {scenario.Users.Tenants}."));
+            .Select(client => $"clients: {client.Name} uses tenant {client.Tenant}, but the number of tenants is {scenario.Users.Tenants}."));
         return scenario;
     }
 
@@ -99,7 +99,7 @@ public static class ScenarioFile
         Uri? address = null;
         if (admin.Length > 0 && (!Uri.TryCreate(admin, UriKind.Absolute, out address) || address.Scheme != "http"))
         {
-            target.Fault("admin", $"must be a URL, as \"http://127.0.0.1:8080\", not \"{admin}\"");
+            target.Fault("admin", $"must be a URL, such as \"http://127.0.0.1:8080\", not \"{admin}\"");
         }
 
         var read = new Target
@@ -131,17 +131,17 @@ public static class ScenarioFile
             users.Has("password") ? users.Text("password", "") : null, makes);
         if (!makes && read.Password is null)
         {
-            users.Fault("password", "must be given for users that are there already, as \"pass{0:0000}\"");
+            users.Fault("password", "must be given for existing users, such as \"pass{0:0000}\"");
         }
 
         if (read.Tenants > 1 && !read.Domain.Contains("{0", StringComparison.Ordinal))
         {
-            users.Fault("domain", "must hold {0}, the tenant's number, when there are several tenants");
+            users.Fault("domain", "must contain {0}, the tenant's number, when there are several tenants");
         }
 
         if (!read.Name.Contains("{0", StringComparison.Ordinal) && read.Count > 1)
         {
-            users.Fault("name", "must hold {0}, the user's number");
+            users.Fault("name", "must contain {0}, the user's number");
         }
 
         if (read.Count < read.Tenants)
@@ -163,7 +163,7 @@ public static class ScenarioFile
         }
         catch (FormatException)
         {
-            users.Fault(key, $"may hold {{0}} or {{0:0000}} for a number, not \"{pattern}\"");
+            users.Fault(key, $"may contain {{0}} or {{0:0000}} for a number, not \"{pattern}\"");
             return otherwise;
         }
     }
@@ -186,14 +186,14 @@ public static class ScenarioFile
         var divisor = sizes.Number("divideBy", 1, 1, 1_000_000);
         if (!sizes.Has("histogram"))
         {
-            sizes.Fault("histogram", "must be given, as [[1024, 0.5], [4096, 0.5]]: octets up to, and how many");
+            sizes.Fault("histogram", "must be given as rows of maximum bytes and weight, such as [[1024, 0.5], [4096, 0.5]]");
         }
         else if (bins.Any(bin => bin.UpTo < 1 || bin.UpTo > SizeMax || bin.Weight < 0)
             || bins.Zip(bins.Skip(1)).Any(pair => pair.First.UpTo >= pair.Second.UpTo)
             || (bins.Length > 0 && bins.Sum(bin => bin.Weight) <= 0))
         {
             sizes.Fault(
-                "histogram", $"sizes must rise and be 1 to {SizeMax}, shares must not be below 0 nor all 0");
+                "histogram", $"sizes must rise and be from 1 to {SizeMax}; weights must not be negative or all 0");
         }
 
         if (source.Length == 0 && bins.Length > 1)
@@ -236,7 +236,7 @@ public static class ScenarioFile
             };
             if (plan.Arrivals is null)
             {
-                client.Fault("arrivals", "must be given, as { \"process\": \"poisson\", \"rate\": 10 }");
+                client.Fault("arrivals", "must be given, such as { \"process\": \"poisson\", \"rate\": 10 }");
             }
         }
 
@@ -287,7 +287,7 @@ public static class ScenarioFile
         }).ToImmutableArray();
         if (arrivals.Has("steps") == arrivals.Has("rate"))
         {
-            arrivals.Fault("", "needs either \"rate\" (a second) or \"steps\"");
+            arrivals.Fault("", "needs either \"rate\" (per second) or \"steps\"");
         }
 
         if (steps.IsEmpty)

@@ -13,24 +13,24 @@ public static class ScenarioText
 
     public static IEnumerable<string> Explain(Scenario scenario)
     {
-        yield return $"{scenario.Name}: {(scenario.About.Length > 0 ? scenario.About : "(nothing is said about it)")}";
+        yield return $"{scenario.Name}: {(scenario.About.Length > 0 ? scenario.About : "(no description)")}";
         yield return $"It runs for {DurationText.Say(scenario.Duration)}, with the seed {scenario.Seed}.";
         foreach (var target in scenario.Targets)
         {
-            yield return $"Against {Say(target)}.";
+            yield return $"Target: {Say(target)}.";
         }
 
         var users = scenario.Users;
         yield return Invariant(
-            $"{users.Count:N0} users of {users.Tenants:N0} tenants, as {string.Format(CultureInfo.InvariantCulture, users.Name, 1)}@{string.Format(CultureInfo.InvariantCulture, users.Domain, 1)}; ")
-            + (users.Makes ? "made before the run by the admin API." : "they must be there already.");
+            $"{users.Count:N0} users in {users.Tenants:N0} tenants, such as {string.Format(CultureInfo.InvariantCulture, users.Name, 1)}@{string.Format(CultureInfo.InvariantCulture, users.Domain, 1)}; ")
+            + (users.Makes ? "the admin API creates them before the run." : "they must already exist.");
         yield return scenario.Sources.Addresses == 0
             ? "All connections come from the address that the system chooses."
-            : Invariant($"Connections come from {scenario.Sources.Addresses:N0} addresses in turn, from {scenario.Sources.First} on.");
+            : Invariant($"Connections come from {scenario.Sources.Addresses:N0} addresses in turn, starting at {scenario.Sources.First}.");
         if (scenario.Sources.Proxied > 0)
         {
             yield return Invariant(
-                $"A PROXY v2 header names one of {scenario.Sources.Proxied:N0} sources: the server must take it from these addresses.");
+                $"A PROXY v2 header names one of {scenario.Sources.Proxied:N0} client addresses. The server must accept PROXY headers from the generator.");
         }
 
         yield return $"Sizes: {Say(scenario.Sizes)}";
@@ -46,7 +46,7 @@ public static class ScenarioText
 
         yield return scenario.Checks
             ? "At the end every mailbox is read and compared with the ledger."
-            : "Nothing is compared at the end: the server is known to throw mail away.";
+            : "The mailboxes are not checked at the end, because the server is expected to discard mail.";
     }
 
     private static IEnumerable<string> Advice(Scenario scenario)
@@ -57,7 +57,7 @@ public static class ScenarioText
         if (perMinute > RateLimit * 0.9)
         {
             yield return Invariant(
-                $"Note: {perMinute:N0} messages a minute come from each source; a MailCluster gateway refuses more than {RateLimit} unless MessageRateLimit is set. More \"addresses\" of \"sources\" help.");
+                $"Note: {perMinute:N0} messages a minute come from each source; a MailCluster gateway refuses more than {RateLimit} unless MessageRateLimit is set. Raise \"addresses\" in \"sources\" to stay below the limit.");
         }
 
         var permanent = scenario.Clients
@@ -65,22 +65,22 @@ public static class ScenarioText
         if (permanent / (double)sources > ConnectionLimit * 0.9)
         {
             yield return Invariant(
-                $"Note: {permanent / sources:N0} connections stay open from each source; a MailCluster gateway takes {ConnectionLimit} unless MaxInboundConnectionPerSource is set. More \"addresses\" of \"sources\" help.");
+                $"Note: {permanent / sources:N0} connections stay open from each source; a MailCluster gateway accepts only {ConnectionLimit} unless MaxInboundConnectionPerSource is set. Raise \"addresses\" in \"sources\" to stay below the limit.");
         }
     }
 
     private static string Say(Target target) => string.Join(", ", new (string Name, object? Place)[]
     {
-        ("SMTP", target.Smtp), ("submission", target.Submission), ("submission under TLS", target.Submissions),
-        ("POP3", target.Pop3), ("POP3 under TLS", target.Pop3s),
-        ("IMAP", target.Imap), ("IMAP under TLS", target.Imaps), ("admin", target.Admin),
+        ("SMTP", target.Smtp), ("submission", target.Submission), ("submission with TLS", target.Submissions),
+        ("POP3", target.Pop3), ("POP3 with TLS", target.Pop3s),
+        ("IMAP", target.Imap), ("IMAP with TLS", target.Imaps), ("admin", target.Admin),
     }.Where(service => service.Place is not null).Select(service => $"{service.Name} {service.Place}"));
 
     private static string Say(SizePlan sizes)
     {
         var mean = new SizeDistribution(sizes).Mean;
         return Invariant(
-            $"{sizes.Bins.Length} bins up to {sizes.Bins[^1].UpTo:N0} octets, {mean:N0} on average; source: {sizes.Source}.");
+            $"{sizes.Bins.Length} bins up to {sizes.Bins[^1].UpTo:N0} bytes, {mean:N0} on average; source: {sizes.Source}.");
     }
 
     private static string Say(ClientPlan client, Scenario scenario)
@@ -88,34 +88,34 @@ public static class ScenarioText
         var tls = client.Tls switch
         {
             0 => "without TLS",
-            1 => "under TLS",
-            var share => Invariant($"{share * 100:0.#} % under TLS"),
+            1 => "with TLS",
+            var share => Invariant($"{share * 100:0.#} % with TLS"),
         };
         return client.Kind switch
         {
             ClientKind.Idle => Invariant(
-                $"{client.Count:N0} connections of {(client.IdlesInPop3 ? "POP3" : "SMTP")} that say nothing after the greeting."),
+                $"{client.Count:N0} {(client.IdlesInPop3 ? "POP3" : "SMTP")} connections that stay idle after the greeting."),
             ClientKind.Slow => Invariant(
-                $"{client.Count:N0} senders whose bodies come at {client.OctetsPerSecond:0.#} octets a second and never end."),
+                $"{client.Count:N0} senders that send a message body at {client.OctetsPerSecond:0.#} bytes per second and never finish it."),
             ClientKind.Hostile => $"attackers, {Say(client.Arrivals!)}.",
             ClientKind.Pop3 => Invariant(
-                $"users who look for mail, {Say(client.Arrivals!)}, {tls}; up to {client.RetrieveMax} messages each, {client.Delete * 100:0.#} % of them removed, {client.Abandon * 100:0.#} % of the sessions end without QUIT."),
+                $"POP3 users, {Say(client.Arrivals!)}, {tls}; up to {client.RetrieveMax} messages each, {client.Delete * 100:0.#} % of them deleted, {client.Abandon * 100:0.#} % of the sessions end without QUIT."),
             ClientKind.Imap => Invariant(
-                $"users with a mail program, {Say(client.Arrivals!)}, {tls}; up to {client.RetrieveMax} messages each, {client.Delete * 100:0.#} % of them moved, and {client.Commands} other commands."),
+                $"IMAP users, {Say(client.Arrivals!)}, {tls}; up to {client.RetrieveMax} messages each, {client.Delete * 100:0.#} % of them moved, and {client.Commands} other commands."),
             _ => Invariant(
-                $"{(client.Kind == ClientKind.Inbound ? "mail from strangers" : "mail of users who log in")}, {Say(client.Arrivals!)}, {Use(client)}, {tls}, 1 to {client.RecipientsMax} recipients, {new SizeDistribution(client.Sizes ?? scenario.Sizes).Mean:N0} octets on average."),
+                $"{(client.Kind == ClientKind.Inbound ? "inbound mail" : "authenticated submission")}, {Say(client.Arrivals!)}, {Use(client)}, {tls}, 1 to {client.RecipientsMax} recipients, {new SizeDistribution(client.Sizes ?? scenario.Sizes).Mean:N0} bytes on average."),
         };
     }
 
     private static string Use(ClientPlan client) => client.Connections == ConnectionUse.Each
-        ? "a connection for each message"
-        : Invariant($"over {client.Count:N0} connections that are kept{(client.Pipelines ? ", commands sent ahead" : "")}");
+        ? "one connection per message"
+        : Invariant($"over {client.Count:N0} persistent connections{(client.Pipelines ? ", pipelined" : "")}");
 
     private static string Say(ArrivalPlan plan)
     {
         var rates = plan.Steps.Length == 1
-            ? Invariant($"{plan.Steps[0].Rate:0.###} a second")
-            : string.Join(", then ", plan.Steps.Select(step => Invariant($"{step.Rate:0.###} a second")));
+            ? Invariant($"{plan.Steps[0].Rate:0.###} per second")
+            : string.Join(", then ", plan.Steps.Select(step => Invariant($"{step.Rate:0.###} per second")));
         return plan.Kind switch
         {
             ArrivalKind.Even => $"{rates}, evenly",

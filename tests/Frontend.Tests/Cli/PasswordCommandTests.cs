@@ -123,7 +123,7 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
         var json = await Run("import", "users", users.Path, "--aliases", aliases.Path, "--json");
 
         Assert.StartsWith($"{aliases.Path}, line 3: the alias b<U+001B>[31m@", text.Error, StringComparison.Ordinal);
-        Assert.Equal("Columns that nothing was taken from: note<U+001B>[2J\n", text.Output);
+        Assert.Equal("Ignored columns: note<U+001B>[2J\n", text.Output);
         Assert.Contains($"\"line\":3,\"reason\":\"{aliases.Path}: ", json.Output, StringComparison.Ordinal);
     }
 

@@ -41,8 +41,8 @@ public sealed class ImapSourceTests
                 "Mailbox,User,Password\r\nann@new.test,ann*admin,\r\n\r\nbob@new.test,bob,\"a,\"\"b\"\r\n,eve@new.test\r\n"));
 
     [Theory]
-    [InlineData("", "names nobody")]
-    [InlineData("user,mailbox\n", "names nobody")]
+    [InlineData("", "lists no accounts")]
+    [InlineData("user,mailbox\n", "lists no accounts")]
     [InlineData("ann,ann@new.test\n", "first line")]
     [InlineData("user,mailbox\nann,\n", "Row 2")]
     [InlineData("user,mailbox\n,ann@new.test\n", "Row 2")]

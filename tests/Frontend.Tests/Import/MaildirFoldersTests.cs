@@ -46,7 +46,7 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
 
         Assert.Equal((0, ""), (done.Code, done.Error));
         Assert.Contains("7 messages", done.Output, StringComparison.Ordinal);
-        Assert.Contains("1 had keywords that are not kept", done.Output, StringComparison.Ordinal);
+        Assert.Contains("1 messages had keywords that could not be kept", done.Output, StringComparison.Ordinal);
         var (mailbox, folders) = await FoldersAsync("ann@folders.test");
         Assert.Equal(
             ["Archive", "Entwürfe", "Fs", "Fs/Deep", "INBOX", "Sent", "Sent/2024", "Spam", "Trash"],
@@ -128,7 +128,7 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
 
         var done = await RunAsync("own@folders.test");
 
-        Assert.Contains("New UIDs and UIDVALIDITY", done.Output, StringComparison.Ordinal);
+        Assert.Contains("new UIDs and a new UIDVALIDITY", done.Output, StringComparison.Ordinal);
         var (mailbox, after) = await FoldersAsync("own@folders.test");
         Assert.Equal(before.Find("INBOX")!.UidValidity, after.Find("INBOX")!.UidValidity);
         Assert.Equal([1u, 2u], (await LoadAsync(mailbox, after.Find("INBOX")!)).Messages()

@@ -52,14 +52,14 @@ public sealed class MessageFileTests : IDisposable
     {
         File.WriteAllBytes(_file, Pack(packing, Letter));
 
-        Assert.Contains("more than", Refusal(octetsMax: Letter.Length - 1), StringComparison.Ordinal);
+        Assert.Contains("size limit", Refusal(octetsMax: Letter.Length - 1), StringComparison.Ordinal);
         Assert.Equal(Letter.Length, MessageFile.Open(_file, Letter.Length).Octets);
     }
 
     [Theory]
     [InlineData("", "empty")]
     [InlineData("CRYPTED\u0003\u0007\u0002", "encrypted")]
-    [InlineData("\u00D0\u00CF\u0011\u00E0\u00A1\u00B1\u001A\u00E1\0\0\0", "no message")]
+    [InlineData("\u00D0\u00CF\u0011\u00E0\u00A1\u00B1\u001A\u00E1\0\0\0", "not a message")]
     [InlineData("\u00FF\u00FES\0u\0b\0j\0", "UTF-16")]
     [InlineData("S\0u\0b\0j\0e\0c\0t\0", "UTF-16")]
     public void What_is_no_message_is_refused_with_the_reason(string octets, string reason)
