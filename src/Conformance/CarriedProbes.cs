@@ -3,8 +3,8 @@ using System.Text;
 namespace MailCluster.Frontend.Conformance;
 
 /// <summary>
-/// Formats that a server carries and does not touch: a message of each goes in by SMTP and comes back by POP3, its MIME
-/// fields and its body octet for octet.
+/// Probes formats that a server must pass through unchanged. Each message is sent by SMTP and retrieved by POP3, and
+/// its MIME fields and body are compared byte for byte.
 /// </summary>
 internal static class CarriedProbes
 {

@@ -1,6 +1,6 @@
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>What a row asks for, one after the other; what does not hold is what is told.</summary>
+/// <summary>Collects the results of one requirement's checks. If any MUST fails, passed checks are omitted.</summary>
 internal sealed class Checks
 {
     private readonly List<string> _seen = [];
@@ -8,7 +8,7 @@ internal sealed class Checks
     private readonly List<string> _weak = [];
     private readonly List<string> _untried = [];
 
-    /// <param name="saw">What was done and what came back.</param>
+    /// <param name="saw">Describes what was sent and how the server replied.</param>
     public bool Must(bool holds, string saw)
     {
         (holds ? _seen : _broken).Add(saw);
@@ -21,7 +21,7 @@ internal sealed class Checks
         return holds;
     }
 
-    /// <summary>A part that was not tried, which keeps the row from a full pass.</summary>
+    /// <summary>Records a check that could not be run. The requirement can then pass only partly.</summary>
     public void Untried(string whatToGive) => _untried.Add($"not tried: {whatToGive}");
 
     public Finding Finding() =>

@@ -2,10 +2,10 @@ using System.Net;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>MS-OXSMTP: how many connections a server takes, from one source and in all.</summary>
+/// <summary>Probes the MS-OXSMTP limits on connections, per client address and in total.</summary>
 internal static class ConnectionProbes
 {
-    /// <summary>Connections above which a row asks for --flood.</summary>
+    /// <summary>A probe that needs more connections than this runs only with --flood.</summary>
     private const int FloodAbove = 200;
 
     public static IEnumerable<Probe> All =>
@@ -14,7 +14,7 @@ internal static class ConnectionProbes
         new("OXSMTP-EV-15", InAllAsync),
     ];
 
-    /// <summary>One above the limit is refused, and one that leaves makes room for another.</summary>
+    /// <summary>Checks that a connection above the limit is refused, and that closing one frees a slot.</summary>
     private static async Task<Finding> PerSourceAsync(Visit visit)
     {
         var limit = visit.Target.ConnectionsPerSource;
@@ -64,7 +64,7 @@ internal static class ConnectionProbes
         List<SmtpPeer> held = [];
         try
         {
-            // Each from a source of its own, so that the limit per source cannot be what refuses.
+            // Use a different client address for each connection, so that the per-address limit does not apply.
             return await FillAsync(visit, held, limit, number =>
                 isLoopback ? new IPAddress([127, 1, (byte)(number >> 8), (byte)number]) : null);
         }

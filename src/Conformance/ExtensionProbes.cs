@@ -3,7 +3,7 @@ using System.Security.Authentication;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>The SMTP extensions of Exchange's list of standards.</summary>
+/// <summary>Probes the SMTP extensions in Exchange's list of supported standards.</summary>
 internal static class ExtensionProbes
 {
     public static IEnumerable<Probe> All =>
@@ -68,7 +68,7 @@ internal static class ExtensionProbes
         return checks.Finding();
     }
 
-    /// <summary>RFC 2034 §4: a code on each reply but the greeting's and EHLO's, its class that of the reply.</summary>
+    /// <summary>RFC 2034 §4: every reply except the greeting and EHLO has an enhanced code of the same class.</summary>
     private static async Task<Finding> EnhancedAsync(Visit visit)
     {
         var checks = new Checks();
@@ -95,7 +95,7 @@ internal static class ExtensionProbes
     private static bool HasItsClass(Reply reply) =>
         reply.Lines.Count > 0 && reply.Enhanced is { } enhanced && enhanced[0] == reply.First[0];
 
-    /// <summary>RFC 3463 §3: the codes that fit what happened.</summary>
+    /// <summary>RFC 3463 §3: each enhanced status code must match the condition.</summary>
     private static async Task<Finding> StatusAsync(Visit visit)
     {
         var checks = new Checks();
@@ -189,7 +189,7 @@ internal static class ExtensionProbes
         var ready = await peer.AskAsync("STARTTLS");
         if (ready.Code == 503)
         {
-            // A transaction may stand in its way; then there is none to forget.
+            // The server may refuse STARTTLS during a transaction. Reset the transaction and try again.
             await peer.AskAsync("RSET");
             ready = await peer.AskAsync("STARTTLS");
         }
@@ -210,7 +210,9 @@ internal static class ExtensionProbes
         return checks.Finding();
     }
 
-    /// <summary>A command in the clear behind STARTTLS must not be obeyed in TLS; to close is as safe.</summary>
+    /// <summary>
+    /// Checks that a plaintext command pipelined after STARTTLS is not run. Closing is also accepted.
+    /// </summary>
     private static async Task InjectAsync(Visit visit, Checks checks)
     {
         await using var peer = await visit.GreetedAsync();

@@ -1,11 +1,11 @@
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>What a probe saw of its row, in words for a table's cell, and what follows from it.</summary>
+/// <summary>The result of one probe: a short description of what it observed, and the verdict.</summary>
 internal sealed record Finding(string Seen, Verdict Verdict)
 {
     private const int SeenMax = 600;
 
-    /// <summary>In printable characters and not without end: a server's words must not break a table.</summary>
+    /// <summary>The observation, truncated and reduced to printable ASCII so that it cannot break a table.</summary>
     public string Seen { get; } = string.Concat(Seen.Take(SeenMax).Select(
         octet => octet == '\t' ? "\\t" : octet is >= ' ' and <= '~' ? octet.ToString() : "?"));
 

@@ -1,25 +1,25 @@
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>The responses to one command of IMAP.</summary>
-/// <param name="Status">OK, NO or BAD; "+" when the server waits for more; empty when nothing came.</param>
-/// <param name="Text">The line that has it, without its tag.</param>
-/// <param name="Before">The lines before it, literals among them.</param>
+/// <summary>The responses to one IMAP command.</summary>
+/// <param name="Status">OK, NO or BAD; "+" for a continuation request; empty if there was no response.</param>
+/// <param name="Text">The line that contains the status, without its tag.</param>
+/// <param name="Before">The preceding lines, including literals.</param>
 internal sealed record ImapAnswer(string Status, string Text, IReadOnlyList<string> Before)
 {
     private const int ShownMost = 60;
 
     public bool IsOk => Status == "OK";
 
-    /// <summary>Whatever the case of its letters.</summary>
+    /// <summary>Returns true if a preceding line contains the text, ignoring case.</summary>
     public bool Says(string text) => Before.Any(line => line.Contains(text, StringComparison.OrdinalIgnoreCase));
 
     public override string ToString() => Text.Length <= ShownMost ? Text : Text[..(ShownMost - 3)] + "...";
 }
 
-/// <summary>A server in a conversation of IMAP.</summary>
+/// <summary>An IMAP session with the server under test.</summary>
 internal sealed class ImapPeer(LineClient client, Reply greeting) : IAsyncDisposable
 {
-    /// <summary>Lines before the one that ends a command that are read at most.</summary>
+    /// <summary>The maximum number of lines that are read before a tagged response.</summary>
     private const int LinesMax = 100_000;
 
     private int _commands;
@@ -34,14 +34,14 @@ internal sealed class ImapPeer(LineClient client, Reply greeting) : IAsyncDispos
         return await ReadAsync();
     }
 
-    /// <summary>More of the command that waits for it.</summary>
+    /// <summary>Sends a line in answer to a continuation request.</summary>
     public async Task<ImapAnswer> GoOnAsync(string text)
     {
         await client.SendAsync(text + "\r\n");
         return await ReadAsync();
     }
 
-    /// <summary>Up to the end of the last command, or to where the server waits for more of it.</summary>
+    /// <summary>Reads up to the last command's tagged response, or to a continuation request.</summary>
     public async Task<ImapAnswer> ReadAsync()
     {
         List<string> before = [];
@@ -70,7 +70,7 @@ internal sealed class ImapPeer(LineClient client, Reply greeting) : IAsyncDispos
         return new("", "too many lines", before);
     }
 
-    /// <summary>RFC 3501 §6.2.1.</summary>
+    /// <summary>Runs STARTTLS (RFC 3501 §6.2.1).</summary>
     public async Task SecureAsync()
     {
         if (!(await AskAsync("STARTTLS")).IsOk)
@@ -81,8 +81,8 @@ internal sealed class ImapPeer(LineClient client, Reply greeting) : IAsyncDispos
         await client.UpgradeAsync();
     }
 
-    /// <summary>A message into INBOX, by a literal that waits for its turn.</summary>
-    /// <exception cref="ProbeStoppedException">It is not taken.</exception>
+    /// <summary>Appends a message to INBOX with a synchronizing literal.</summary>
+    /// <exception cref="ProbeStoppedException">The server refused the message.</exception>
     public async Task AppendAsync(string message, string flags = "")
     {
         var answer = await AskAsync($"APPEND INBOX {flags}{{{message.Length}}}");

@@ -1,6 +1,6 @@
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>IMAP, and of MIME what a server shows in its structures.</summary>
+/// <summary>Probes IMAP, and the MIME support that is visible in ENVELOPE and BODYSTRUCTURE.</summary>
 internal static class ImapProbes
 {
     private const string Subject = "=?utf-8?q?Gr=C3=BC=C3=9Fe?= of mailcluster conformance, delete it";
@@ -38,7 +38,7 @@ internal static class ImapProbes
 
     private static (string Text, bool IsMust) Must(string text) => (text, true);
 
-    /// <summary>The commands of RFC 3501 §6, and what is wrong.</summary>
+    /// <summary>Checks the commands of RFC 3501 §6, and the responses to invalid commands.</summary>
     private static async Task<Finding> BaseAsync(Visit visit)
     {
         const string Folder = "mailcluster-conformance";
@@ -113,7 +113,7 @@ internal static class ImapProbes
         return checks.Finding();
     }
 
-    /// <summary>What arrives meanwhile is told without being asked for.</summary>
+    /// <summary>Checks that the server announces a new message during IDLE.</summary>
     private static async Task<Finding> IdleAsync(Visit visit)
     {
         var checks = new Checks();
@@ -146,7 +146,9 @@ internal static class ImapProbes
         return answer.IsOk && answer.Says("* NAMESPACE ((") ? Finding.Pass(seen) : Finding.Fail(seen);
     }
 
-    /// <summary>Nobody sends a second receipt for a message that has the keyword (RFC 3503 §3.1).</summary>
+    /// <summary>
+    /// Checks that $MDNSent is stored; it stops clients from sending a second receipt (RFC 3503 §3.1).
+    /// </summary>
     private static async Task<Finding> DispositionSentAsync(Visit visit)
     {
         var checks = new Checks();
@@ -183,7 +185,7 @@ internal static class ImapProbes
         return checks.Finding();
     }
 
-    /// <summary>UID of the message that a row has appended: others may have arrived behind it.</summary>
+    /// <summary>Searches for the UID of the appended message, because other mail may have arrived after it.</summary>
     private static async Task<string> FindAsync(ImapPeer peer)
     {
         var found = await peer.AskAsync($"UID SEARCH HEADER Message-ID \"{MessageId}\"");

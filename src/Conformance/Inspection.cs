@@ -1,19 +1,19 @@
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>Plays the probes of the rows that are asked for, one after the other; those that wait, together.</summary>
+/// <summary>Runs the requested probes one by one, and then runs the slow ones concurrently.</summary>
 internal sealed class Inspection(Target target, TimeProvider time)
 {
-    /// <summary>In the order of play: what uses up the messages of a minute comes last.</summary>
+    /// <summary>The probes in running order. The one that exhausts the message rate limit comes last.</summary>
     public static IReadOnlyList<Probe> Probes { get; } =
     [
         .. SmtpProbes.All, .. ExtensionProbes.All, .. SaslProbes.All, .. SessionProbes.All, .. ConnectionProbes.All,
         .. Pop3Probes.All, .. MailboxProbes.All, .. CarriedProbes.All, .. ImapProbes.All, .. MessageProbes.All,
     ];
 
-    /// <param name="only">Ids; none: every row.</param>
-    /// <param name="progress">Called with each row that begins.</param>
-    /// <returns>In the order of the requirement document.</returns>
-    /// <exception cref="UnreachableTargetException">There is nothing to judge.</exception>
+    /// <param name="only">The ids of the requirements to check; empty means all.</param>
+    /// <param name="progress">Called when the probe for a requirement starts.</param>
+    /// <returns>The results, in the order of the requirement document.</returns>
+    /// <exception cref="UnreachableTargetException">The server does not accept connections.</exception>
     public async Task<IReadOnlyList<Judgement>> RunAsync(
         IReadOnlyCollection<string> only, Action<Row> progress, CancellationToken stop)
     {

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>A row of what --json prints.</summary>
+/// <summary>One row of the --json output.</summary>
 /// <param name="Verdict">pass, partly, fail, not run or not observable.</param>
 internal sealed record JudgementView(string Id, string Clause, string Expected, string Seen, string Verdict);
 

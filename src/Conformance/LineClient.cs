@@ -7,12 +7,14 @@ using System.Text;
 namespace MailCluster.Frontend.Conformance;
 
 /// <summary>
-/// Octets to a server and lines from it, with nothing between that would put right what either says. A wait that is
-/// over and a connection that is gone are answers, not exceptions. Octets are Latin-1 characters.
+/// A raw line-based client that corrects nothing in either direction. Timeouts and closed connections are returned as
+/// results, not thrown. Bytes are represented as Latin-1 characters.
 /// </summary>
 internal sealed class LineClient : IAsyncDisposable
 {
-    /// <summary>Octets; longer lines than any protocol here allows are handed out in pieces.</summary>
+    /// <summary>
+    /// The buffer size in bytes. Longer lines, which no protocol here allows, are returned in pieces.
+    /// </summary>
     private const int BufferSize = 64 * 1024;
 
     private readonly Socket _socket;
@@ -22,7 +24,7 @@ internal sealed class LineClient : IAsyncDisposable
     private readonly CancellationToken _stop;
     private readonly byte[] _buffer = new byte[BufferSize];
 
-    /// <summary>The beginning of a line whose end has not come.</summary>
+    /// <summary>The part of the current line that has been received so far.</summary>
     private readonly StringBuilder _line = new();
 
     private Stream _stream;
@@ -42,15 +44,15 @@ internal sealed class LineClient : IAsyncDisposable
         Sent = time.GetTimestamp();
     }
 
-    /// <summary>When something was sent last, or the connection was asked for.</summary>
+    /// <summary>The timestamp of the last send, or of the connection attempt.</summary>
     public long Sent { get; private set; }
 
     public SslProtocols TlsVersion => _stream is SslStream tls ? tls.SslProtocol : SslProtocols.None;
 
     public IPAddress LocalAddress => ((IPEndPoint)_socket.LocalEndPoint!).Address;
 
-    /// <param name="source">The address to come from; null: the system chooses.</param>
-    /// <exception cref="UnreachableTargetException">Refused, or nothing answers in time.</exception>
+    /// <param name="source">The local address to bind to, or null to let the system choose.</param>
+    /// <exception cref="UnreachableTargetException">The connection was refused or timed out.</exception>
     public static async Task<LineClient> ConnectAsync(
         Place place, IPAddress? source, TimeProvider time, TimeSpan patience, CancellationToken stop)
     {
@@ -78,8 +80,8 @@ internal sealed class LineClient : IAsyncDisposable
         }
     }
 
-    /// <summary>From now on in TLS; whatever certificate is shown is taken: it is not what is judged.</summary>
-    /// <exception cref="ProbeStoppedException">The handshake fails.</exception>
+    /// <summary>Starts TLS. Any certificate is accepted, because certificates are not under test.</summary>
+    /// <exception cref="ProbeStoppedException">The handshake failed.</exception>
     public async Task UpgradeAsync()
     {
         if (await TryUpgradeAsync() is { } failure)
@@ -88,7 +90,7 @@ internal sealed class LineClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Null, or why the handshake failed.</summary>
+    /// <summary>Starts TLS. Returns null on success, or the reason for the failure.</summary>
     public async Task<string?> TryUpgradeAsync()
     {
         var options = new SslClientAuthenticationOptions
@@ -106,13 +108,13 @@ internal sealed class LineClient : IAsyncDisposable
             return failure.Message;
         }
 
-        // What the server sent in the clear behind its last reply has no place in what follows.
+        // Discard any plaintext that the server sent after its last reply.
         _start = _end = 0;
         _stream = tls;
         return null;
     }
 
-    /// <summary>Where the server has closed or does not read any more, the next reply says so.</summary>
+    /// <summary>Ignores write errors. If the server has closed or stopped reading, the next read shows it.</summary>
     public async Task SendAsync(ReadOnlyMemory<byte> octets)
     {
         Sent = _time.GetTimestamp();
@@ -133,10 +135,10 @@ internal sealed class LineClient : IAsyncDisposable
 
     public Task SendAsync(string text) => SendAsync(Encoding.Latin1.GetBytes(text));
 
-    /// <summary>One reply of SMTP; of several lines where it has them (RFC 5321 §4.2.1).</summary>
+    /// <summary>Reads one SMTP reply, which may have several lines (RFC 5321 §4.2.1).</summary>
     public Task<Reply> ReadSmtpAsync() => ReadSmtpAsync(_patience);
 
-    /// <param name="within">Since something was sent.</param>
+    /// <param name="within">The timeout, measured from the last send.</param>
     public async Task<Reply> ReadSmtpAsync(TimeSpan within)
     {
         List<string> lines = [];
@@ -145,7 +147,7 @@ internal sealed class LineClient : IAsyncDisposable
             var (line, isClosed) = await ReadLineAsync(within);
             if (line is null)
             {
-                // A reply that is not whole is none.
+                // An incomplete reply counts as no reply.
                 return new Reply([], _time.GetElapsedTime(Sent), isClosed);
             }
 
@@ -157,7 +159,7 @@ internal sealed class LineClient : IAsyncDisposable
         }
     }
 
-    /// <summary>A line by itself, as a reply.</summary>
+    /// <summary>Reads a single line as a reply.</summary>
     public Task<Reply> ReadSingleAsync() => ReadSingleAsync(_patience);
 
     public async Task<Reply> ReadSingleAsync(TimeSpan within)
@@ -166,7 +168,7 @@ internal sealed class LineClient : IAsyncDisposable
         return new Reply(line is null ? [] : [line], _time.GetElapsedTime(Sent), isClosed);
     }
 
-    /// <summary>A line without its CRLF (another end is kept); or null, and whether nothing more comes.</summary>
+    /// <summary>Returns a line without its CRLF (a bare LF is kept), or null after a timeout or close.</summary>
     public async Task<(string? Line, bool IsClosed)> ReadLineAsync(TimeSpan within)
     {
         while (true)
@@ -194,7 +196,7 @@ internal sealed class LineClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether the server closes within a time since something was sent; what it says is dropped.</summary>
+    /// <summary>Returns true if the server closes within this time of the last send. Input is discarded.</summary>
     public async Task<bool> ClosesAsync(TimeSpan within)
     {
         while (true)
@@ -216,13 +218,13 @@ internal sealed class LineClient : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _stream.DisposeAsync();
 
-    /// <summary>Whether octets came; false at the end of the stream; null when the time is over.</summary>
+    /// <summary>Returns true if data arrived, false at the end of the stream, or null on a timeout.</summary>
     private async Task<bool?> FillAsync(TimeSpan within)
     {
         var left = within - _time.GetElapsedTime(Sent);
         try
         {
-            // A read that was not answered in time goes on: to cancel one breaks a TLS stream.
+            // A read that times out stays pending, because cancelling it would break a TLS stream.
             _start = _end = 0;
             _read ??= _stream.ReadAsync(_buffer, _stop).AsTask();
             _end = await _read.WaitAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, _time, _stop);

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>MS-STANXPOP3: what shows in a mailbox. Messages that a row needs are delivered first, by SMTP.</summary>
+/// <summary>Probes the MS-STANXPOP3 rules for an open mailbox. Test messages are delivered first, by SMTP.</summary>
 internal static class MailboxProbes
 {
     private static readonly TimeSpan PollPause = TimeSpan.FromMilliseconds(200);
@@ -27,7 +27,7 @@ internal static class MailboxProbes
         new("OFFINT-02", DeleteAsync),
     ];
 
-    /// <summary>A session that has at least so many messages, delivered for it where they are missing.</summary>
+    /// <summary>Opens a mailbox with at least this many messages, delivering more if needed.</summary>
     private static async Task<Pop3Peer> WithMessagesAsync(Visit visit, int count, string id)
     {
         var peer = await visit.MailboxAsync();
@@ -46,7 +46,7 @@ internal static class MailboxProbes
         return await ArrivedAsync(visit, count);
     }
 
-    /// <summary>A new session once it shows so many messages: delivery may take its time behind the 250.</summary>
+    /// <summary>Reconnects until the mailbox has this many messages, because delivery may lag behind the 250.</summary>
     public static async Task<Pop3Peer> ArrivedAsync(Visit visit, int count)
     {
         var start = visit.Time.GetTimestamp();
@@ -121,7 +121,7 @@ internal static class MailboxProbes
             : Finding.Fail(seen);
     }
 
-    /// <summary>Exact or not is the server's choice; that a size is there and near the truth is not.</summary>
+    /// <summary>Checks the size in LIST. It may be an estimate, but must be close to the real size.</summary>
     private static async Task<Finding> ListAsync(Visit visit)
     {
         await using var peer = await WithMessagesAsync(visit, 1, "STANXPOP3-NV-2.1.5");
@@ -136,7 +136,7 @@ internal static class MailboxProbes
 
     private static string Unstuffed(string line) => line.StartsWith('.') ? line[1..] : line;
 
-    /// <summary>DELE, then silence: a line, the end, and the message is there the next time.</summary>
+    /// <summary>Idles after DELE. The server must send -ERR and close without deleting the message.</summary>
     private static async Task<Finding> AutologoutAsync(Visit visit)
     {
         var limit = visit.Target.Pop3IdleLoggedOn;
@@ -267,7 +267,7 @@ internal static class MailboxProbes
         return checks.Finding();
     }
 
-    /// <summary>The newest is deleted: a server that counts from the highest would use its id again.</summary>
+    /// <summary>Deletes the newest message, to catch a server that reuses the highest id.</summary>
     private static async Task<Finding> UidOnceAsync(Visit visit)
     {
         _ = visit.Recipient;
@@ -325,7 +325,7 @@ internal static class MailboxProbes
         return checks.Finding();
     }
 
-    /// <summary>RFC 1939 §5: DELE marks, RSET unmarks, numbers stay.</summary>
+    /// <summary>RFC 1939 §5: DELE marks a message, RSET unmarks it, and message numbers do not change.</summary>
     private static async Task<Finding> DeleteAsync(Visit visit)
     {
         var checks = new Checks();

@@ -3,16 +3,16 @@ using System.Text;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>MS-OXSMTP 3.2: the events that a message brings about.</summary>
+/// <summary>Probes the limits on messages in MS-OXSMTP 3.2.</summary>
 internal static class MessageProbes
 {
-    /// <summary>Recipients, or messages, above which a row asks for --flood.</summary>
+    /// <summary>A probe that needs more recipients than this runs only with --flood.</summary>
     private const int FloodAbove = 2000;
 
-    /// <summary>Messages in a minute above which a row asks for --flood.</summary>
+    /// <summary>A probe that needs more messages per minute than this runs only with --flood.</summary>
     private const int RateFloodAbove = 60;
 
-    /// <summary>Octets of a message above which a row asks for --flood.</summary>
+    /// <summary>A probe that needs a message of more bytes than this sends it only with --flood.</summary>
     private const long LargeMessage = 64 << 20;
 
     public static IEnumerable<Probe> All =>
@@ -38,7 +38,7 @@ internal static class MessageProbes
             : await JudgeHopsAsync(visit, "OXSMTP-EV-06", visit.Target.MaxLocalHops,
                 host => $"Received: from a.example by {host}; Mon, 1 Jan 2024 00:00:00 +0000\r\n");
 
-    /// <summary>At the limit, one above, and the session goes on.</summary>
+    /// <summary>Sends one message at the hop limit and one above it, then checks that the session continues.</summary>
     private static async Task<Finding> JudgeHopsAsync(
         Visit visit, string id, int limit, Func<string, string> field)
     {
@@ -86,7 +86,7 @@ internal static class MessageProbes
         return checks.Finding();
     }
 
-    /// <summary>Last of all: what it uses up of the minute's messages, others would miss.</summary>
+    /// <summary>Must run last, because it exhausts the message rate limit that other probes depend on.</summary>
     private static async Task<Finding> RateAsync(Visit visit)
     {
         var limit = visit.Target.RateLimit;
@@ -124,7 +124,7 @@ internal static class MessageProbes
     private static async Task<Finding> HeaderAsync(Visit visit)
     {
         var limit = visit.Target.MaxHeaderSize;
-        // How a server counts the line ends and its own fields is its affair: less than this does not matter.
+        // Servers differ in how they count line endings and their own fields, so allow a margin.
         var margin = Math.Min(2048, limit / 8);
         var checks = new Checks();
         await using var peer = await visit.GreetedAsync();
@@ -137,7 +137,9 @@ internal static class MessageProbes
         return checks.Finding();
     }
 
-    /// <summary>A header section of about that many octets, in fields of less than a line's length.</summary>
+    /// <summary>
+    /// Builds a message whose header has about this many bytes, in fields below the line length limit.
+    /// </summary>
     private static string WithHeader(Visit visit, int octets)
     {
         const int FieldOctets = 500;

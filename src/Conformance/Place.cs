@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>host:port, with an IPv6 address in brackets.</summary>
+/// <summary>An endpoint written as host:port, with an IPv6 address in brackets.</summary>
 internal sealed record Place(string Host, int Port)
 {
     public static Place? Parse(string text)

@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>A server in a conversation of POP3.</summary>
+/// <summary>A POP3 session with the server under test.</summary>
 internal sealed class Pop3Peer(LineClient client, Reply greeting) : IAsyncDisposable
 {
-    /// <summary>Lines of one multi-line response that are read at most.</summary>
+    /// <summary>The maximum number of lines that are read from one multi-line response.</summary>
     private const int LinesMax = 100_000;
 
     public LineClient Client => client;
@@ -19,7 +19,8 @@ internal sealed class Pop3Peer(LineClient client, Reply greeting) : IAsyncDispos
     }
 
     /// <summary>
-    /// The first line and, where it is positive, the others up to the dot, as they were sent (RFC 1939 §3).
+    /// Sends a command and returns its status line. After +OK it also returns the lines up to the final dot, still
+    /// dot-stuffed (RFC 1939 §3).
     /// </summary>
     public async Task<(Reply Reply, IReadOnlyList<string> Lines)> AskLinesAsync(string command)
     {
@@ -44,7 +45,7 @@ internal sealed class Pop3Peer(LineClient client, Reply greeting) : IAsyncDispos
         return (first, lines);
     }
 
-    /// <summary>STLS (RFC 2595 §4).</summary>
+    /// <summary>Runs STLS (RFC 2595 §4).</summary>
     public async Task SecureAsync()
     {
         var reply = await AskAsync("STLS");
@@ -56,8 +57,8 @@ internal sealed class Pop3Peer(LineClient client, Reply greeting) : IAsyncDispos
         await client.UpgradeAsync();
     }
 
-    /// <summary>Number and unique-id of each message.</summary>
-    /// <exception cref="ProbeStoppedException">They are fewer than there must be.</exception>
+    /// <summary>Returns the number and unique-id of each message.</summary>
+    /// <exception cref="ProbeStoppedException">There are fewer messages than required.</exception>
     public async Task<IReadOnlyList<(int Number, string Uid)>> UidsAsync(int atLeast)
     {
         var (reply, lines) = await AskLinesAsync("UIDL");

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>MS-STANXPOP3: what shows before a mailbox is looked at.</summary>
+/// <summary>Probes the MS-STANXPOP3 rules that do not depend on a mailbox's contents.</summary>
 internal static class Pop3Probes
 {
     private const int ResponseOctets = 512;
@@ -79,7 +79,7 @@ internal static class Pop3Probes
             : Finding.Partly(seen);
     }
 
-    /// <summary>Before the login; STANXPOP3-V0003 waits for the other timer.</summary>
+    /// <summary>Checks the idle timeout before login. STANXPOP3-V0003 checks the timeout after login.</summary>
     private static async Task<Finding> IdleAsync(Visit visit)
     {
         var limit = visit.Target.Pop3Idle;
@@ -191,7 +191,7 @@ internal static class Pop3Probes
         return checks.Finding();
     }
 
-    /// <summary>At the limit; above it by more than the CRLF, which might not be counted; and then CAPA.</summary>
+    /// <summary>Sends a command at the limit, one above it even without its CRLF, and then CAPA.</summary>
     private static async Task<Finding> CommandLengthAsync(Visit visit)
     {
         var limit = visit.Target.Pop3CommandSize;
@@ -218,7 +218,7 @@ internal static class Pop3Probes
         return checks.Finding();
     }
 
-    /// <summary>RFC 1734, RFC 5034 §4.</summary>
+    /// <summary>Checks AUTH (RFC 1734, RFC 5034 §4).</summary>
     private static async Task<Finding> AuthAsync(Visit visit)
     {
         var checks = new Checks();
@@ -268,7 +268,7 @@ internal static class Pop3Probes
         return checks.Finding();
     }
 
-    /// <summary>RFC 2595 §2.4, §4.</summary>
+    /// <summary>Checks STLS (RFC 2595 §2.4, §4).</summary>
     private static async Task<Finding> StlsAsync(Visit visit)
     {
         if (visit.Target.Pop3Tls == TlsUse.Implicit)
@@ -300,7 +300,7 @@ internal static class Pop3Probes
         return checks.Finding();
     }
 
-    /// <summary>A command in the clear behind STLS must not be obeyed in TLS; to close is as safe.</summary>
+    /// <summary>Checks that a plaintext command pipelined after STLS is not run. Closing is also accepted.</summary>
     private static async Task InjectAsync(Visit visit, Checks checks)
     {
         await using var peer = await visit.Pop3Async();

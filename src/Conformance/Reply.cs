@@ -2,19 +2,19 @@ using System.Globalization;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>What came back: the lines of one reply, or that nothing came.</summary>
-/// <param name="Took">From the end of what was sent to the end of the reply.</param>
-/// <param name="IsClosed">The connection ended instead.</param>
+/// <summary>One server reply. It has no lines if the server did not answer.</summary>
+/// <param name="Took">The time from the last send to the end of the reply.</param>
+/// <param name="IsClosed">True if the connection closed before a reply arrived.</param>
 internal sealed record Reply(IReadOnlyList<string> Lines, TimeSpan Took, bool IsClosed)
 {
     public string First => Lines.Count > 0 ? Lines[0] : "";
 
-    /// <summary>SMTP: the three digits, 0 where there are none.</summary>
+    /// <summary>The SMTP reply code, or 0 if there is none.</summary>
     public int Code =>
         First.Length >= 3 && int.TryParse(
             First.AsSpan(0, 3), NumberStyles.None, CultureInfo.InvariantCulture, out var code) ? code : 0;
 
-    /// <summary>SMTP: "5.5.1" (RFC 3463 §2, class.subject.detail), or null.</summary>
+    /// <summary>The enhanced status code, such as "5.5.1" (RFC 3463 §2), or null.</summary>
     public string? Enhanced
     {
         get
@@ -26,10 +26,10 @@ internal sealed record Reply(IReadOnlyList<string> Lines, TimeSpan Took, bool Is
         }
     }
 
-    /// <summary>POP3.</summary>
+    /// <summary>True for a positive POP3 response.</summary>
     public bool IsOk => First == "+OK" || First.StartsWith("+OK ", StringComparison.Ordinal);
 
-    /// <summary>POP3.</summary>
+    /// <summary>True for a negative POP3 response.</summary>
     public bool IsError => First == "-ERR" || First.StartsWith("-ERR ", StringComparison.Ordinal);
 
     public bool IsPositive => Code is >= 200 and < 400;
@@ -40,7 +40,7 @@ internal sealed record Reply(IReadOnlyList<string> Lines, TimeSpan Took, bool Is
 
     public bool Is(int code, string enhanced) => Code == code && Enhanced == enhanced;
 
-    /// <summary>Code and enhanced code; for anything else the first line, shortened.</summary>
+    /// <summary>Returns the SMTP code and enhanced code, or the shortened first line of any other reply.</summary>
     public override string ToString() => this switch
     {
         { IsClosed: true, Lines.Count: 0 } => "connection closed",

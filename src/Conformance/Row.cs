@@ -1,8 +1,8 @@
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>A requirement: the rows of the requirement document, all of them, in its order.</summary>
-/// <param name="Expected">In short; an option named in it is the limit that is judged by.</param>
-/// <param name="Reason">Why no client can see it; empty where there is a probe.</param>
+/// <summary>One requirement. rows.txt lists all rows of the requirement document, in the same order.</summary>
+/// <param name="Expected">A summary of the expected behaviour. An option named in it sets the limit to test.</param>
+/// <param name="Reason">Why a client cannot observe the requirement; empty if it has a probe.</param>
 internal sealed record Row(string Id, string Clause, string Expected, string Reason)
 {
     private const string Resource = "MailCluster.Conformance.rows.txt";

@@ -1,6 +1,6 @@
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>MS-OXSMTP 2.2.1 and 3.2.5.1, and RFC 4954.</summary>
+/// <summary>Probes SMTP authentication (MS-OXSMTP 2.2.1 and 3.2.5.1, and RFC 4954).</summary>
 internal static class SaslProbes
 {
     public static IEnumerable<Probe> All =>
@@ -22,7 +22,10 @@ internal static class SaslProbes
     private static Task<Finding> EmptyChallengeAsync(Visit visit) =>
         JudgeAsync(visit, "AUTH NTLM", line => line.StartsWith("334 NTLM ", StringComparison.Ordinal));
 
-    /// <summary>By NTLM alone, the mechanism of the example; RFC 4954 §4 has base64 there for all others.</summary>
+    /// <summary>
+    /// Tests only NTLM, as in the specification's example. For other mechanisms, RFC 4954 §4 requires base64 in the 334
+    /// reply.
+    /// </summary>
     private static async Task<Finding> JudgeAsync(Visit visit, string command, Func<string, bool> isRight)
     {
         await using var peer = await visit.SecuredAsync();
@@ -44,7 +47,7 @@ internal static class SaslProbes
         return checks.Finding();
     }
 
-    /// <summary>The example of MS-OXSMTP 4, up to Type 2: what Type 3 would say is the user's.</summary>
+    /// <summary>Runs the example of MS-OXSMTP 4 up to the Type 2 message. Type 3 would need user credentials.</summary>
     private static async Task<Finding> NtlmAsync(Visit visit)
     {
         await using var peer = await visit.SecuredAsync();
@@ -83,7 +86,7 @@ internal static class SaslProbes
         };
     }
 
-    /// <summary>RFC 4954 §4, §6.</summary>
+    /// <summary>Checks AUTH PLAIN and its error replies (RFC 4954 §4, §6).</summary>
     private static async Task<Finding> AuthAsync(Visit visit)
     {
         await using var peer = await visit.SecuredAsync();

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>The few messages of SASL that the probes say, and what they recognize.</summary>
+/// <summary>Builds and recognizes the few SASL messages that the probes use.</summary>
 internal static class SaslText
 {
     /// <summary>"NTLMSSP\0", little-endian message type 1, flags UNICODE, OEM, REQUEST_TARGET, NTLM, ALWAYS_SIGN and
@@ -17,7 +17,7 @@ internal static class SaslText
 
     public static string NtlmType1 => Convert.ToBase64String(NtlmNegotiate);
 
-    /// <summary>RFC 4616 §2: no authorization identity.</summary>
+    /// <summary>Builds a PLAIN response without an authorization identity (RFC 4616 §2).</summary>
     public static string Plain(string user, string password) =>
         Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{user}\0{password}"));
 

@@ -4,7 +4,7 @@ namespace MailCluster.Frontend.Conformance;
 
 internal static class Seconds
 {
-    /// <summary>"5.0 s".</summary>
+    /// <summary>Formats a duration as "5.0 s".</summary>
     public static string Text(TimeSpan time) =>
         string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.0} s");
 }

@@ -1,15 +1,15 @@
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>MS-OXSMTP 3.2.6 and its events: how long a session lasts, and what ends it or slows it down.</summary>
+/// <summary>Probes session timeouts, error limits and the tarpit (MS-OXSMTP 3.2.6).</summary>
 internal static class SessionProbes
 {
-    /// <summary>How much later than said a timer may fire; a wheel with coarse spokes is right.</summary>
+    /// <summary>How late a timeout may fire, to allow for servers with coarse timers.</summary>
     private static readonly TimeSpan Lateness = TimeSpan.FromSeconds(5);
 
-    /// <summary>How much earlier, for the same reason.</summary>
+    /// <summary>How early a timeout may fire, to allow for servers with coarse timers.</summary>
     private static readonly TimeSpan Earliness = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A held reply may come this much earlier: two clocks, and a network between.</summary>
+    /// <summary>How early a tarpitted reply may arrive, to allow for clock differences and the network.</summary>
     private static readonly TimeSpan HoldEarliness = TimeSpan.FromMilliseconds(100);
 
     public static IEnumerable<Probe> All =>
@@ -21,7 +21,7 @@ internal static class SessionProbes
         new("OXSMTP-EV-19", TarpitAsync),
     ];
 
-    /// <summary>Commands all the while, so that only the time of the whole session can end it.</summary>
+    /// <summary>Keeps sending commands, so that only the limit on total session time can end the session.</summary>
     private static async Task<Finding> ConnectionTimeAsync(Visit visit)
     {
         var limit = visit.Target.ConnectionTime;
@@ -61,7 +61,7 @@ internal static class SessionProbes
             : await JudgeEndAsync(visit, peer, reply, start, earliest, latest);
     }
 
-    /// <summary>Silences of two thirds of the time, each ended by a command, add up to more than the time.</summary>
+    /// <summary>Sends a command after every two thirds of the idle timeout. The session must stay open.</summary>
     private static async Task<Finding> CommandResetsIdleAsync(Visit visit)
     {
         var idle = visit.Target.Idle ?? throw Visit.Missing("give --idle SECONDS");
@@ -87,7 +87,7 @@ internal static class SessionProbes
             + Seconds.Text(visit.Time.GetElapsedTime(start)));
     }
 
-    /// <summary>From the last command until so long after the start of the session.</summary>
+    /// <summary>Converts a time since the session's start into a timeout measured from the last command.</summary>
     private static TimeSpan WaitFor(Visit visit, SmtpPeer peer, long start, TimeSpan until) =>
         until - visit.Time.GetElapsedTime(start, peer.Client.Sent);
 
@@ -102,7 +102,7 @@ internal static class SessionProbes
             : Finding.Fail(seen);
     }
 
-    /// <summary>Both counters, each on a connection of its own; the error above the limit gets the 421.</summary>
+    /// <summary>Tests the protocol-error and login-failure limits separately. Exceeding either must get 421.</summary>
     private static async Task<Finding> ViolationsAsync(Visit visit)
     {
         var checks = new Checks();
@@ -179,7 +179,7 @@ internal static class SessionProbes
         return checks.Finding();
     }
 
-    /// <summary>What earlier probes owe is paid before anything is measured.</summary>
+    /// <summary>Connects once to use up any tarpit delay that earlier probes left pending.</summary>
     private static async Task SettleAsync(Visit visit)
     {
         await using var peer = await visit.GreetedAsync();

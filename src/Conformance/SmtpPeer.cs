@@ -3,7 +3,7 @@ using System.Text;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>A server in a conversation of SMTP.</summary>
+/// <summary>An SMTP session with the server under test.</summary>
 internal sealed class SmtpPeer(LineClient client, Reply greeting) : IAsyncDisposable
 {
     private Reply? _hello;
@@ -12,16 +12,16 @@ internal sealed class SmtpPeer(LineClient client, Reply greeting) : IAsyncDispos
 
     public Reply Greeting => greeting;
 
-    /// <summary>The words behind AUTH in the last EHLO.</summary>
+    /// <summary>The SASL mechanisms in the last EHLO reply.</summary>
     public string[] Mechanisms => Parameters("AUTH") is { Length: > 0 } list ? list.Split(' ') : [];
 
-    /// <summary>What EHLO's last reply announced: the whole lines.</summary>
+    /// <summary>The extensions in the last EHLO reply, with their parameters.</summary>
     public IEnumerable<string> Extensions =>
         _hello?.Lines.Skip(1).Select(line => line.Length > 4 ? line[4..] : "") ?? [];
 
     public bool Offers(string keyword) => Parameters(keyword) is not null;
 
-    /// <summary>What stands behind a keyword of EHLO's reply; null where it is not announced.</summary>
+    /// <summary>Returns the parameters of an EHLO keyword, or null if the keyword is not announced.</summary>
     public string? Parameters(string keyword)
     {
         foreach (var line in Extensions)
@@ -36,7 +36,9 @@ internal sealed class SmtpPeer(LineClient client, Reply greeting) : IAsyncDispos
         return null;
     }
 
-    /// <summary>An address literal, because this client has no name (RFC 5321 §4.1.4).</summary>
+    /// <summary>
+    /// The EHLO argument: an address literal, because this client has no host name (RFC 5321 §4.1.4).
+    /// </summary>
     public string OwnName =>
         client.LocalAddress.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork
             ? $"[{client.LocalAddress}]"
@@ -55,7 +57,7 @@ internal sealed class SmtpPeer(LineClient client, Reply greeting) : IAsyncDispos
         return await client.ReadSmtpAsync();
     }
 
-    /// <summary>The reply to the last of several commands; the first that is not positive instead.</summary>
+    /// <summary>Sends commands in order. Returns the first negative reply, or else the last reply.</summary>
     public async Task<Reply> AskAllAsync(params IEnumerable<string> commands)
     {
         Reply? last = null;
@@ -71,8 +73,8 @@ internal sealed class SmtpPeer(LineClient client, Reply greeting) : IAsyncDispos
         return last!;
     }
 
-    /// <summary>STARTTLS and a new EHLO.</summary>
-    /// <exception cref="ProbeStoppedException">It is not offered, or refused.</exception>
+    /// <summary>Runs STARTTLS and sends EHLO again.</summary>
+    /// <exception cref="ProbeStoppedException">STARTTLS is not offered or is refused.</exception>
     public async Task SecureAsync()
     {
         if (!Offers("STARTTLS"))
@@ -93,7 +95,7 @@ internal sealed class SmtpPeer(LineClient client, Reply greeting) : IAsyncDispos
     public Task<Reply> MailAsync(Visit visit, string parameters = "") =>
         AskAsync($"MAIL FROM:<{visit.Target.Sender}>{parameters}");
 
-    /// <summary>MAIL, RCPT and DATA with a message whose lines are dot-stuffed already; the reply to its end.</summary>
+    /// <summary>Sends an already dot-stuffed message with MAIL, RCPT and DATA, and returns the final reply.</summary>
     public Task<Reply> SendMessageAsync(Visit visit, string message) =>
         SendMessageAsync(visit, Encoding.Latin1.GetBytes(message));
 

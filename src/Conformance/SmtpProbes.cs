@@ -2,10 +2,10 @@ using System.Text;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>MS-OXSMTP 1.7, 2.1 and 3.2: the message exchange of RFC 5321 and what is added to it.</summary>
+/// <summary>Probes the basic SMTP exchange of RFC 5321 and the additions in MS-OXSMTP 1.7, 2.1 and 3.2.</summary>
 internal static class SmtpProbes
 {
-    /// <summary>Octets of a command line with its CRLF that every server must take (RFC 5321 §4.5.3.1.4).</summary>
+    /// <summary>The command line length, including CRLF, that every server must accept (RFC 5321 §4.5.3.1.4).</summary>
     private const int CommandLineOctets = 512;
 
     public static IEnumerable<Probe> All =>
@@ -19,7 +19,7 @@ internal static class SmtpProbes
         new("EX07-RFC-4409", SubmissionAsync),
     ];
 
-    /// <summary>RFC 5321 §4.1.4, §4.3.2.</summary>
+    /// <summary>Checks the order of commands (RFC 5321 §4.1.4, §4.3.2).</summary>
     private static async Task<Finding> SequenceAsync(Visit visit)
     {
         var checks = new Checks();
@@ -46,7 +46,7 @@ internal static class SmtpProbes
         return checks.Finding();
     }
 
-    /// <summary>RFC 4954 §3, §4: what can be seen without a password.</summary>
+    /// <summary>Checks the AUTH rules that can be tested without a password (RFC 4954 §3, §4).</summary>
     private static async Task<Finding> AuthenticationAsync(Visit visit)
     {
         await using var peer = await visit.SecuredAsync();
@@ -73,7 +73,7 @@ internal static class SmtpProbes
         return checks.Finding();
     }
 
-    /// <summary>RFC 5321 §4.1.1.1, RFC 6531 §3.2.</summary>
+    /// <summary>Checks EHLO and HELO (RFC 5321 §4.1.1.1, RFC 6531 §3.2).</summary>
     private static async Task<Finding> NegotiationAsync(Visit visit)
     {
         var checks = new Checks();
@@ -88,7 +88,7 @@ internal static class SmtpProbes
         return checks.Finding();
     }
 
-    /// <summary>RFC 5321 §2.4, §4.1.1, §4.5.3.1.4, §2.3.8.</summary>
+    /// <summary>Checks command syntax and line rules (RFC 5321 §2.4, §4.1.1, §4.5.3.1.4, §2.3.8).</summary>
     private static async Task<Finding> SyntaxAsync(Visit visit)
     {
         var checks = new Checks();
@@ -116,7 +116,9 @@ internal static class SmtpProbes
         return checks.Finding();
     }
 
-    /// <summary>RFC 5321 §2.3.8, §4.1.1.4: CRLF.CRLF ends a message; anything else lets mail be smuggled in.</summary>
+    /// <summary>
+    /// Only CRLF.CRLF may end a message; anything else allows SMTP smuggling (RFC 5321 §2.3.8, §4.1.1.4).
+    /// </summary>
     private static async Task BareLineFeedAsync(Visit visit, SmtpPeer peer, Checks checks)
     {
         var ready = await peer.AskAllAsync(
@@ -140,7 +142,7 @@ internal static class SmtpProbes
 
     private static async Task<bool> InStepAsync(SmtpPeer peer) => (await peer.AskAsync("NOOP")).Code == 250;
 
-    /// <summary>RFC 6531 §3.1, §3.4, §3.7.4.</summary>
+    /// <summary>Checks SMTPUTF8 (RFC 6531 §3.1, §3.4, §3.7.4).</summary>
     private static async Task<Finding> InternationalAsync(Visit visit)
     {
         await using var peer = await visit.GreetedAsync();
@@ -151,7 +153,7 @@ internal static class SmtpProbes
 
         var checks = new Checks();
         checks.Must(peer.Offers("8BITMIME"), peer.Offers("8BITMIME") ? "8BITMIME offered" : "without 8BITMIME");
-        // "jörg" in UTF-8, written in the Latin-1 characters of its octets.
+        // The client sends Latin-1, so represent each UTF-8 byte of the address as one character.
         var address = Encoding.Latin1.GetString("jörg@example.test"u8);
         var mail = await peer.AskAsync($"MAIL FROM:<{address}> SMTPUTF8");
         checks.Must(mail.Code == 250 || mail is { IsPermanent: true, Enhanced: not "5.6.7" and not "5.5.2" },
@@ -165,7 +167,7 @@ internal static class SmtpProbes
         return checks.Finding();
     }
 
-    /// <summary>RFC 5321 §4.5.1, §4.5.5, §3.5.</summary>
+    /// <summary>Checks the minimum implementation (RFC 5321 §4.5.1, §4.5.5, §3.5).</summary>
     private static async Task<Finding> MinimumAsync(Visit visit)
     {
         var checks = new Checks();
@@ -193,7 +195,7 @@ internal static class SmtpProbes
         return checks.Finding();
     }
 
-    /// <summary>RFC 6409 §4.3, §6.1: nothing is taken from a stranger.</summary>
+    /// <summary>Checks that submission refuses mail from an unauthenticated client (RFC 6409 §4.3, §6.1).</summary>
     private static async Task<Finding> SubmissionAsync(Visit visit)
     {
         var place = visit.Target.Submission ?? throw Visit.Missing("give --submission host:port");

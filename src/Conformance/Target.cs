@@ -1,8 +1,8 @@
 namespace MailCluster.Frontend.Conformance;
 
 /// <summary>
-/// The server, and the limits that it is said to have. A limit's default is the reference default of its row; a server
-/// that was given other limits is judged by those.
+/// The server under test and its configured limits. Each limit defaults to the reference value of its requirement; a
+/// server with other limits is tested against those.
 /// </summary>
 internal sealed record Target
 {
@@ -20,10 +20,14 @@ internal sealed record Target
 
     public TlsUse ImapTls { get; init; }
 
-    /// <summary>A mailbox that the server takes mail for; for POP3 and IMAP, that of the user.</summary>
+    /// <summary>
+    /// An address that the server accepts mail for. POP3 and IMAP probes need the user's own address.
+    /// </summary>
     public string? Recipient { get; init; }
 
-    /// <summary>Empty: the null reverse-path, which every server must take (RFC 5321 §4.5.5).</summary>
+    /// <summary>
+    /// The sender. Empty means the null reverse-path, which every server must accept (RFC 5321 §4.5.5).
+    /// </summary>
     public string Sender { get; init; } = "";
 
     public string? User { get; init; }
@@ -36,10 +40,10 @@ internal sealed record Target
 
     public int MaxLocalHops { get; init; } = 8;
 
-    /// <summary>Octets.</summary>
+    /// <summary>The header size limit, in bytes.</summary>
     public int MaxHeaderSize { get; init; } = 262_144;
 
-    /// <summary>Octets; null: what SIZE announces.</summary>
+    /// <summary>The message size limit in bytes, or null to use the value that SIZE announces.</summary>
     public long? MaxMessageSize { get; init; }
 
     /// <summary>Messages per minute.</summary>
@@ -55,24 +59,24 @@ internal sealed record Target
 
     public TimeSpan ConnectionTime { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Null: any that is not above <see cref="ConnectionTime"/> is right.</summary>
+    /// <summary>The idle timeout. If it is null, any timeout up to <see cref="ConnectionTime"/> passes.</summary>
     public TimeSpan? Idle { get; init; }
 
     public TimeSpan Tarpit { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Octets of a POP3 command with its CRLF.</summary>
+    /// <summary>The maximum length of a POP3 command in bytes, including CRLF.</summary>
     public int Pop3CommandSize { get; init; } = 512;
 
-    /// <summary>POP3, before the login.</summary>
+    /// <summary>The POP3 idle timeout before login.</summary>
     public TimeSpan Pop3Idle { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>POP3, after the login.</summary>
+    /// <summary>The POP3 idle timeout after login.</summary>
     public TimeSpan Pop3IdleLoggedOn { get; init; } = TimeSpan.FromSeconds(1800);
 
-    /// <summary>Also what takes minutes.</summary>
+    /// <summary>True to include probes that take minutes.</summary>
     public bool Slow { get; init; }
 
-    /// <summary>Also what takes hundreds of connections or messages.</summary>
+    /// <summary>True to include probes that need hundreds of connections or messages.</summary>
     public bool Flood { get; init; }
 
     /// <summary>The longest wait for a reply.</summary>

@@ -1,14 +1,14 @@
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>How what is secret is sent.</summary>
+/// <summary>How the probes use TLS.</summary>
 internal enum TlsUse
 {
-    /// <summary>After STARTTLS or STLS; everything else in the clear.</summary>
+    /// <summary>Uses STARTTLS or STLS before logging in; other traffic is not encrypted.</summary>
     StartTls,
 
-    /// <summary>From the first octet of every connection (RFC 8314).</summary>
+    /// <summary>Uses TLS from the start of every connection (RFC 8314).</summary>
     Implicit,
 
-    /// <summary>Passwords too are sent in the clear.</summary>
+    /// <summary>Uses no TLS, even for passwords.</summary>
     None,
 }

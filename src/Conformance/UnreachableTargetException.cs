@@ -1,5 +1,5 @@
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>Nothing accepts connections where a server was said to be.</summary>
+/// <summary>Thrown when the server under test does not accept a connection.</summary>
 internal sealed class UnreachableTargetException(Place place, string reason)
     : Exception($"No connection to {place}: {reason}");

@@ -4,13 +4,13 @@ internal enum Verdict
 {
     Pass,
 
-    /// <summary>What must be is there, something that should be is not; or only a part could be tried.</summary>
+    /// <summary>No MUST check failed, but a SHOULD check failed or some checks could not be run.</summary>
     Partly,
     Fail,
 
-    /// <summary>It was left out; what was seen says what to give so that it is played.</summary>
+    /// <summary>The probe was skipped. The finding says what it needs, such as an option.</summary>
     NotRun,
 
-    /// <summary>No client can see it.</summary>
+    /// <summary>A client cannot observe the requirement.</summary>
     NotObservable,
 }

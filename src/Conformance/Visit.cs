@@ -2,10 +2,10 @@ using System.Net;
 
 namespace MailCluster.Frontend.Conformance;
 
-/// <summary>What a probe has at hand: the target, a clock, and the ways to a session on it.</summary>
+/// <summary>The context of a probe: the target, a clock, and methods that open sessions.</summary>
 internal sealed class Visit(Target target, TimeProvider time, CancellationToken stop)
 {
-    /// <summary>A wait of up to this long is no reason to ask for --slow.</summary>
+    /// <summary>A probe may wait this long without needing --slow.</summary>
     private static readonly TimeSpan ShortWait = TimeSpan.FromSeconds(20);
 
     public Target Target => target;
@@ -32,15 +32,15 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
         }
     }
 
-    /// <summary>Connected, the greeting read, whatever it is.</summary>
+    /// <summary>Connects to an SMTP port and reads the greeting, without checking it.</summary>
     public async Task<SmtpPeer> ConnectAsync(Place place, IPAddress? source = null)
     {
         var client = await OpenAsync(place, source, target.Tls);
         return new SmtpPeer(client, await client.ReadSmtpAsync());
     }
 
-    /// <summary>After greeting and EHLO, in the clear unless all connections are in TLS.</summary>
-    /// <exception cref="ProbeStoppedException">The server lets nobody in.</exception>
+    /// <summary>Opens an SMTP session and sends EHLO. The session is encrypted only with implicit TLS.</summary>
+    /// <exception cref="ProbeStoppedException">The greeting or the EHLO reply was negative.</exception>
     public async Task<SmtpPeer> GreetedAsync(Place? place = null, IPAddress? source = null)
     {
         var peer = await ConnectAsync(place ?? target.Smtp, source);
@@ -61,7 +61,7 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
         }
     }
 
-    /// <summary>Where users log in, after EHLO, in TLS unless the clear was asked for.</summary>
+    /// <summary>Opens an SMTP session that is ready for AUTH, on the submission port if one was given.</summary>
     public async Task<SmtpPeer> SecuredAsync()
     {
         var peer = await GreetedAsync(target.Submission ?? target.Smtp);
@@ -81,7 +81,7 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
         }
     }
 
-    /// <summary>After the greeting, in the clear unless all connections are in TLS.</summary>
+    /// <summary>Opens a POP3 session and reads the greeting. The session is encrypted only with implicit TLS.</summary>
     public async Task<Pop3Peer> Pop3Async()
     {
         var place = target.Pop3 ?? throw Missing("give --pop3 host:port");
@@ -89,7 +89,7 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
         return new Pop3Peer(client, await client.ReadSingleAsync());
     }
 
-    /// <summary>After the greeting, where USER may be sent.</summary>
+    /// <summary>Opens a POP3 session that is ready for USER, running STLS if configured.</summary>
     public async Task<Pop3Peer> SecuredPop3Async()
     {
         var peer = await Pop3Async();
@@ -109,7 +109,7 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
         }
     }
 
-    /// <summary>In TRANSACTION.</summary>
+    /// <summary>Opens a POP3 session and logs in.</summary>
     public async Task<Pop3Peer> MailboxAsync()
     {
         var (user, password) = Account;
@@ -127,7 +127,7 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
         }
     }
 
-    /// <summary>After the greeting, where somebody may log in.</summary>
+    /// <summary>Opens an IMAP session that is ready for LOGIN, running STARTTLS if configured.</summary>
     public async Task<ImapPeer> SecuredImapAsync()
     {
         var place = target.Imap ?? throw Missing("give --imap host:port");
@@ -149,7 +149,7 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
         }
     }
 
-    /// <summary>No mailbox is selected.</summary>
+    /// <summary>Opens an IMAP session and logs in, without selecting a mailbox.</summary>
     public async Task<ImapPeer> LoggedInImapAsync()
     {
         var (user, password) = Account;
@@ -186,7 +186,7 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
         }
     }
 
-    /// <summary>One message into the mailbox, accepted.</summary>
+    /// <summary>Sends one message to the test mailbox. The probe fails if the server refuses it.</summary>
     public async Task DeliverAsync(string id, string rest)
     {
         await using var peer = await GreetedAsync();
@@ -197,7 +197,7 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
         }
     }
 
-    /// <summary>The beginning of a message's header section, which says what the message is.</summary>
+    /// <summary>Returns the first header fields of a test message. The subject identifies it as a test.</summary>
     public string Message(string id) =>
         $"From: <{(target.Sender.Length > 0 ? target.Sender : Recipient)}>\r\nTo: <{Recipient}>\r\n"
         + $"Date: {time.GetUtcNow():ddd, dd MMM yyyy HH:mm:ss} +0000\r\n"

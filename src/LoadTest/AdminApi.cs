@@ -6,12 +6,14 @@ using System.Text.Json.Serialization;
 
 namespace MailCluster.LoadTest;
 
-/// <summary>What a run asks of a node's admin API: users, the queue, figures.</summary>
+/// <summary>
+/// The load generator's client for a node's admin API: creates users, and reads the queue and metrics.
+/// </summary>
 internal sealed class AdminApi : IDisposable
 {
     private const int PageSize = 500;
 
-    /// <summary>Users made at once: a node derives keys for each, which takes its processors.</summary>
+    /// <summary>Users created concurrently. The limit is low because password hashing uses the node's CPU.</summary>
     private const int UsersAtOnce = 4;
 
     private readonly HttpClient _http;
@@ -31,7 +33,9 @@ internal sealed class AdminApi : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>The domains with their tenants, then the users with their passwords; what is there is kept.</summary>
+    /// <summary>
+    /// Creates the domains, tenants and users. Existing ones are kept; existing users get the run's password.
+    /// </summary>
     public async Task MakeAsync(Clients.Population users, Action<int> progress, CancellationToken cancellationToken)
     {
         for (var tenant = 0; tenant < users.Plan.Tenants; tenant++)
@@ -61,7 +65,7 @@ internal sealed class AdminApi : IDisposable
             });
     }
 
-    /// <summary>Queue ids of what waits for a mailbox.</summary>
+    /// <summary>Returns the queue ids of the messages that are waiting for delivery to a mailbox.</summary>
     public async Task<HashSet<string>> QueuedAsync(string mailbox, CancellationToken cancellationToken)
     {
         var ids = new HashSet<string>(StringComparer.Ordinal);
@@ -78,7 +82,7 @@ internal sealed class AdminApi : IDisposable
         return ids;
     }
 
-    /// <summary>The Prometheus text of /metrics, or null when nobody answers.</summary>
+    /// <summary>Returns the Prometheus text of /metrics, or null if the request fails.</summary>
     public async Task<string?> MetricsAsync(CancellationToken cancellationToken)
     {
         try

@@ -5,7 +5,7 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest;
 
-/// <summary>The part of a run that lives on the loop: clients, their arrivals, the end.</summary>
+/// <summary>The part of a run that executes on the event loop: it starts, schedules and stops the clients.</summary>
 internal sealed class LoadDrive : WheelTimer
 {
     private const long Second = 1_000_000_000;
@@ -38,7 +38,7 @@ internal sealed class LoadDrive : WheelTimer
         }
     }
 
-    /// <summary>No operation is open, or the grace is over.</summary>
+    /// <summary>Completes when all operations have finished or the grace period has expired.</summary>
     public Task Ended => _ended.Task;
 
     public IEnumerable<OperationTotal> Totals => _clients.Select(entry => new OperationTotal(
@@ -49,10 +49,10 @@ internal sealed class LoadDrive : WheelTimer
 
     public IEnumerable<ReasonCount> Reasons => _clients.SelectMany(entry => entry.Meter.Reasons);
 
-    /// <summary>Sets what the next second says of the servers.</summary>
+    /// <summary>Sets the server's CPU and memory usage for the next per-second sample.</summary>
     public void SetServer(double cores, long memory) => (_serverCpu, _serverMemory) = (cores, memory);
 
-    /// <summary>On the loop, as all that follows.</summary>
+    /// <summary>Starts the run. This method and those below must be called on the event loop's thread.</summary>
     public void Start()
     {
         _origin = _run.Loop.ReadClock();
@@ -75,7 +75,7 @@ internal sealed class LoadDrive : WheelTimer
         _run.Loop.Wheel.Set(_end, _origin + (_scenario.Duration.Ticks * 100));
     }
 
-    /// <summary>The arrivals are over, or somebody wants the end.</summary>
+    /// <summary>Stops new arrivals, because the scenario has ended or the run was cancelled.</summary>
     public void Stop()
     {
         if (_run.IsStopping)
@@ -98,7 +98,7 @@ internal sealed class LoadDrive : WheelTimer
         _run.Loop.Wheel.Set(_end, _run.Loop.Now);
     }
 
-    /// <summary>Ends a second.</summary>
+    /// <summary>Takes the per-second sample.</summary>
     public override void Fire()
     {
         var now = _run.Loop.Now;
@@ -132,7 +132,9 @@ internal sealed class LoadDrive : WheelTimer
         _ => new StayingClients(_run, plan, meter),
     };
 
-    /// <summary>First the end of the arrivals, then a look every 10 ms whether all is done.</summary>
+    /// <summary>
+    /// Stops the arrivals at the end of the run, then checks every 10 ms whether all clients are done.
+    /// </summary>
     private sealed class EndTimer(LoadDrive drive) : WheelTimer
     {
         private const long Look = 10_000_000;

@@ -1,6 +1,6 @@
 namespace MailCluster.LoadTest;
 
-/// <summary>A run that cannot begin or go on: the text names the cause and what to change.</summary>
-/// <param name="faults">Each on a line of its own.</param>
+/// <summary>Thrown when a run cannot start or continue. The message gives the cause and how to fix it.</summary>
+/// <param name="faults">The errors; each is printed on its own line.</param>
 public sealed class LoadFaultException(params string[] faults)
     : Exception(string.Join(Environment.NewLine, faults));

@@ -8,12 +8,12 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest;
 
-/// <summary>A scenario from the checks before it to the verdict of its ledger.</summary>
+/// <summary>Runs a scenario, from the preflight checks to the final ledger check.</summary>
 public static class LoadRun
 {
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
 
-    /// <summary>Ends early, with what there is, when the token is cancelled; then nothing is compared.</summary>
+    /// <summary>If the token is cancelled, returns the results so far and skips the ledger check.</summary>
     public static async Task<LoadResult> RunAsync(LoadWishes wishes, CancellationToken cancellationToken)
     {
         var scenario = WithReadyFiles(wishes);
@@ -78,7 +78,7 @@ public static class LoadRun
         Task watching = Task.CompletedTask, hurting = Task.CompletedTask;
         try
         {
-            await watch.ReadAsync(wishes.Time, beside.Token); // what is used from here on is the run's
+            await watch.ReadAsync(wishes.Time, beside.Token); // the baseline for measuring the run's CPU time
             var begun = wishes.Time.GetTimestamp();
             loop.Post(drive.Start);
             watching = WatchAsync(wishes, loop, drive, watch, ledger, beside.Token);
@@ -91,7 +91,8 @@ public static class LoadRun
                 (node, target) => loop.Post(() => targets.Replace(node, target)), beside.Token);
             await using (cancellationToken.Register(() => loop.Post(drive.Stop)))
             {
-                // A failure of the loop or of the chaos ends the run at once; the chaos's end does not.
+                // A failure of the event loop or of fault injection ends the run at once. The run continues if fault
+                // injection simply finishes.
                 await Task.WhenAny(drive.Ended, turns, FailureOf(hurting, drive.Ended));
             }
         }
@@ -108,7 +109,7 @@ public static class LoadRun
         await drive.Ended;
     }
 
-    /// <summary>Ends when the task has failed, or with the other one.</summary>
+    /// <summary>Completes when the first task fails or the second task completes.</summary>
     private static async Task FailureOf(Task task, Task otherwise)
     {
         await Task.WhenAny(task, otherwise);
@@ -118,7 +119,7 @@ public static class LoadRun
         }
     }
 
-    /// <summary>A task that was told to end; what else it failed by is thrown.</summary>
+    /// <summary>Awaits a task and ignores its cancellation. Other exceptions propagate.</summary>
     private static async Task Ignoring(Task task)
     {
         try
@@ -127,11 +128,11 @@ public static class LoadRun
         }
         catch (OperationCanceledException)
         {
-            // It was told to.
+            // Cancellation is expected here.
         }
     }
 
-    /// <summary>Once a second: the ledger goes to the disk, the servers are asked how they are.</summary>
+    /// <summary>Once a second, syncs the ledger to disk and samples the servers' CPU and memory usage.</summary>
     private static async Task WatchAsync(
         LoadWishes wishes, EventLoop loop, LoadDrive drive, ServerWatch watch, Ledger ledger,
         CancellationToken cancellationToken)

@@ -5,49 +5,52 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest;
 
-/// <summary>A run as somebody wants it.</summary>
+/// <summary>The options of a load run.</summary>
 public sealed record LoadWishes
 {
     public required Scenario Scenario { get; init; }
 
-    /// <summary>A file that is not there yet.</summary>
+    /// <summary>The ledger file to create. It must not exist yet.</summary>
     public required string LedgerPath { get; init; }
 
-    /// <summary>Of the nodes' admin API; null: users cannot be made and the spool is not looked at.</summary>
+    /// <summary>The admin API token. Without it, users cannot be created and the queue is not checked.</summary>
     public string? AdminToken { get; init; }
 
-    /// <summary>One for each target, in their order: they say where the nodes listen, also after a restart.</summary>
+    /// <summary>One ready file per target, in order. They give the nodes' addresses, also after a restart.</summary>
     public IReadOnlyList<string> ReadyFiles { get; init; } = [];
 
     public ChaosPlan Chaos { get; init; } = new([]);
 
-    /// <summary>A command of the shell that starts a killed node again: NODE (from 1 on), READY_FILE.</summary>
+    /// <summary>
+    /// A shell command that restarts a killed node. It gets NODE (from 1) and READY_FILE as variables.
+    /// </summary>
     public string? Restart { get; init; }
 
-    /// <summary>A command that gets a ready file and "cut" or "heal".</summary>
+    /// <summary>A command that disconnects or reconnects a node, given its ready file and "cut" or "heal".</summary>
     public string? Partition { get; init; }
 
-    /// <summary>How long operations may go on after the last arrival.</summary>
+    /// <summary>How long operations may continue after the last arrival.</summary>
     public TimeSpan Grace { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>
-    /// Control groups that the servers' processes are in: their processor time and memory instead of /metrics.
+    /// The control groups of the server processes. If given, CPU time and memory are read from them instead of from
+    /// /metrics.
     /// </summary>
     public IReadOnlyList<string> Groups { get; init; } = [];
 
-    /// <summary>How long missing messages may be on their way into mailboxes without one that comes there.</summary>
+    /// <summary>How long the check waits for missing messages after the last one has been delivered.</summary>
     public TimeSpan Settling { get; init; } = TimeSpan.FromSeconds(30);
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>Gets each second as it ends, from another thread than the caller's.</summary>
+    /// <summary>Receives each per-second sample, on the event loop's thread.</summary>
     public Action<RunSecond>? Second { get; init; }
 
-    /// <summary>Gets what happens beside the clients: users made, nodes killed.</summary>
+    /// <summary>Receives descriptions of other events, such as users being created or nodes being killed.</summary>
     public Action<string>? Happened { get; init; }
 }
 
-/// <summary>What a run came to.</summary>
+/// <summary>The results of a load run.</summary>
 public sealed record LoadResult
 {
     public required Scenario Scenario { get; init; }
@@ -64,25 +67,26 @@ public sealed record LoadResult
 
     public required IReadOnlyList<(double At, string Text)> Happenings { get; init; }
 
-    /// <summary>What servers told IMAP clients and does not fit to what they had told before; the first ones.</summary>
+    /// <summary>The first IMAP responses that were inconsistent with earlier ones.</summary>
     public IReadOnlyList<string> Contradictions { get; init; } = [];
 
-    /// <summary>What in the generator held the load back; empty: nothing did.</summary>
+    /// <summary>Describes any limits of the generator itself that reduced the load.</summary>
     public required IReadOnlyList<string> Bottlenecks { get; init; }
 
-    /// <summary>Of all servers, from the first arrival until they rested; NaN: not known.</summary>
+    /// <summary>The CPU time of all servers, from the first arrival until they were idle; NaN if unknown.</summary>
     public double ServerCpuSeconds { get; init; } = double.NaN;
 
     /// <summary>
-    /// From the end of the last operation until the servers rested; only looked for with control groups.
+    /// The time from the end of the last operation until the servers were idle. It is measured only with control
+    /// groups.
     /// </summary>
     public TimeSpan Rest { get; init; }
 
-    /// <summary>Null: nothing was compared.</summary>
+    /// <summary>Null if the ledger check was skipped.</summary>
     public LedgerVerdict? Verdict { get; init; }
 }
 
-/// <param name="LeftOver">Arrived, and neither done nor failed when the run ended.</param>
+/// <param name="LeftOver">Operations that had neither completed nor failed when the run ended.</param>
 public sealed record OperationTotal(
     string Client, ClientKind Kind, long Arrived, long Done, long Failed, long NotBegun, long LeftOver, long Octets,
     LatencyHistogram Latency);

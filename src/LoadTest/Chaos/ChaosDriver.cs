@@ -5,7 +5,7 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Chaos;
 
-/// <summary>Hurts the processes of local nodes, in turn, and starts them again.</summary>
+/// <summary>Injects faults during a run: kills, pauses or disconnects local nodes in turn, and restores them.</summary>
 internal sealed class ChaosDriver(
     ChaosPlan plan, IReadOnlyList<string> readyFiles, string? restart, string? partition, string log, TimeProvider time)
 {
@@ -14,8 +14,8 @@ internal sealed class ChaosDriver(
 
     private int _next;
 
-    /// <param name="happened">Gets a line for each thing that was done.</param>
-    /// <param name="replaced">A node serves again, maybe at other ports.</param>
+    /// <param name="happened">Receives a description of each action.</param>
+    /// <param name="replaced">Called when a restarted node is ready; its ports may have changed.</param>
     public async Task RunAsync(
         Action<string> happened, Action<int, Target> replaced, CancellationToken cancellationToken)
     {
@@ -72,7 +72,7 @@ internal sealed class ChaosDriver(
     {
         var file = readyFiles[node];
         var process = ReadyFile.Read(file).ProcessId;
-        // Removed before, since what was killed cannot: the next one that is there is of the next process.
+        // A killed node cannot delete its ready file. Delete it first, so that the next one is from the new process.
         File.Delete(file);
         Signal(process, Libc.SignalKill);
         happened($"node {node + 1} (process {process}) was killed");
@@ -116,7 +116,9 @@ internal sealed class ChaosDriver(
         }
     }
 
-    /// <summary>A command of the shell; READY_FILE and NODE (from 1 on) tell it which node it is about.</summary>
+    /// <summary>
+    /// Starts a shell command. The variables READY_FILE and NODE (numbered from 1) identify the node.
+    /// </summary>
     private static Process Start(string command, string readyFile, int node)
     {
         var start = new ProcessStartInfo("/bin/sh", ["-c", command]);
@@ -134,7 +136,7 @@ internal sealed class ChaosDriver(
         }
     }
 
-    /// <summary>A zombie, whose parent has not looked yet, has let go of everything.</summary>
+    /// <summary>A zombie process counts as dead, because it has already released its ports and files.</summary>
     private static bool IsAlive(int process)
     {
         try

@@ -11,15 +11,15 @@ public enum ChaosKind
     /// <summary>SIGSTOP, then SIGCONT.</summary>
     Pause,
 
-    /// <summary>A node that the others do not reach.</summary>
+    /// <summary>Disconnects a node from the other nodes.</summary>
     Partition,
 }
 
-/// <param name="At">Since the run's beginning.</param>
-/// <param name="For">Of a pause or partition.</param>
+/// <param name="At">The time since the start of the run.</param>
+/// <param name="For">How long a pause or partition lasts.</param>
 public readonly record struct ChaosEvent(ChaosKind Kind, TimeSpan At, TimeSpan For);
 
-/// <summary>"kill=20s,pause=30s/5s": what happens to the nodes, and when.</summary>
+/// <summary>The faults to inject and their times, parsed from text such as "kill=20s,pause=30s/5s".</summary>
 public sealed record ChaosPlan(ImmutableArray<ChaosEvent> Events)
 {
     private static readonly TimeSpan PauseOtherwise = TimeSpan.FromSeconds(5);
@@ -47,9 +47,9 @@ public sealed record ChaosPlan(ImmutableArray<ChaosEvent> Events)
         return new ChaosPlan([.. events.OrderBy(one => one.At)]);
     }
 
-    /// <param name="readyFiles">Of the nodes that may be hurt.</param>
-    /// <param name="duration">Of the run.</param>
-    /// <param name="canPartition">Something was given that cuts nodes off from each other.</param>
+    /// <param name="readyFiles">The ready files of the nodes that faults may be injected into.</param>
+    /// <param name="duration">The length of the run.</param>
+    /// <param name="canPartition">True if a partition command was given.</param>
     public void Check(IReadOnlyCollection<string> readyFiles, TimeSpan duration, bool canPartition)
     {
         var faults = new List<string>();

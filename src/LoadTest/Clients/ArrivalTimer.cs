@@ -4,13 +4,13 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Clients;
 
-/// <summary>Begins the clients of one plan at the times that its process gives, however those before fare.</summary>
+/// <summary>Starts the clients of one plan at their scheduled times, even if earlier ones have not finished.</summary>
 internal sealed class ArrivalTimer(
     EventLoop loop, ArrivalProcess process, IClients clients, OperationMeter meter, long origin) : WheelTimer
 {
     private long _next;
 
-    /// <summary>Nanoseconds that the latest arrival was begun behind its time.</summary>
+    /// <summary>The longest delay between an arrival's scheduled time and its start, in nanoseconds.</summary>
     public long LagMax { get; private set; }
 
     public void Start()

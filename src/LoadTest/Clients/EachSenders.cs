@@ -3,7 +3,7 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Clients;
 
-/// <summary>A connection for each message: most of the mail that comes from strangers.</summary>
+/// <summary>SMTP senders that open a new connection for each message, as most remote servers do.</summary>
 internal sealed class EachSenders(RunContext run, ClientPlan plan, OperationMeter meter) : IClients
 {
     private readonly SizeDistribution _sizes = plan.Sizes is { } own ? new SizeDistribution(own) : run.Sizes;

@@ -1,15 +1,17 @@
 namespace MailCluster.LoadTest.Clients;
 
-/// <summary>The clients of one plan. Lives on the loop.</summary>
+/// <summary>The simulated clients of one client plan. Used only on the event loop's thread.</summary>
 internal interface IClients
 {
-    /// <summary>Clients that are there all the time begin.</summary>
+    /// <summary>Starts the clients that stay connected for the whole run.</summary>
     void Start();
 
-    /// <summary>Somebody wants to begin; returns at once.</summary>
-    /// <param name="intended">Nanoseconds of the loop's clock: latency counts from here.</param>
+    /// <summary>Starts or queues one operation, and returns immediately.</summary>
+    /// <param name="intended">
+    /// The scheduled start, in nanoseconds of the loop's clock. Latency is measured from it.
+    /// </param>
     void Arrive(long intended);
 
-    /// <summary>Ends what only waits.</summary>
+    /// <summary>Stops the clients that are only waiting.</summary>
     void Stop();
 }

@@ -13,19 +13,19 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
 
     private int _commands;
 
-    /// <summary>The server waits for the rest of a command, or idles.</summary>
+    /// <summary>The result code for a continuation request ("+"), sent for a literal or during IDLE.</summary>
     private const int Waits = 2;
 
     public Connection Connection { get; } = new(loop);
 
-    /// <summary>Gets every untagged response without "* " and its literals, and the first literal.</summary>
+    /// <summary>Receives each untagged response, without "* " and literals, together with its first literal.</summary>
     public ResponseTaker? Untagged { get; set; }
 
     public delegate void ResponseTaker(string response, ReadOnlySpan<byte> literal);
 
     public void Dispose() => Connection.Dispose();
 
-    /// <summary>Connects, waits for the greeting and makes the connection secure.</summary>
+    /// <summary>Connects, reads the greeting, and starts TLS if options are given.</summary>
     public async ValueTask<Outcome> OpenAsync(
         TargetAddresses target, SourcePool sources, System.Net.Security.SslClientAuthenticationOptions? tls)
     {
@@ -58,7 +58,7 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
     public ValueTask<Outcome> LogInAsync(Population users, int user) =>
         AskAsync(Stage.Login, $"LOGIN \"{users.AddressText(user)}\" \"{users.PasswordText(user)}\"");
 
-    /// <summary>Up to the end of the command.</summary>
+    /// <summary>Sends a command and reads up to its tagged response.</summary>
     public async ValueTask<Outcome> AskAsync(Stage stage, string command)
     {
         Write(command);
@@ -66,7 +66,7 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
         return code == 1 ? Outcome.Done : End(stage, code);
     }
 
-    /// <summary>Hears of changes for a while.</summary>
+    /// <summary>Runs IDLE for the given time.</summary>
     public async ValueTask<Outcome> IdleAsync(Pause pause, long nanoseconds)
     {
         Write("IDLE");
@@ -104,7 +104,8 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
     }
 
     /// <summary>
-    /// 1: OK; <see cref="Waits"/>; <see cref="Outcome.No"/>, <see cref="Outcome.Bad"/>; 0: the connection ended.
+    /// Reads up to a tagged response or continuation request. Returns 1 for OK, <see cref="Waits"/>,
+    /// <see cref="Outcome.No"/>, <see cref="Outcome.Bad"/>, or 0 if the connection closed.
     /// </summary>
     private async ValueTask<int> ReadAsync()
     {
@@ -126,7 +127,7 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
         }
     }
 
-    /// <summary>0: there is more to come.</summary>
+    /// <summary>Handles one response. Returns 0 for an untagged one, after which more will follow.</summary>
     private int Take(ReadOnlySpan<byte> response)
     {
         if (response[0] == (byte)'+')
@@ -163,7 +164,7 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
         return response.Slice(first.Length, octets);
     }
 
-    /// <summary>Octets of the first response with its literals; 0: it is not whole.</summary>
+    /// <summary>Returns the length of the first response including its literals, or 0 if it is incomplete.</summary>
     private static int ResponseLength(ReadOnlySpan<byte> received)
     {
         for (var at = 0; ;)

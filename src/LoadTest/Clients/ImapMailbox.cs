@@ -1,26 +1,26 @@
 namespace MailCluster.LoadTest.Clients;
 
 /// <summary>
-/// What the server has said of one mailbox to all sessions of a run. The flags that a message has at a MODSEQ are the
-/// same for everybody and for ever (RFC 7162 §3.1), and a UID that is gone does not come back (RFC 3501 §2.3.1.1).
+/// Records what the server has reported about one mailbox to all sessions of a run. A message's flags at a given MODSEQ
+/// must be the same in every session (RFC 7162 §3.1), and an expunged UID must not reappear (RFC 3501 §2.3.1.1).
 /// </summary>
 internal sealed class ImapMailbox
 {
-    /// <summary>Nanoseconds after which every session that is opened knows of a removal.</summary>
+    /// <summary>A session opened this many nanoseconds after an expunge must no longer see the message.</summary>
     private const long Spread = 2_000_000_000;
 
     private readonly Dictionary<uint, (ulong ModSeq, string Flags)> _flags = [];
     private readonly Dictionary<uint, long> _removed = [];
 
-    /// <summary>0: nobody has selected it yet.</summary>
+    /// <summary>0 until a session has selected the mailbox.</summary>
     public uint UidValidity { get; set; }
 
     public void Remove(uint uid, long now) => _removed.TryAdd(uid, now);
 
-    /// <param name="since">When the session that is told of the message selected the mailbox.</param>
+    /// <param name="since">When the session that sees the message selected the mailbox.</param>
     public bool IsGone(uint uid, long since) => _removed.TryGetValue(uid, out var when) && when + Spread < since;
 
-    /// <summary>Null, or what was said before of the same moment.</summary>
+    /// <summary>Records the flags. Returns any different flags reported earlier for the same MODSEQ, or null.</summary>
     public string? Tell(uint uid, ulong modSeq, string flags)
     {
         if (_flags.TryGetValue(uid, out var known) && known.ModSeq >= modSeq)

@@ -6,9 +6,9 @@ using MailCluster.LoadTest.Scenarios;
 namespace MailCluster.LoadTest.Clients;
 
 /// <summary>
-/// Users with a mail program: it logs in, learns what is there, reads what is new, and then flags, searches and idles.
-/// Messages that are moved are those of this run only. Every response is compared with what was said before, to this
-/// session and to others of the same mailbox.
+/// Simulates IMAP users. Each logs in, lists the inbox, reads the newest messages, and then sets flags, searches and
+/// idles. Only messages of this run are moved. Every response is checked against earlier responses to this session and
+/// to other sessions on the same mailbox.
 /// </summary>
 internal sealed class ImapReaders(RunContext run, ClientPlan plan, OperationMeter meter) : IClients
 {
@@ -120,7 +120,9 @@ internal sealed class ImapReaders(RunContext run, ClientPlan plan, OperationMete
         };
     }
 
-    /// <summary>What is moved is gone from INBOX, as far as POP3 and the ledger see.</summary>
+    /// <summary>
+    /// Moves some messages to Archive. The ledger records them as deleted, since POP3 sees only INBOX.
+    /// </summary>
     private async ValueTask<Outcome> MoveAsync(ImapClient client, int user, Dictionary<uint, long> found)
     {
         foreach (var (uid, number) in found)

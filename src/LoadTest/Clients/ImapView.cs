@@ -3,20 +3,20 @@ using System.Globalization;
 namespace MailCluster.LoadTest.Clients;
 
 /// <summary>
-/// The messages of a mailbox as one session has been told of them. Whatever an untagged response says must fit to that
-/// and to what other sessions were told.
+/// One IMAP session's view of a mailbox. Each untagged response must be consistent with this view and with the
+/// responses that other sessions received.
 /// </summary>
 /// <param name="since">When the mailbox was selected, on the loop's clock.</param>
-/// <param name="contradicts">Gets a response that does not fit, and why.</param>
+/// <param name="contradicts">Receives each inconsistent response and the reason.</param>
 internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, string> contradicts)
 {
     private readonly List<uint> _uids = [];
     private readonly Dictionary<uint, ulong> _modSeqs = [];
 
-    /// <summary>By sequence number less one; 0: its UID was not told yet.</summary>
+    /// <summary>UIDs, indexed by sequence number minus one. 0 means that the UID is not known yet.</summary>
     public IReadOnlyList<uint> Uids => _uids;
 
-    /// <param name="response">Without "* " and literals.</param>
+    /// <param name="response">The response without "* " and literals.</param>
     public void Take(string response, long now)
     {
         var words = response.Split(' ', 3);
@@ -52,7 +52,7 @@ internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, s
         }
     }
 
-    /// <summary>A UID that nobody has told of is a contradiction.</summary>
+    /// <summary>Checks that a UID in a SEARCH result belongs to a message that this session knows.</summary>
     public void Find(string response, uint uid) =>
         Check(_uids.Contains(uid) || _uids.Contains(0), response, $"no message has UID {uid}");
 
@@ -86,7 +86,7 @@ internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, s
         }
     }
 
-    /// <summary>In one order, without \Recent, which each session has for itself.</summary>
+    /// <summary>Returns the flags sorted and without \Recent, which differs between sessions.</summary>
     private static string? FlagsOf(string response)
     {
         var at = response.IndexOf("FLAGS (", StringComparison.Ordinal);

@@ -5,8 +5,8 @@ using MailCluster.LoadTest.Scenarios;
 namespace MailCluster.LoadTest.Clients;
 
 /// <summary>
-/// Connections that are kept and take messages as they come: a relay, a large sender. An arrival waits for the first
-/// one that is free, and its latency counts that wait.
+/// SMTP senders with persistent connections, like a relay or a bulk sender. Each message waits for a free connection,
+/// and that wait counts towards its latency.
 /// </summary>
 internal sealed class KeptSenders(RunContext run, ClientPlan plan, OperationMeter meter) : IClients
 {
@@ -36,7 +36,7 @@ internal sealed class KeptSenders(RunContext run, ClientPlan plan, OperationMete
         }
     }
 
-    /// <summary>What has arrived is still sent; whoever has nothing to send quits.</summary>
+    /// <summary>Closes the idle connections. Messages that are already queued are still sent.</summary>
     public void Stop()
     {
         while (_idle.TryPop(out var signal))
@@ -91,7 +91,10 @@ internal sealed class KeptSenders(RunContext run, ClientPlan plan, OperationMete
         }
     }
 
-    /// <summary>One message, and those that arrive meanwhile: their commands go out with the body before.</summary>
+    /// <summary>
+    /// Sends one message, then any that were queued meanwhile. With pipelining, each envelope is sent together with the
+    /// previous body.
+    /// </summary>
     private async ValueTask SendAsync(SmtpClient client, long intended)
     {
         client.WriteEnvelope();

@@ -3,13 +3,13 @@ using System.Text;
 
 namespace MailCluster.LoadTest.Clients;
 
-/// <summary>What is read from a message found in a mailbox.</summary>
-/// <param name="Octets">Of the body as it was sent.</param>
+/// <summary>The identity of a test message that was found in a mailbox.</summary>
+/// <param name="Octets">The size of the body as it was sent.</param>
 internal readonly record struct FoundMessage(long Number, int Octets);
 
 /// <summary>
-/// The messages of a run. A body is a piece of one long text, chosen by the message's number, so that it costs no
-/// memory to send and can be compared when it is found.
+/// Generates the messages of a run. Each body is a slice of one long text, selected by the message number, so sending
+/// needs no extra memory and a retrieved body can be verified.
 /// </summary>
 internal sealed class LoadMessage
 {
@@ -17,10 +17,14 @@ internal sealed class LoadMessage
     private const int Lines = 997;
     private const int TextSize = LineSize * Lines;
 
-    /// <summary>The longest header section that <see cref="WriteHeader"/> makes without its recipients.</summary>
+    /// <summary>
+    /// The maximum size of the header that <see cref="WriteHeader"/> writes, not counting the addresses.
+    /// </summary>
     public const int HeaderSizeMax = 512;
 
-    /// <summary>Names the run and the message: "X-MailCluster-Load: RUN NUMBER OCTETS".</summary>
+    /// <summary>
+    /// The header field that identifies the run and message: "X-MailCluster-Load: RUN NUMBER OCTETS".
+    /// </summary>
     private static ReadOnlySpan<byte> Mark => "X-MailCluster-Load: "u8;
 
     private readonly byte[] _text = new byte[TextSize * 2];
@@ -30,7 +34,7 @@ internal sealed class LoadMessage
     {
         Run = run;
         _markOfRun = [.. Mark, .. Encoding.ASCII.GetBytes(run), (byte)' '];
-        // Each line is another, and none begins with a dot; the same text in every run.
+        // All lines differ, and none starts with a dot. The fixed seed gives the same text in every run.
         var random = new Random(20);
         for (var at = 0; at < TextSize; at++)
         {
@@ -48,14 +52,14 @@ internal sealed class LoadMessage
 
     public string Run { get; }
 
-    /// <summary>Octets of the body that is sent for a wish: it ends with CRLF and cuts none.</summary>
+    /// <summary>Adjusts a requested body size so that the body ends with CRLF and no CRLF is cut in half.</summary>
     public static int BodySize(int wanted)
     {
         var size = Math.Max(wanted, 4);
         return (size - 2) % LineSize == LineSize - 1 ? size - 1 : size;
     }
 
-    /// <returns>Octets written.</returns>
+    /// <returns>The number of bytes written.</returns>
     public int WriteHeader(Span<byte> buffer, long number, int size, ReadOnlySpan<byte> sender, ReadOnlySpan<byte> to)
     {
         var at = 0;
@@ -76,14 +80,14 @@ internal sealed class LoadMessage
         return at;
     }
 
-    /// <summary>The piece of a body from an offset on, as much as is in one piece, without the closing CRLF.</summary>
+    /// <summary>Returns the longest contiguous slice of a body from an offset, excluding the final CRLF.</summary>
     public ReadOnlyMemory<byte> Piece(long number, int size, int offset)
     {
         var from = (int)(((number * 7 % Lines * LineSize) + offset) % TextSize);
         return _text.AsMemory(from, Math.Min(TextSize, size - 2 - offset));
     }
 
-    /// <summary>Finds this run's mark in a header section; false: the message is not of this run.</summary>
+    /// <summary>Finds this run's marker field in a header. Returns false if the message is not from this run.</summary>
     public bool TryFind(ReadOnlySpan<byte> header, out FoundMessage found)
     {
         found = default;
@@ -104,7 +108,7 @@ internal sealed class LoadMessage
         return true;
     }
 
-    /// <summary>Whether a body is what was sent.</summary>
+    /// <summary>Returns true if the body is identical to the one that was sent.</summary>
     public bool IsBody(FoundMessage found, ReadOnlySpan<byte> body)
     {
         if (body.Length != found.Octets || !body.EndsWith("\r\n"u8))

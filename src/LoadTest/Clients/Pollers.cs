@@ -4,8 +4,8 @@ using MailCluster.LoadTest.Scenarios;
 namespace MailCluster.LoadTest.Clients;
 
 /// <summary>
-/// Users who look for mail: log in, retrieve what is new, mark some of it and quit, or go away without QUIT. Only
-/// messages of this run are ever marked.
+/// Simulates POP3 users. Each logs in, retrieves the newest messages, marks some as deleted, and then sends QUIT or
+/// drops the connection. Only messages of this run are deleted.
 /// </summary>
 internal sealed class Pollers(RunContext run, ClientPlan plan, OperationMeter meter) : IClients
 {
@@ -64,7 +64,7 @@ internal sealed class Pollers(RunContext run, ClientPlan plan, OperationMeter me
             var outcome = await client.ReadMessageAsync();
             if (outcome.Code == -1)
             {
-                meter.Note(outcome); // somebody else removed it meanwhile
+                meter.Note(outcome); // another session has deleted the message
                 continue;
             }
 
@@ -92,7 +92,7 @@ internal sealed class Pollers(RunContext run, ClientPlan plan, OperationMeter me
 
             if (abandons)
             {
-                run.Ledger?.Seen(user, found.Number); // marks without QUIT remove nothing (RFC 1939 §6)
+                run.Ledger?.Seen(user, found.Number); // DELE without QUIT deletes nothing (RFC 1939 §6)
             }
             else
             {

@@ -15,7 +15,7 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
 
     public Connection Connection { get; } = new(loop);
 
-    /// <summary>Of STAT.</summary>
+    /// <summary>The message count that STAT reported.</summary>
     public int Messages { get; private set; }
 
     public bool IsOpen => Connection.IsOpen;
@@ -83,7 +83,9 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
 
     public void WriteRetrieve(int number) => WriteNumbered("RETR "u8, number);
 
-    /// <summary>The answer to RETR; <see cref="Message"/> is there until the next one is read.</summary>
+    /// <summary>
+    /// Reads the response to RETR. <see cref="Message"/> stays valid until the next response is read.
+    /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<Outcome> ReadMessageAsync()
     {
@@ -92,7 +94,7 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
             return End(Stage.Retr, code);
         }
 
-        // A message of no line at all: the dot comes first.
+        // In an empty message, the terminating dot is the first line.
         for (var looked = 0; ;)
         {
             var received = Connection.Received;
@@ -117,10 +119,10 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
         }
     }
 
-    /// <summary>As RETR sent it, dots doubled.</summary>
+    /// <summary>The message as RETR sent it, still dot-stuffed.</summary>
     public ReadOnlySpan<byte> Message => _bodyTaken <= 3 ? default : Connection.Received[..(_bodyTaken - 3)];
 
-    /// <summary>1: +OK; -1: -ERR; 0: the connection ended.</summary>
+    /// <summary>Returns 1 for +OK, -1 for -ERR, or 0 if the connection closed.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<int> ReadStatusAsync()
     {

@@ -5,13 +5,13 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Clients;
 
-/// <summary>The users of a run, by number from 0 on; user n is of tenant n modulo the tenants.</summary>
+/// <summary>The users of a run, numbered from 0. User n belongs to tenant n modulo the number of tenants.</summary>
 internal sealed class Population
 {
     private readonly byte[][] _addresses;
     private readonly byte[][] _passwords;
 
-    /// <param name="secret">From which passwords are made that the plan does not give.</param>
+    /// <param name="secret">The key from which passwords are derived if the plan does not set them.</param>
     public Population(UserPlan plan, string secret)
     {
         Plan = plan;
@@ -43,10 +43,10 @@ internal sealed class Population
 
     public string PasswordText(int user) => Encoding.ASCII.GetString(_passwords[user]);
 
-    /// <param name="tenant">From 0 on.</param>
+    /// <param name="tenant">The tenant's index, starting at 0.</param>
     public string DomainOf(int tenant) => Fill(Plan.Domain, tenant + 1);
 
-    /// <param name="tenant">From 1 on; 0: of all.</param>
+    /// <param name="tenant">The tenant's number, starting at 1; 0 picks a user from any tenant.</param>
     public int Draw(Random random, int tenant) => tenant == 0
         ? random.Next(Count)
         : (random.Next((Count - tenant + Plan.Tenants) / Plan.Tenants) * Plan.Tenants) + tenant - 1;

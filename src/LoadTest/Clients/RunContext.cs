@@ -8,7 +8,7 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Clients;
 
-/// <summary>What all clients of a run share. Lives on the loop.</summary>
+/// <summary>The state shared by all clients of a run. Used only on the event loop's thread.</summary>
 internal sealed class RunContext
 {
     private const int ContradictionsMost = 100;
@@ -35,7 +35,7 @@ internal sealed class RunContext
 
     public SourcePool Sources { get; }
 
-    /// <summary>Of attackers: a source that a server holds back is not one of the others.</summary>
+    /// <summary>Separate addresses for hostile clients, so that penalties do not affect the other clients.</summary>
     public SourcePool StrangeSources { get; }
 
     public SizeDistribution Sizes { get; }
@@ -46,21 +46,21 @@ internal sealed class RunContext
 
     public Ledger? Ledger { get; init; }
 
-    /// <summary>No new operation begins; those that are open end.</summary>
+    /// <summary>When true, no new operations start, and those in progress run to completion.</summary>
     public bool IsStopping { get; set; }
 
-    /// <summary>Connections open or opening.</summary>
+    /// <summary>The number of connections that are open or being opened.</summary>
     public int Connections { get; set; }
 
-    /// <summary>Operations and clients that have not ended.</summary>
+    /// <summary>The number of operations and clients that are still running.</summary>
     public int Running { get; private set; }
 
-    /// <summary>What an operation threw: a fault of this program, which ends the run.</summary>
+    /// <summary>The first exception thrown by an operation. It indicates a generator bug and ends the run.</summary>
     public Exception? Fault { get; private set; }
 
     public long NextNumber() => ++_number;
 
-    /// <summary>What a server said that does not fit to what it had said before; the first ones.</summary>
+    /// <summary>The first server responses that were inconsistent with earlier ones.</summary>
     public List<string> Contradictions { get; } = [];
 
     public void Contradict(string text)
@@ -71,7 +71,7 @@ internal sealed class RunContext
         }
     }
 
-    /// <summary>Lets an operation go on by itself.</summary>
+    /// <summary>Tracks an operation that continues in the background.</summary>
     public void Track(Task operation)
     {
         if (operation.IsCompletedSuccessfully)
@@ -91,19 +91,19 @@ internal sealed class RunContext
         }
         catch (Exception exception)
         {
-            Fault ??= exception; // once for all operations: the run says it and ends
+            Fault ??= exception; // the run reports the first exception and stops
         }
 
         Running--;
     }
 
-    /// <summary>Certificates are taken as they are, and no one is fetched or asked about.</summary>
+    /// <summary>Accepts any certificate, without downloading issuers or checking revocation.</summary>
     public static SslClientAuthenticationOptions TlsOptions() => new()
     {
         TargetHost = "load.invalid",
         EnabledSslProtocols = SslProtocols.None,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-#pragma warning disable CA5359 // load is sent to servers whose certificates nobody vouches for; nothing secret is in it
+#pragma warning disable CA5359 // test servers use self-signed certificates, and the test mail is not secret
         RemoteCertificateValidationCallback = (_, _, _, _) => true,
 #pragma warning restore CA5359
         CertificateChainPolicy = new X509ChainPolicy
@@ -117,7 +117,7 @@ internal sealed class RunContext
     public SslClientAuthenticationOptions Tls { get; } = TlsOptions();
 }
 
-/// <summary>The nodes of a run; a node that was started again may have other ports.</summary>
+/// <summary>The nodes under test. A node's ports may change when it is restarted.</summary>
 internal sealed class TargetSet
 {
     private readonly TargetAddresses[] _targets;
@@ -134,11 +134,11 @@ internal sealed class TargetSet
         return _targets[_next];
     }
 
-    /// <summary>On the loop.</summary>
+    /// <summary>Must be called on the event loop's thread.</summary>
     public void Replace(int index, Target target) => _targets[index] = new TargetAddresses(target);
 }
 
-/// <summary>A target with its addresses as the system wants them.</summary>
+/// <summary>A target's endpoints, serialized for the socket system calls.</summary>
 internal sealed class TargetAddresses(Target target)
 {
     public Target Target => target;

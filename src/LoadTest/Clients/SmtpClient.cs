@@ -6,7 +6,7 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Clients;
 
-/// <summary>One SMTP connection and the message that is on it.</summary>
+/// <summary>One SMTP connection and the message that it is currently sending.</summary>
 internal sealed class SmtpClient : IDisposable
 {
     private const int PieceMax = 32 * 1024;
@@ -42,7 +42,7 @@ internal sealed class SmtpClient : IDisposable
 
     public bool IsOpen => _connection.IsOpen;
 
-    /// <summary>Octets of the body that was sent last.</summary>
+    /// <summary>The size of the most recent body, in bytes.</summary>
     public int Size => _size;
 
     private bool Submits => _plan.Kind == ClientKind.Submission;
@@ -53,7 +53,7 @@ internal sealed class SmtpClient : IDisposable
         _run.Connections--;
     }
 
-    /// <summary>To where mail can be sent: greeting, EHLO, TLS, login.</summary>
+    /// <summary>Connects and prepares the session for mail: greeting, EHLO, and TLS and login if needed.</summary>
     public async ValueTask<Outcome> OpenAsync()
     {
         var target = _run.Targets.Next();
@@ -101,7 +101,7 @@ internal sealed class SmtpClient : IDisposable
         return Submits ? await LogInAsync() : Outcome.Done;
     }
 
-    /// <summary>MAIL, RCPT, DATA of the next message, into what the next flush sends.</summary>
+    /// <summary>Buffers MAIL, RCPT and DATA for the next message. The next flush sends them.</summary>
     public void WriteEnvelope()
     {
         _number = _run.NextNumber();
@@ -114,7 +114,7 @@ internal sealed class SmtpClient : IDisposable
         _connection.Write("MAIL FROM:<"u8);
         WriteSender();
         _connection.Write(">\r\n"u8);
-        // The greater a number of recipients, the rarer: half the messages have one, and so on.
+        // Half of the messages have one recipient, a quarter have two, and so on.
         _recipients = 1;
         while (_recipients < _users.Length && _run.Random.Next(2) == 0)
         {
@@ -126,7 +126,7 @@ internal sealed class SmtpClient : IDisposable
             var user = _run.Users.Draw(_run.Random, Submits ? 0 : _plan.Tenant);
             if (_users.AsSpan(0, index).Contains(user))
             {
-                _recipients = index; // twice the same gives one copy, which the ledger could not tell from a loss
+                _recipients = index; // a repeated recipient gets one copy, which the ledger would see as a loss
                 break;
             }
 
@@ -139,8 +139,8 @@ internal sealed class SmtpClient : IDisposable
         _connection.Write("DATA\r\n"u8);
     }
 
-    /// <summary>Reads what <see cref="WriteEnvelope"/> is answered with.</summary>
-    /// <param name="notes">Gets a count for each recipient that is refused while others are not.</param>
+    /// <summary>Reads the replies to the commands from <see cref="WriteEnvelope"/>.</summary>
+    /// <param name="notes">Counts a refused recipient when the message is accepted for the others.</param>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<Outcome> ReadEnvelopeAsync(OperationMeter notes)
     {
@@ -174,7 +174,7 @@ internal sealed class SmtpClient : IDisposable
         return refusal.IsDone ? End(Stage.Data, data) : refusal;
     }
 
-    /// <summary>Header, body and the dot, into what the next flush sends.</summary>
+    /// <summary>Buffers the header, body and final dot. The next flush sends whatever is still buffered.</summary>
     public async ValueTask WriteMessageAsync()
     {
         var to = _run.Users.Address(_users[0]);
@@ -195,7 +195,7 @@ internal sealed class SmtpClient : IDisposable
         _connection.Write("\r\n.\r\n"u8);
     }
 
-    /// <summary>The reply to the message that was written before a next envelope was.</summary>
+    /// <summary>Reads the final reply to a message. The next envelope may already have been sent.</summary>
     public async ValueTask<Outcome> ReadVerdictAsync(Sent sent)
     {
         var code = await ReadReplyAsync();
@@ -208,12 +208,12 @@ internal sealed class SmtpClient : IDisposable
         return Outcome.Done;
     }
 
-    /// <summary>What has to be kept of a message when the next envelope is written before its reply.</summary>
+    /// <summary>Captures the current message's details, which pipelining the next envelope would overwrite.</summary>
     public Sent Take() => new(_number, _size, _accepted.AsMemory(0, _acceptedCount));
 
     public async ValueTask QuitAsync() => await AskAsync("QUIT\r\n"u8);
 
-    /// <summary>The code of a reply, all lines of it; 0: the connection ended.</summary>
+    /// <summary>Reads all lines of a reply and returns its code, or 0 if the connection closed.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<int> ReadReplyAsync()
     {
@@ -278,7 +278,7 @@ internal sealed class SmtpClient : IDisposable
 
     private void WriteSender() => _connection.Write(Sender());
 
-    /// <summary>The last word of "250 2.6.0 ... ID", without brackets.</summary>
+    /// <summary>Stores the queue id: the last word of "250 2.6.0 ... ID", without brackets.</summary>
     private void KeepQueueId(ReadOnlySpan<byte> line)
     {
         line = line.TrimEnd("\r .>"u8);
@@ -292,5 +292,5 @@ internal sealed class SmtpClient : IDisposable
         code == 0 ? Outcome.Lost(stage, _connection) : Outcome.Refused(stage, code);
 }
 
-/// <summary>A message whose reply is awaited.</summary>
+/// <summary>A message that has been sent and is waiting for the server's reply.</summary>
 internal readonly record struct Sent(long Number, int Size, ReadOnlyMemory<int> Users);

@@ -5,10 +5,10 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Clients;
 
-/// <summary>Where connections come from: addresses in turn; PROXY v2 headers name many more.</summary>
+/// <summary>Assigns client addresses round-robin. PROXY v2 headers can simulate many more addresses.</summary>
 internal sealed class SourcePool
 {
-    /// <summary>Octets of a PROXY v2 header for TCP over IPv4.</summary>
+    /// <summary>The size of a PROXY v2 header for TCP over IPv4, in bytes.</summary>
     private const int HeaderSize = 28;
 
     private readonly SocketAddress?[] _sources;
@@ -17,7 +17,7 @@ internal sealed class SourcePool
     private int _next;
     private uint _nextProxied;
 
-    /// <param name="skipped">Addresses of the plan's block that others use.</param>
+    /// <param name="skipped">How many addresses at the start of the range belong to another pool.</param>
     public SourcePool(SourcePlan plan, int skipped = 0)
     {
         _sources = plan.Addresses == 0 ? [null] : new SocketAddress?[plan.Addresses];
@@ -33,14 +33,14 @@ internal sealed class SourcePool
 
     public int Count => _sources.Length;
 
-    /// <summary>The next in turn, so that each has its share.</summary>
+    /// <summary>Returns the next address, round-robin.</summary>
     public SocketAddress? Next()
     {
         _next = _next + 1 == _sources.Length ? 0 : _next + 1;
         return _sources[_next];
     }
 
-    /// <summary>Connects from the next source, and names it in a PROXY header where the plan has those.</summary>
+    /// <summary>Connects from the next address, and sends a PROXY header if the plan asks for one.</summary>
     public async ValueTask<bool> ConnectAsync(Connection connection, SocketAddress target)
     {
         if (!await connection.ConnectAsync(target, Next()))
@@ -58,7 +58,7 @@ internal sealed class SourcePool
         return true;
     }
 
-    /// <summary>A PROXY v2 header for TCP over IPv4 that names the next source.</summary>
+    /// <summary>Writes a PROXY v2 header for TCP over IPv4 with the next simulated client address.</summary>
     private void WriteHeader(Span<byte> header)
     {
         ReadOnlySpan<byte> start =

@@ -6,12 +6,12 @@ using MailCluster.LoadTest.Scenarios;
 namespace MailCluster.LoadTest.Clients;
 
 /// <summary>
-/// Clients that only hold a connection: idle ones say nothing after the greeting, slow ones send a body octet by octet
-/// and never end it. When the server closes, they come again.
+/// Clients that only occupy a connection. Idle clients send nothing after the greeting; slow clients send an endless
+/// body byte by byte. Both reconnect when the server closes the connection.
 /// </summary>
 internal sealed class StayingClients(RunContext run, ClientPlan plan, OperationMeter meter) : IClients
 {
-    /// <summary>Nanoseconds between two that begin: a listener's queue is not flooded.</summary>
+    /// <summary>Nanoseconds between client starts, so that the server's listen backlog does not overflow.</summary>
     private const long Ramp = 500_000;
 
     private const long Rest = 1_000_000_000;
@@ -95,7 +95,7 @@ internal sealed class StayingClients(RunContext run, ClientPlan plan, OperationM
         _pauses.Remove(pause);
     }
 
-    /// <summary>To where it stays.</summary>
+    /// <summary>Connects and advances the session to the state in which the client stays.</summary>
     private async ValueTask<Outcome> OpenAsync(Connection connection)
     {
         var target = run.Targets.Next();
@@ -160,7 +160,7 @@ internal sealed class StayingClients(RunContext run, ClientPlan plan, OperationM
         }
     }
 
-    /// <summary>One line that begins as it should; the connection is closed when it does not.</summary>
+    /// <summary>Reads one line, and closes the connection if the line does not start with the expected byte.</summary>
     private static async ValueTask<bool> ReadLineAsync(Connection connection, byte first)
     {
         while (connection.Received.IndexOf((byte)'\n') < 0)

@@ -5,12 +5,14 @@ using MailCluster.LoadTest.Scenarios;
 namespace MailCluster.LoadTest.Clients;
 
 /// <summary>
-/// Hostile clients: noise, endless lines, guessed passwords and recipients, bodies that break off. Done means that
-/// the server answered or closed in time; that is all it owes them.
+/// Simulates hostile clients: garbage, overlong lines, guessed passwords and recipients, and truncated bodies. An
+/// operation succeeds if the server replies or closes the connection in time.
 /// </summary>
 internal sealed class Strangers(RunContext run, ClientPlan plan, OperationMeter meter) : IClients
 {
-    /// <summary>Nanoseconds that an attack waits for an answer: longer than a server's tarpit.</summary>
+    /// <summary>
+    /// How long a client waits for a reply, in nanoseconds. This is longer than a server's tarpit delay.
+    /// </summary>
     private const long Patience = 30_000_000_000;
 
     private const int Attacks = 7;
@@ -57,7 +59,7 @@ internal sealed class Strangers(RunContext run, ClientPlan plan, OperationMeter 
             await connection.FlushAsync();
             if (attack == 5)
             {
-                connection.Abort(); // in the middle of a body: nobody may get it
+                connection.Abort(); // disconnects in mid-body; the message must not be delivered
             }
 
             var answered = attack == 5 || await connection.FillAsync();
@@ -85,7 +87,7 @@ internal sealed class Strangers(RunContext run, ClientPlan plan, OperationMeter 
             case 1:
                 connection.Write(isPop3 ? "USER nobody\r\nPASS guessed\r\n"u8 : "AUTH LOGIN\r\n"u8);
                 break;
-            case 2: // what a TLS client says first
+            case 2: // the start of a TLS ClientHello
                 connection.Write([0x16, 0x03, 0x01, 0x02, 0x00, 0x01, 0x00, 0x01, 0xFC, 0x03, 0x03, 0x0D, 0x0A]);
                 break;
             case 3:

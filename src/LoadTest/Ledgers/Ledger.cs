@@ -4,14 +4,15 @@ using System.Text.Json;
 namespace MailCluster.LoadTest.Ledgers;
 
 /// <summary>
-/// What a run knows about each message, in a file that is only ever appended to. Lines: "A number queue-id users..."
-/// acknowledged; "I session user numbers..." a QUIT that removes them is about to be sent; "D session" it was
-/// acknowledged; "S user number" retrieved and left there; "E" the run ended by itself.
+/// An append-only file that records what happened to each message of a run. The line types are: "A number queue-id
+/// users..." (the server acknowledged the message); "I session user numbers..." (a QUIT that deletes these messages is
+/// about to be sent); "D session" (that QUIT was acknowledged); "S user number" (the message was retrieved and kept);
+/// and "E" (the run ended normally).
 /// </summary>
 /// <remarks>
-/// Written to the file at the end of each turn of the loop, and before a QUIT is sent, so that a generator that dies
-/// never makes the check accuse a server wrongly; flushed to the disk once a second, so that a power cut of the
-/// generator's machine can cost a second of it.
+/// The buffer is written after each iteration of the event loop and before each QUIT, so a generator crash never makes
+/// the check blame the server. The file is synced once a second, so a power failure on the generator's host can lose
+/// one second of entries.
 /// </remarks>
 public sealed class Ledger : IDisposable
 {
@@ -40,7 +41,7 @@ public sealed class Ledger : IDisposable
             };
             if (!OperatingSystem.IsWindows())
             {
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite; // it holds passwords
+                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite; // the file contains passwords
             }
 
             var ledger = new Ledger(new FileStream(path, options));
@@ -56,7 +57,7 @@ public sealed class Ledger : IDisposable
         }
     }
 
-    /// <param name="queueId">As the reply named it; empty: it did not.</param>
+    /// <param name="queueId">The queue id from the server's reply, or empty if the reply had none.</param>
     public void Acknowledge(long number, ReadOnlySpan<byte> queueId, ReadOnlySpan<int> users)
     {
         Put("A "u8);
@@ -73,8 +74,8 @@ public sealed class Ledger : IDisposable
         Acknowledged++;
     }
 
-    /// <summary>On disk's way before the QUIT is: written at once.</summary>
-    /// <returns>Names the session for <see cref="Removed"/>.</returns>
+    /// <summary>Records a pending deletion, and writes it to the file before the QUIT is sent.</summary>
+    /// <returns>The session id to pass to <see cref="Removed"/>.</returns>
     public long Removing(int user, ReadOnlySpan<long> numbers)
     {
         var session = ++_sessions;
@@ -117,7 +118,7 @@ public sealed class Ledger : IDisposable
         _file.Flush(flushToDisk: true);
     }
 
-    /// <summary>Gives the system what was noted.</summary>
+    /// <summary>Writes the buffered entries to the file, without syncing it.</summary>
     public void Write()
     {
         if (_length > 0)
@@ -128,7 +129,7 @@ public sealed class Ledger : IDisposable
         }
     }
 
-    /// <summary>From another thread than the writer's, since it waits for the disk.</summary>
+    /// <summary>Syncs the file. This blocks, so call it from a thread other than the event loop's.</summary>
     public void FlushToDisk()
     {
         if (Interlocked.Exchange(ref _isDirty, false))
@@ -155,7 +156,7 @@ public sealed class Ledger : IDisposable
 
     private void End() => Put("\n"u8);
 
-    /// <summary>A line may be as long as a message has recipients; beyond 64 KiB between lines it is written.</summary>
+    /// <summary>Grows the buffer if needed. A line's length depends on the number of recipients.</summary>
     private void Grow(int more)
     {
         if (_buffer.Length - _length < more)

@@ -4,26 +4,26 @@ using System.Text.Json;
 
 namespace MailCluster.LoadTest.Ledgers;
 
-/// <summary>What the ledger says about one message of one user.</summary>
+/// <summary>The events that the ledger records for one user's copy of a message.</summary>
 [Flags]
 internal enum Entry
 {
     None = 0,
 
-    /// <summary>The server said 250.</summary>
+    /// <summary>The server accepted the message with 250.</summary>
     Acknowledged = 1,
 
-    /// <summary>It was retrieved and not removed.</summary>
+    /// <summary>The message was retrieved and not deleted.</summary>
     Seen = 2,
 
-    /// <summary>A QUIT that removes it was sent.</summary>
+    /// <summary>A QUIT that deletes the message was sent.</summary>
     Removing = 4,
 
-    /// <summary>And answered with +OK.</summary>
+    /// <summary>The server answered that QUIT with +OK.</summary>
     Removed = 8,
 }
 
-/// <summary>A ledger as it is read back. A last line that was cut by a crash is left out.</summary>
+/// <summary>The parsed contents of a ledger file. A last line that a crash truncated is ignored.</summary>
 internal sealed class LedgerBook
 {
     private const int LineMax = 1024 * 1024;
@@ -38,10 +38,10 @@ internal sealed class LedgerBook
 
     public LedgerHead Head { get; }
 
-    /// <summary>By user, then by number; null: nothing was noted for the user.</summary>
+    /// <summary>Entries by user index and message number. An element is null if that user has no entries.</summary>
     public Dictionary<long, Entry>?[] Users { get; }
 
-    /// <summary>False: the generator died, so some acknowledgements were not noted.</summary>
+    /// <summary>False if the generator crashed, in which case some acknowledgements may be missing.</summary>
     public bool IsFinished { get; private set; }
 
     public long Acknowledged => _acknowledged.Count;
@@ -86,7 +86,7 @@ internal sealed class LedgerBook
         return book ?? throw new LoadFaultException($"{path} is empty: the run stopped before it wrote anything.");
     }
 
-    /// <summary>The queue ids of some acknowledged messages, read from the file again.</summary>
+    /// <summary>Reads the file again to find the queue ids of the given acknowledged messages.</summary>
     public static Dictionary<long, string> QueueIds(string path, IReadOnlySet<long> numbers)
     {
         var found = new Dictionary<long, string>();
@@ -140,7 +140,7 @@ internal sealed class LedgerBook
         var id = line[Math.Min(at, line.Length)..].IndexOf((byte)' ');
         if (id < 0)
         {
-            return false; // for nobody
+            return false; // the entry lists no recipients
         }
 
         at += id + 1;
@@ -224,7 +224,7 @@ internal sealed class LedgerBook
         return true;
     }
 
-    /// <summary>Whole lines without their ends.</summary>
+    /// <summary>Returns the file's complete lines, without line endings.</summary>
     private static IEnumerable<ReadOnlyMemory<byte>> Lines(string path)
     {
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, 1);

@@ -5,7 +5,7 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Ledgers;
 
-/// <summary>Where and how a check looks; what is null is taken from the ledger.</summary>
+/// <summary>Options for a ledger check. Addresses that are null are taken from the ledger.</summary>
 public sealed record CheckWishes
 {
     public IPEndPoint? Pop3 { get; init; }
@@ -14,10 +14,10 @@ public sealed record CheckWishes
 
     public Uri? Admin { get; init; }
 
-    /// <summary>Of the admin API; null: the spool is not looked at.</summary>
+    /// <summary>The admin API token. If it is null, the server's queue is not checked.</summary>
     public string? AdminToken { get; init; }
 
-    /// <summary>How long a mailbox may refuse to open, while a node starts again.</summary>
+    /// <summary>How long to retry a mailbox that cannot be opened, for example while a node restarts.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(60);
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -26,15 +26,16 @@ public sealed record CheckWishes
 /// <summary>Compares mailboxes with a ledger.</summary>
 public static class LedgerCheck
 {
-    /// <summary>Mailboxes read at once.</summary>
+    /// <summary>The number of mailboxes that are read concurrently.</summary>
     private const int Readers = 8;
 
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Looks again while something is only missing: it may be on its way from a queue, which not every server tells of.
+    /// Repeats the check while the only findings are missing messages. They may still be in a delivery queue, and not
+    /// every server can list its queue.
     /// </summary>
-    /// <param name="settling">How long nothing may come there before it is taken for lost.</param>
+    /// <param name="settling">How long to wait without progress before missing messages count as lost.</param>
     public static async Task<LedgerVerdict> SettleAsync(
         string path, CheckWishes wishes, TimeSpan settling, CancellationToken cancellationToken)
     {
@@ -61,7 +62,7 @@ public static class LedgerCheck
                 return verdict;
             }
 
-            // As long again as the look took: looking is work for a server that has a queue to empty.
+            // Pause at least as long as the check took, because checking slows a server that is draining its queue.
             var took = time.GetElapsedTime(begun);
             await Task.Delay(took > Rest ? took : Rest, time, cancellationToken);
         }

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace MailCluster.LoadTest.Ledgers;
 
-/// <summary>The first line of a ledger: all that a later check needs to log in and to recognize messages.</summary>
+/// <summary>The first line of a ledger. It holds what a later check needs to log in and recognize messages.</summary>
 public sealed record LedgerHead
 {
     public const int CurrentVersion = 1;
@@ -21,12 +21,12 @@ public sealed record LedgerHead
 
     public required string Domain { get; init; }
 
-    /// <summary>Null: made from the secret.</summary>
+    /// <summary>The password pattern, or null if passwords are derived from the secret.</summary>
     public string? Password { get; init; }
 
     public required string Secret { get; init; }
 
-    /// <summary>Servers want a PROXY header before all else, from POP3 clients as well.</summary>
+    /// <summary>True if the servers expect a PROXY header on every connection, including POP3.</summary>
     public bool Proxied { get; init; }
 
     public string? Pop3 { get; init; }

@@ -6,7 +6,7 @@ namespace MailCluster.LoadTest.Ledgers;
 /// <summary>A copy of a message that should be in a mailbox.</summary>
 internal readonly record struct Copy(int User, long Number);
 
-/// <summary>What was found beside what was noted.</summary>
+/// <summary>Compares the messages found in the mailboxes with the entries in the ledger.</summary>
 internal sealed class LedgerTally(LedgerBook book, Population users)
 {
     private readonly Dictionary<long, int>?[] _found = new Dictionary<long, int>?[book.Users.Length];
@@ -25,14 +25,14 @@ internal sealed class LedgerTally(LedgerBook book, Population users)
         }
     }
 
-    /// <summary>A mailbox is read anew.</summary>
+    /// <summary>Discards the results for a mailbox before it is read again.</summary>
     public void Forget(int user)
     {
         _found[user] = null;
         _changed.RemoveWhere(copy => copy.User == user);
     }
 
-    /// <summary>Acknowledged, not removed by anybody, and not found.</summary>
+    /// <summary>Returns the copies that were acknowledged and never deleted, but were not found.</summary>
     public List<Copy> Missing()
     {
         var missing = new List<Copy>();
@@ -47,7 +47,7 @@ internal sealed class LedgerTally(LedgerBook book, Population users)
         return missing;
     }
 
-    /// <summary>The queue lists what was accepted and is not in its mailbox yet.</summary>
+    /// <summary>Looks for missing copies in the server's queue, where accepted mail waits for delivery.</summary>
     public async Task LookIntoSpoolAsync(
         AdminApi api, List<Copy> missing, Dictionary<long, string> queueIds, CancellationToken cancellationToken)
     {

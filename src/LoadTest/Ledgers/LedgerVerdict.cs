@@ -1,62 +1,62 @@
 namespace MailCluster.LoadTest.Ledgers;
 
-/// <summary>What a check can find wrong.</summary>
+/// <summary>The kinds of error that a ledger check can find.</summary>
 public enum FindingKind
 {
-    /// <summary>Acknowledged, not there, and nobody removed it.</summary>
+    /// <summary>The message was acknowledged and never deleted, but is missing.</summary>
     Lost,
 
-    /// <summary>It was there once, nobody removed it, and it is gone.</summary>
+    /// <summary>The message was retrieved earlier and never deleted, but is now missing.</summary>
     RemovedUnmarked,
 
-    /// <summary>There more than once.</summary>
+    /// <summary>The message is in the mailbox more than once.</summary>
     Duplicate,
 
-    /// <summary>Its removal was acknowledged, and it is there.</summary>
+    /// <summary>The message is still in the mailbox, although its deletion was acknowledged.</summary>
     Resurrected,
 
-    /// <summary>There, with another body than was sent.</summary>
+    /// <summary>The message's body differs from the one that was sent.</summary>
     Changed,
 
-    /// <summary>In the mailbox of a user whom it was not acknowledged for.</summary>
+    /// <summary>The message is in the mailbox of a user who was not one of its accepted recipients.</summary>
     Stray,
 }
 
-/// <param name="Number">Of the message, as its X-MailCluster-Load field has it.</param>
+/// <param name="Number">The message number from the X-MailCluster-Load field.</param>
 public sealed record Finding(FindingKind Kind, string User, long Number, string Text);
 
-/// <summary>The result of a check: green when nothing was found.</summary>
+/// <summary>The result of a ledger check. It is green if no errors were found.</summary>
 public sealed record LedgerVerdict
 {
-    /// <summary>Findings beyond these are only counted.</summary>
+    /// <summary>The maximum number of findings that are listed; further ones are only counted.</summary>
     public const int FindingsMax = 100;
 
     public required string Path { get; init; }
 
     public bool IsGreen => FindingCount == 0;
 
-    /// <summary>Messages with a 250.</summary>
+    /// <summary>The number of messages that the server accepted with 250.</summary>
     public required long Acknowledged { get; init; }
 
-    /// <summary>Of them, one for each recipient.</summary>
+    /// <summary>The number of copies of those messages, one per recipient.</summary>
     public required long Copies { get; init; }
 
-    /// <summary>Copies whose removal was acknowledged, and that are gone.</summary>
+    /// <summary>Copies whose deletion was acknowledged and took effect.</summary>
     public required long Removed { get; init; }
 
-    /// <summary>Copies found once, as they should be.</summary>
+    /// <summary>Copies that were found exactly once, as expected.</summary>
     public required long Found { get; init; }
 
-    /// <summary>Copies that are not in the mailbox yet: the server's queue names them.</summary>
+    /// <summary>Copies that are still in the server's delivery queue.</summary>
     public required long InSpool { get; init; }
 
-    /// <summary>Copies whose QUIT had no answer: gone or there, both are right.</summary>
+    /// <summary>Copies whose deleting QUIT got no reply. They may be either present or deleted.</summary>
     public required long Undecided { get; init; }
 
-    /// <summary>Found without an acknowledgement: the reply was lost, or was not noted.</summary>
+    /// <summary>Copies found without an acknowledgement, because the reply was lost or not recorded.</summary>
     public required long Unacknowledged { get; init; }
 
-    /// <summary>False: the generator died during the run.</summary>
+    /// <summary>False if the generator crashed during the run.</summary>
     public required bool RunFinished { get; init; }
 
     public required long FindingCount { get; init; }

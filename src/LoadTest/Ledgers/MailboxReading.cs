@@ -4,14 +4,14 @@ using MailCluster.LoadTest.Measuring;
 
 namespace MailCluster.LoadTest.Ledgers;
 
-/// <summary>Reads all mailboxes that a ledger names, several at once.</summary>
+/// <summary>Reads all mailboxes of a ledger's users over POP3, several at a time.</summary>
 internal sealed class MailboxReading(
     EventLoop loop, Population users, TargetAddresses target, LedgerTally tally, TimeSpan patience, LedgerHead head)
 {
-    /// <summary>RETRs sent before the first is read.</summary>
+    /// <summary>The number of RETR commands that are pipelined.</summary>
     private const int Ahead = 16;
 
-    /// <summary>Nanoseconds before a mailbox that did not open is tried again.</summary>
+    /// <summary>The delay before retrying a mailbox that could not be read, in nanoseconds.</summary>
     private const long Rest = 250_000_000;
 
     private readonly TaskCompletionSource<string?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -22,10 +22,10 @@ internal sealed class MailboxReading(
     private int _next;
     private int _readers;
 
-    /// <summary>What went wrong, or null.</summary>
+    /// <summary>Completes with an error message, or with null on success.</summary>
     public Task<string?> Ended => _ended.Task;
 
-    /// <summary>On the loop.</summary>
+    /// <summary>Must be called on the event loop's thread.</summary>
     public void Start(int readers)
     {
         _readers = readers;
@@ -60,7 +60,7 @@ internal sealed class MailboxReading(
         }
         catch (Exception exception)
         {
-            _ended.TrySetException(exception); // the only frame of a reader
+            _ended.TrySetException(exception); // nothing awaits this task, so pass the exception on
         }
 
         if (--_readers == 0)
@@ -92,7 +92,7 @@ internal sealed class MailboxReading(
             outcome = await client.ReadMessageAsync();
             if (outcome.Code == -1)
             {
-                outcome = Outcome.Done; // removed by somebody else since the login
+                outcome = Outcome.Done; // another session has deleted the message since the login
             }
             else if (outcome.IsDone)
             {

@@ -7,8 +7,8 @@ using System.Security.Authentication;
 namespace MailCluster.LoadTest.Loops;
 
 /// <summary>
-/// One connection of a loop. It has buffers only while octets are in them, so that an idle one costs some 300 octets.
-/// Failures are values: under overload most connections fail.
+/// A TCP connection on an event loop. It holds buffers only while they contain data, so an idle connection costs about
+/// 300 bytes. Failures are return values, not exceptions, because most connections fail under overload.
 /// </summary>
 internal sealed class Connection : WheelTimer, IPollable, IDisposable
 {
@@ -35,13 +35,13 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
 
     public bool IsTls => _tls is not null;
 
-    /// <summary>Nanoseconds that each wait may last before the connection counts as timed out.</summary>
+    /// <summary>The timeout of each wait, in nanoseconds.</summary>
     public long Patience { get; set; } = 60_000_000_000;
 
-    /// <summary>Octets received and not taken yet.</summary>
+    /// <summary>The bytes that have been received and not yet consumed.</summary>
     public ReadOnlySpan<byte> Received => _in is null ? default : _in.AsSpan(_inFrom, _inTo - _inFrom);
 
-    /// <param name="source">Address to come from, or null: the system's choice.</param>
+    /// <param name="source">The local address to bind to, or null to let the system choose.</param>
     public async ValueTask<bool> ConnectAsync(SocketAddress target, SocketAddress? source)
     {
         if (!Begin(target, source))
@@ -58,7 +58,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         return IsOpen && !IsFailed();
     }
 
-    /// <summary>Takes over a descriptor that was accepted.</summary>
+    /// <summary>Takes ownership of an accepted socket.</summary>
     public void Adopt(int descriptor)
     {
         _descriptor = descriptor;
@@ -68,7 +68,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         Watch();
     }
 
-    /// <summary>Certificates are not checked: load is sent to servers that have none to show.</summary>
+    /// <summary>Starts TLS. Callers accept any certificate, because test servers lack trusted ones.</summary>
     public async ValueTask<bool> StartTlsAsync(SslClientAuthenticationOptions options)
     {
         var stream = new ConnectionStream(this);
@@ -87,7 +87,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         return IsOpen;
     }
 
-    /// <summary>Adds to what the next flush sends.</summary>
+    /// <summary>Appends bytes to the output buffer, which the next flush sends.</summary>
     public void Write(ReadOnlySpan<byte> octets)
     {
         var buffer = Room(octets.Length);
@@ -95,7 +95,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         _outLength += octets.Length;
     }
 
-    /// <summary>Room in what the next flush sends; <see cref="Advance"/> says how much of it was used.</summary>
+    /// <summary>Returns space in the output buffer. Call <see cref="Advance"/> after writing to it.</summary>
     public Span<byte> Room(int length)
     {
         _out ??= _loop.RentBuffer();
@@ -132,7 +132,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         return sent;
     }
 
-    /// <summary>Waits until more was received; false: nothing will be.</summary>
+    /// <summary>Waits for more data. Returns false if the connection has closed.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<bool> FillAsync()
     {
@@ -171,7 +171,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         return false;
     }
 
-    /// <summary>Octets of <see cref="Received"/> that are done with; spans of it end here.</summary>
+    /// <summary>Consumes bytes from <see cref="Received"/>. Spans obtained from it earlier become invalid.</summary>
     public void Take(int count)
     {
         _inFrom += count;
@@ -180,7 +180,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
 
     public void Dispose() => Fail(ConnectionEnd.ClosedHere);
 
-    /// <summary>Ends it with a reset, as a client that was switched off.</summary>
+    /// <summary>Closes the connection with a TCP reset, to simulate a client that disappears.</summary>
     public void Abort()
     {
         if (_descriptor >= 0)
@@ -200,7 +200,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
 
         if (_deadline > _loop.Now)
         {
-            _loop.Wheel.Set(this, _deadline); // it was put off meanwhile, which costs nothing until now
+            _loop.Wheel.Set(this, _deadline); // the deadline was extended; rescheduling only now is cheaper
             return;
         }
 
@@ -230,7 +230,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         }
     }
 
-    /// <summary>For TLS: octets as they are on the wire; 0: the end.</summary>
+    /// <summary>Reads raw bytes for the TLS layer. Returns 0 at the end of the stream.</summary>
     internal async ValueTask<int> ReceiveRawAsync(Memory<byte> buffer)
     {
         while (IsOpen)
@@ -239,7 +239,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
             {
                 if (buffer.IsEmpty)
                 {
-                    return 0; // somebody waits before having a buffer
+                    return 0; // a zero-byte read only waits for data
                 }
 
                 var count = Receive(buffer.Span);
@@ -308,12 +308,13 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
 
     private async ValueTask<bool> FillTlsAsync()
     {
-        var tls = _tls!; // the field is gone as soon as the connection fails, also while this waits
+        var tls = _tls!; // a failure clears the field, possibly while this method is waiting
         try
         {
             if (_in is null)
             {
-                _inTo += await tls.ReadAsync(Memory<byte>.Empty); // 0: waits without a buffer
+                // A zero-byte read waits for data without holding a buffer.
+                _inTo += await tls.ReadAsync(Memory<byte>.Empty);
                 if (!IsOpen)
                 {
                     return false;
@@ -355,7 +356,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         SetOption(Libc.SolTcp, Libc.TcpNoDelay, 1);
         if (source is not null)
         {
-            // The port is chosen at connect, when the whole tuple is known: one address has its ports per target.
+            // Let connect choose the port, so that a source address can reuse its ports for each target.
             SetOption(Libc.SolIp, Libc.IpBindAddressNoPort, 1);
             if (Libc.Bind(_descriptor, ref source.Buffer.Span[0], source.Size) < 0)
             {
@@ -389,7 +390,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
     private void Watch() => _loop.Add(
         _descriptor, this, Libc.EventIn | Libc.EventOut | Libc.EventPeerClosed | Libc.EdgeTriggered);
 
-    /// <summary>Octets received; 0: none now, or the end.</summary>
+    /// <summary>Returns the byte count, or 0 if no data is available or the connection has closed.</summary>
     private int Receive(Span<byte> buffer)
     {
         var count = (int)Libc.Receive(_descriptor, ref MemoryMarshal.GetReference(buffer), buffer.Length, 0);
@@ -413,7 +414,8 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         }
         else if (count < buffer.Length)
         {
-            _canRead = _isEnding; // drained: what comes now is a new edge, except for an end that was told already
+            // The socket is drained, so wait for the next epoll event, unless a close was already signalled.
+            _canRead = _isEnding;
         }
 
         return count;
@@ -457,7 +459,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
     private void SetOption(int level, int name, int value) =>
         _ = Libc.SetOption(_descriptor, level, name, ref value, sizeof(int));
 
-    /// <summary>Always false, so that a caller can return it.</summary>
+    /// <summary>Closes the connection and records why. Always returns false, for the caller to return.</summary>
     private bool Fail(ConnectionEnd end)
     {
         if (End != ConnectionEnd.None)
@@ -477,7 +479,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         {
             if (_tls is null)
             {
-                _loop.ReturnBuffer(_in); // a read under TLS may still write into it
+                _loop.ReturnBuffer(_in); // with TLS, a pending read may still write to the buffer
             }
 
             _in = null;

@@ -1,6 +1,6 @@
 namespace MailCluster.LoadTest.Loops;
 
-/// <summary>Why nothing more comes.</summary>
+/// <summary>The reason why a connection ended.</summary>
 internal enum ConnectionEnd
 {
     None,
@@ -13,7 +13,7 @@ internal enum ConnectionEnd
     TimedOut,
     TlsFailed,
 
-    /// <summary>Turned away where TLS comes first.</summary>
+    /// <summary>The server answered the start of the TLS handshake with an alert.</summary>
     TlsAlert,
     ClosedHere,
 }

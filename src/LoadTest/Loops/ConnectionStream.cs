@@ -1,6 +1,6 @@
 namespace MailCluster.LoadTest.Loops;
 
-/// <summary>A connection as TLS wants it; only what TLS calls is there.</summary>
+/// <summary>Adapts a connection to a Stream for SslStream. Only the members that SslStream calls work.</summary>
 internal sealed class ConnectionStream(Connection connection) : Stream
 {
     private const byte Alert = 21;
@@ -8,7 +8,8 @@ internal sealed class ConnectionStream(Connection connection) : Stream
     private bool _hasBegun;
 
     /// <summary>
-    /// The first record that came is an alert (RFC 8446 §6): the server turned the client away before a handshake.
+    /// True if the first record was an alert (RFC 8446 §6), meaning that the server rejected the client before the
+    /// handshake.
     /// </summary>
     public bool BeganWithAlert { get; private set; }
 

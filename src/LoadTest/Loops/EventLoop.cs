@@ -3,23 +3,23 @@ using System.Runtime.InteropServices;
 
 namespace MailCluster.LoadTest.Loops;
 
-/// <summary>Anything with a descriptor.</summary>
+/// <summary>An object that receives epoll events for a file descriptor.</summary>
 internal interface IPollable
 {
-    /// <param name="events">EPOLLIN and so on; it may be meant for a closed descriptor of the same number.</param>
+    /// <param name="events">The epoll flags. They may be stale, from a closed descriptor with the same number.</param>
     void OnEvents(uint events);
 }
 
 /// <summary>
-/// One thread, one epoll, one timer wheel: all clients of a run live here and need no lock. Methods of clients are
-/// ordinary async methods that wait for <see cref="Signal"/>s.
+/// A single-threaded event loop with one epoll instance and one timer wheel. All clients of a run execute on it, so
+/// they need no locks. They are ordinary async methods that await a <see cref="Signal"/>.
 /// </summary>
 internal sealed class EventLoop : IDisposable
 {
     private const int EventsMax = 1024;
     private const int PooledBuffersMax = 1024;
 
-    /// <summary>Octets of a buffer for what was received or is to be sent.</summary>
+    /// <summary>The size of a pooled send or receive buffer, in bytes.</summary>
     public const int BufferSize = 16 * 1024;
 
     /// <summary>struct epoll_event is packed on x86-64 only.</summary>
@@ -54,31 +54,31 @@ internal sealed class EventLoop : IDisposable
         Register(_wake, Libc.EventIn);
     }
 
-    /// <summary>Nanoseconds since the loop was made; read at the beginning of a turn and when asked anew.</summary>
+    /// <summary>Nanoseconds since the loop was created. Updated in each iteration and by ReadClock.</summary>
     public long Now { get; private set; }
 
     public TimerWheel Wheel { get; } = new();
 
-    /// <summary>Called at the end of each turn, when everything that was ready has been looked at.</summary>
+    /// <summary>Called at the end of each iteration, after all ready events have been handled.</summary>
     public Action? TurnEnded { get; set; }
 
     public long ReadClock() => Now = (long)((_time.GetTimestamp() - _origin) * _nanoseconds);
 
-    /// <summary>From any thread.</summary>
+    /// <summary>Queues an action to run on the loop. May be called from any thread.</summary>
     public void Post(Action action)
     {
         _posted.Enqueue(action);
         Wake();
     }
 
-    /// <summary>From any thread; the loop ends after its turn.</summary>
+    /// <summary>Stops the loop after its current iteration. May be called from any thread.</summary>
     public void Stop()
     {
         _stopped = true;
         Wake();
     }
 
-    /// <summary>Runs the loop on a thread of its own; the task ends with it, failed by what a turn threw.</summary>
+    /// <summary>Runs the loop on a dedicated thread. The task completes when the loop stops or throws.</summary>
     public Task Start(string name)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -91,7 +91,7 @@ internal sealed class EventLoop : IDisposable
             }
             catch (Exception fault)
             {
-                // The thread's only frame: what a turn threw is the run's failure, not the process's.
+                // An unhandled exception on this thread would crash the process, so fail the run instead.
                 ended.SetException(fault);
             }
         })
@@ -103,7 +103,7 @@ internal sealed class EventLoop : IDisposable
         return ended.Task;
     }
 
-    /// <summary>After its end; what is open is closed.</summary>
+    /// <summary>Closes all open descriptors. Call it only after the loop has stopped.</summary>
     public void Dispose()
     {
         for (var descriptor = 0; descriptor < _pollables.Length; descriptor++)
@@ -195,7 +195,7 @@ internal sealed class EventLoop : IDisposable
             }
             catch (EntryPointNotFoundException)
             {
-                _hasNanoseconds = false; // a C library from before 2.35: arrivals are exact to the millisecond
+                _hasNanoseconds = false; // glibc before 2.35: fall back to millisecond timeouts
                 count = 0;
             }
         }
@@ -208,7 +208,7 @@ internal sealed class EventLoop : IDisposable
         {
             var error = Marshal.GetLastPInvokeError();
             count = 0;
-            _hasNanoseconds &= error == Libc.Interrupted; // ENOSYS: a kernel from before 5.11
+            _hasNanoseconds &= error == Libc.Interrupted; // ENOSYS means a kernel older than 5.11
         }
 
         ReadClock();

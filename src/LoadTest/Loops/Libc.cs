@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace MailCluster.LoadTest.Loops;
 
 /// <summary>
-/// The system calls of one event loop. A socket of the platform's own would register with the runtime's poller and
-/// keep some 2 KiB per connection; these keep a number.
+/// The system calls that the event loop uses. A .NET Socket would register with the runtime's poller and use about 2
+/// KiB per connection; a raw descriptor is only an integer.
 /// </summary>
 internal static partial class Libc
 {
@@ -91,7 +91,7 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     public static partial int Kill(int process, int signal);
 
-    /// <summary>Closing sends a reset: struct linger { l_onoff = 1, l_linger = 0 }.</summary>
+    /// <summary>Makes close send a TCP reset, with struct linger { l_onoff = 1, l_linger = 0 }.</summary>
     public static void ResetAtClose(int descriptor)
     {
         Span<int> linger = [1, 0];

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace MailCluster.LoadTest.Loops;
 
-/// <summary>Accepts connections on a loop; for the sink.</summary>
+/// <summary>Accepts connections on an event loop. Used by the sink server.</summary>
 internal sealed class Listener : IPollable
 {
     private const int Backlog = 4096;
@@ -34,15 +34,16 @@ internal sealed class Listener : IPollable
         Endpoint = (IPEndPoint)endpoint.Create(address);
     }
 
-    /// <summary>With the port that the system chose.</summary>
+    /// <summary>The bound endpoint, including the port that the system chose.</summary>
     public IPEndPoint Endpoint { get; }
 
-    /// <summary>On the loop, which closes it at its end.</summary>
+    /// <summary>Must be called on the loop's thread. The loop closes the socket when it is disposed.</summary>
     public void Start() => _loop.Add(_descriptor, this, Libc.EventIn);
 
     public void OnEvents(uint events)
     {
-        // Level-triggered: what is not taken now is there in the next turn, after the clients had theirs.
+        // Accept a limited number, so that existing clients are served too. The socket is level-triggered, so the rest
+        // are accepted in the next iteration.
         for (var count = 0; count < 64; count++)
         {
             var descriptor = Libc.Accept(_descriptor, 0, 0, Libc.NonBlocking | Libc.ClosesOnExec);

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace MailCluster.LoadTest.Loops;
 
-/// <summary>What one asynchronous method of a loop waits for; it goes on where the signal is given.</summary>
+/// <summary>An awaitable for one async method on an event loop. The method resumes inline when signalled.</summary>
 internal sealed class Signal : ICriticalNotifyCompletion
 {
     private Action? _waiting;
@@ -21,7 +21,7 @@ internal sealed class Signal : ICriticalNotifyCompletion
 
     public void UnsafeOnCompleted(Action continuation) => _waiting = continuation;
 
-    /// <summary>Without a method that waits nothing happens; nothing is remembered.</summary>
+    /// <summary>Resumes the waiting method. If none is waiting, the signal is lost.</summary>
     public void Give()
     {
         var waiting = _waiting;

@@ -1,6 +1,6 @@
 namespace MailCluster.LoadTest.Loops;
 
-/// <summary>What the system's numbers (errno) mean for a connection.</summary>
+/// <summary>Maps errno values to the reasons why a connection ended.</summary>
 internal static class SystemError
 {
     public static ConnectionEnd End(int error) => error switch

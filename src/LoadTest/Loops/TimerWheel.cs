@@ -2,32 +2,32 @@ using System.Numerics;
 
 namespace MailCluster.LoadTest.Loops;
 
-/// <summary>Something that is due once; linked into the wheel, so that setting one costs no allocation.</summary>
+/// <summary>A one-shot timer. It is its own node in the wheel's linked list, so setting it allocates nothing.</summary>
 internal abstract class WheelTimer
 {
     internal WheelTimer? Next;
     internal WheelTimer? Previous;
     internal int Slot = -1;
 
-    /// <summary>Nanoseconds of the loop's clock.</summary>
+    /// <summary>The due time, in nanoseconds of the loop's clock.</summary>
     public long Due { get; internal set; }
 
     public bool IsSet => Slot >= 0;
 
-    /// <summary>It is not set any more and may be set again.</summary>
+    /// <summary>Called when the timer is due. The timer has been cleared and may be set again.</summary>
     public abstract void Fire();
 }
 
 /// <summary>
-/// A hashed timer wheel: setting and clearing take the same time whether ten or a hundred thousand are set. A timer
-/// fires at its time or up to one tick later, never before.
+/// A hashed timer wheel. Setting and clearing a timer take constant time, however many are set. A timer fires at its
+/// due time or up to one tick later, never earlier.
 /// </summary>
 internal sealed class TimerWheel
 {
-    /// <summary>Nanoseconds of a slot.</summary>
+    /// <summary>The length of one slot, in nanoseconds.</summary>
     public const long Tick = 100_000;
 
-    /// <summary>1.6 s a turn: a timeout of a minute is passed 37 times before it fires.</summary>
+    /// <summary>One revolution takes 1.6 s, so a one-minute timer is skipped 37 times before it fires.</summary>
     private const int Slots = 16384;
 
     private readonly WheelTimer?[] _slots = new WheelTimer?[Slots];
@@ -86,7 +86,9 @@ internal sealed class TimerWheel
         Count--;
     }
 
-    /// <summary>Nanoseconds at which a timer may be due; <see cref="long.MaxValue"/>: none is set.</summary>
+    /// <summary>
+    /// Returns the earliest time at which a timer may be due, or <see cref="long.MaxValue"/> if none is set.
+    /// </summary>
     public long NextTurn()
     {
         if (Count == 0)
@@ -112,7 +114,7 @@ internal sealed class TimerWheel
         return long.MaxValue;
     }
 
-    /// <summary>Fires what is due, in the order of the slots.</summary>
+    /// <summary>Fires all due timers, in slot order.</summary>
     public void Advance(long now)
     {
         var target = now / Tick;
@@ -122,7 +124,7 @@ internal sealed class TimerWheel
             return;
         }
 
-        // Behind by more than a turn: each slot once is enough, since what is due is judged by its own time.
+        // If more than one revolution has passed, one visit per slot is enough: each timer has its own due time.
         if (target - _tick > Slots)
         {
             _tick = target - Slots;
@@ -141,7 +143,7 @@ internal sealed class TimerWheel
 
     private void FireSlot(int slot, long now)
     {
-        // A timer that fires may set and clear others, also in this slot: begin again after each.
+        // A firing timer may set or clear other timers in this slot, so restart the scan after each one.
         var timer = _slots[slot];
         while (timer is not null)
         {

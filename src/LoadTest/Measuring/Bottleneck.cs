@@ -3,18 +3,20 @@ using System.Globalization;
 namespace MailCluster.LoadTest.Measuring;
 
 /// <summary>
-/// Says when figures are about the generator and not about the server: its core had no rest, arrivals were begun
-/// late, it ran out of ports or descriptors, or a plan's own bound was reached.
+/// Detects when the generator, not the server, limited the results: its CPU was saturated, operations started late, it
+/// ran out of ports or descriptors, or a client plan reached its concurrency limit.
 /// </summary>
 internal static class Bottleneck
 {
-    /// <summary>Of a core, from which on what is ready waits for the loop, which has no second one.</summary>
+    /// <summary>The share of one core above which the single-threaded event loop counts as saturated.</summary>
     public const double BusyMax = 0.9;
 
-    /// <summary>Microseconds behind its time.</summary>
+    /// <summary>An operation counts as late if it starts more than this many microseconds after its time.</summary>
     public const long LagMax = 20_000;
 
-    /// <summary>Seconds of each kind that are put down to chance: a garbage collection, another process.</summary>
+    /// <summary>
+    /// The share of bad seconds that is tolerated as noise from garbage collection or other processes.
+    /// </summary>
     private const double ShareOfSeconds = 0.05;
 
     public static List<string> Find(

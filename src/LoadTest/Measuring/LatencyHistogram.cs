@@ -3,8 +3,8 @@ using System.Numerics;
 namespace MailCluster.LoadTest.Measuring;
 
 /// <summary>
-/// Counts durations from 1 µs to 1 h in buckets that are at most 1/64 of their value wide, so that a percentile read
-/// from it is at most 1.6 % too great. Recording is an increment.
+/// A histogram of durations from 1 µs to 1 h. A bucket is at most 1/64 of its value wide, so a percentile is at most
+/// 1.6 % too high. Recording a value only increments counters.
 /// </summary>
 public sealed class LatencyHistogram
 {
@@ -18,10 +18,10 @@ public sealed class LatencyHistogram
 
     public long Count { get; private set; }
 
-    /// <summary>Microseconds, exact.</summary>
+    /// <summary>The exact maximum, in microseconds.</summary>
     public long Max { get; private set; }
 
-    /// <summary>Microseconds, exact.</summary>
+    /// <summary>The exact sum, in microseconds.</summary>
     public long Sum { get; private set; }
 
     public void Record(long nanoseconds)
@@ -53,7 +53,9 @@ public sealed class LatencyHistogram
         Max = 0;
     }
 
-    /// <summary>Microseconds that a share (0 to 1) of what was recorded took at most; 0: nothing was.</summary>
+    /// <summary>
+    /// Returns the percentile for a share from 0 to 1, in microseconds, or 0 if the histogram is empty.
+    /// </summary>
     public long Percentile(double share)
     {
         if (Count == 0)
@@ -75,7 +77,9 @@ public sealed class LatencyHistogram
         return Max;
     }
 
-    /// <summary>What was recorded, in order: microseconds at most, and how many.</summary>
+    /// <summary>
+    /// Returns the non-empty buckets in order, each with its upper bound in microseconds and its count.
+    /// </summary>
     public IEnumerable<(long UpTo, long Count)> Recorded()
     {
         for (var index = 0; index < _counts.Length; index++)

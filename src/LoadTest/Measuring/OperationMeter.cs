@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace MailCluster.LoadTest.Measuring;
 
-/// <summary>What the clients of one plan do: a message accepted, a session ended. Lives on the loop.</summary>
+/// <summary>Counts the operations (messages or sessions) of one client plan. Used only on the event loop.</summary>
 internal sealed class OperationMeter(string name)
 {
     private const int ReasonsMax = 100;
@@ -19,14 +19,14 @@ internal sealed class OperationMeter(string name)
 
     public LatencyHistogram Latency { get; } = new();
 
-    /// <summary>Arrivals, whether or not they could begin.</summary>
+    /// <summary>The number of scheduled operations, including those that could not start.</summary>
     public long Arrived { get; private set; }
 
     public long DoneCount { get; private set; }
 
     public long FailedCount { get; private set; }
 
-    /// <summary>Arrivals that found as many operations open as the plan allows.</summary>
+    /// <summary>Operations that were not started because the plan's concurrency limit was reached.</summary>
     public long NotBegun { get; private set; }
 
     public long Octets { get; private set; }
@@ -35,7 +35,7 @@ internal sealed class OperationMeter(string name)
 
     public void Arrive() => Arrived++;
 
-    /// <summary>False, and counted as not begun: as many are open as the plan allows.</summary>
+    /// <summary>Starts an operation. At the concurrency limit, counts it as not begun and returns false.</summary>
     public bool TryBegin(int inFlightMax)
     {
         if (InFlight >= inFlightMax)
@@ -50,8 +50,8 @@ internal sealed class OperationMeter(string name)
 
     public void Begin() => InFlight++;
 
-    /// <summary>Done or failed.</summary>
-    /// <param name="nanoseconds">Since it was to begin.</param>
+    /// <summary>Records an operation as completed or failed.</summary>
+    /// <param name="nanoseconds">The time since its scheduled start.</param>
     public void End(Outcome outcome, long nanoseconds, long octets = 0)
     {
         if (outcome.IsDone)
@@ -74,7 +74,7 @@ internal sealed class OperationMeter(string name)
     }
 
     /// <param name="nanoseconds">
-    /// Since it was to begin: how long a client waits for a no instead of the greeting.
+    /// The time since the scheduled start. It measures how long a client waits to be rejected at the greeting.
     /// </param>
     public void Fail(Outcome outcome, long nanoseconds = 0)
     {
@@ -87,7 +87,7 @@ internal sealed class OperationMeter(string name)
         }
     }
 
-    /// <summary>Counts a reason without an operation that failed by it.</summary>
+    /// <summary>Counts an error reason without counting an operation as failed.</summary>
     public void Note(Outcome outcome)
     {
         var key = (outcome.Stage, outcome.Code, outcome.End);
@@ -97,7 +97,7 @@ internal sealed class OperationMeter(string name)
         }
     }
 
-    /// <summary>The run ends: what is open now will not be counted.</summary>
+    /// <summary>Drops an operation that the end of the run interrupted. It is neither completed nor failed.</summary>
     public void Leave() => InFlight--;
 
     public IEnumerable<ReasonCount> Reasons => _reasons
@@ -106,7 +106,7 @@ internal sealed class OperationMeter(string name)
             new Outcome(entry.Key.Stage, entry.Key.Code, entry.Key.End).Reason, entry.Value))
         .OrderByDescending(reason => reason.Count);
 
-    /// <summary>What happened since the last call.</summary>
+    /// <summary>Returns the statistics since the previous call.</summary>
     public OperationSecond EndSecond()
     {
         var row = new OperationSecond(
@@ -128,34 +128,34 @@ internal sealed class OperationMeter(string name)
     }
 }
 
-/// <param name="Reason">Reply code, -ERR, or what happened to the connection.</param>
+/// <param name="Reason">A reply code, -ERR, or a description of the connection failure.</param>
 public readonly record struct ReasonCount(string Client, string Stage, string Reason, long Count);
 
-/// <param name="P50">Microseconds.</param>
-/// <param name="P99">Microseconds.</param>
-/// <param name="Max">Microseconds.</param>
+/// <param name="P50">The median latency, in microseconds.</param>
+/// <param name="P99">The 99th percentile, in microseconds.</param>
+/// <param name="Max">The highest latency, in microseconds.</param>
 public readonly record struct OperationSecond(
     string Client, long Arrived, long Done, long Failed, int InFlight, long Octets, long P50, long P99, long Max)
 {
-    /// <summary>Of those that were done: so that percentiles of any stretch of a run can be had.</summary>
+    /// <summary>The latency buckets of completed operations, for computing percentiles over any period.</summary>
     public ImmutableArray<(long UpTo, long Count)> Latencies { get; init; }
 
-    /// <summary>Of those that failed: refused instead of greeted.</summary>
+    /// <summary>The number of failed operations that the server rejected instead of greeting.</summary>
     public long Refused { get; init; }
 
-    /// <summary>Microseconds from the wish to begin to the refusal.</summary>
+    /// <summary>The 99th percentile of the time from scheduled start to rejection, in microseconds.</summary>
     public long RefusedP99 { get; init; }
 
-    /// <summary>Microseconds.</summary>
+    /// <summary>The longest time from scheduled start to rejection, in microseconds.</summary>
     public long RefusedMax { get; init; }
 }
 
-/// <summary>One second of a run.</summary>
-/// <param name="At">Seconds since its beginning.</param>
-/// <param name="Busy">Processor time of the generator: 1 is all of a core, and its loop has only one.</param>
-/// <param name="Lag">Microseconds that the latest arrival of the second was begun behind its time.</param>
-/// <param name="ServerCpu">Cores that the servers used; NaN: not known.</param>
-/// <param name="ServerMemory">Octets resident; 0: not known.</param>
+/// <summary>The measurements for one second of a run.</summary>
+/// <param name="At">Seconds since the start of the run.</param>
+/// <param name="Busy">The generator's CPU usage. 1 is one full core, the most that its loop can use.</param>
+/// <param name="Lag">The longest delay in starting an operation during this second, in microseconds.</param>
+/// <param name="ServerCpu">The number of cores that the servers used; NaN if unknown.</param>
+/// <param name="ServerMemory">The servers' resident memory in bytes; 0 if unknown.</param>
 public sealed record RunSecond(
     double At, IReadOnlyList<OperationSecond> Operations, int OpenConnections, double Busy, long Lag,
     double ServerCpu, long ServerMemory);

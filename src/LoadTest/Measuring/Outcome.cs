@@ -2,7 +2,7 @@ using MailCluster.LoadTest.Loops;
 
 namespace MailCluster.LoadTest.Measuring;
 
-/// <summary>How far a client came.</summary>
+/// <summary>The protocol step that a client had reached.</summary>
 internal enum Stage
 {
     Connect,
@@ -27,8 +27,11 @@ internal enum Stage
     Idle,
 }
 
-/// <summary>Done, or where it ended and by what.</summary>
-/// <param name="Code">Reply code of SMTP; -1 for -ERR, <see cref="No"/> and <see cref="Bad"/> of IMAP; 0: none.</param>
+/// <summary>The result of an operation: success, or the stage at which it failed and why.</summary>
+/// <param name="Code">
+/// The SMTP reply code, -1 for POP3's -ERR, <see cref="No"/> or <see cref="Bad"/> for IMAP, 1 for success, or 0 if
+/// there was no reply.
+/// </param>
 internal readonly record struct Outcome(Stage Stage, int Code, ConnectionEnd End)
 {
     public const int No = -2;
@@ -38,14 +41,14 @@ internal readonly record struct Outcome(Stage Stage, int Code, ConnectionEnd End
 
     public bool IsDone => Code == 1;
 
-    /// <summary>Turned away instead of greeted: with a reply, or where TLS comes first with an alert.</summary>
+    /// <summary>True if the server rejected the client with a negative greeting or a TLS alert.</summary>
     public bool IsTurnedAway => this is { Stage: Stage.Greeting, Code: not 0 } or { End: ConnectionEnd.TlsAlert };
 
     public static Outcome Refused(Stage stage, int code) => new(stage, code, ConnectionEnd.None);
 
     public static Outcome Lost(Stage stage, Connection connection) => new(stage, 0, connection.End);
 
-    /// <summary>From a closed set, since it is a key of a table.</summary>
+    /// <summary>Describes the failure. The set of texts is fixed, because results are grouped by them.</summary>
     public string Reason => Code switch
     {
         -1 => "-ERR",

@@ -3,14 +3,16 @@ using System.Globalization;
 namespace MailCluster.LoadTest.Measuring;
 
 /// <summary>
-/// All processes of a server that has no /metrics, as a control group of Linux counts them: what has ended is in its
-/// processor time. Version 1 (cpuacct) and version 2.
+/// Measures a server that has no /metrics through its Linux control group, version 1 (cpuacct) or 2. The CPU time
+/// includes processes that have exited.
 /// </summary>
 internal sealed class ProcessGroup
 {
     private const string Mounts = "/proc/mounts";
 
-    /// <summary>Kernels walk all pages of a process for its share of memory, so it is asked for less often.</summary>
+    /// <summary>
+    /// Memory is sampled only on every fifth read, because the kernel must walk all pages of a process.
+    /// </summary>
     private const int ReadsForMemory = 5;
 
     private readonly string _folder;
@@ -24,7 +26,7 @@ internal sealed class ProcessGroup
         _isVersion1 = isVersion1;
     }
 
-    /// <param name="name">Below the root of the hierarchy, as "mail" or "system.slice/postfix.service".</param>
+    /// <param name="name">The path below the cgroup root, such as "mail" or "system.slice/postfix.service".</param>
     public static ProcessGroup Find(string name)
     {
         var mounts = File.Exists(Mounts)
@@ -40,7 +42,7 @@ internal sealed class ProcessGroup
                 $"--cgroup: no control group {name} with CPU accounting exists on this host. Start the server in that group (benchmarks/load/cgrun.sh {name} 0 COMMAND), or leave the option out.");
     }
 
-    /// <summary>Seconds of all its processes since it was made; NaN: it is not there.</summary>
+    /// <summary>Returns the group's total CPU time in seconds, or NaN if the group does not exist.</summary>
     public double Cpu()
     {
         try
@@ -61,7 +63,9 @@ internal sealed class ProcessGroup
         }
     }
 
-    /// <summary>Octets resident; a page that several processes map is counted once. Some seconds old.</summary>
+    /// <summary>
+    /// Returns resident memory in bytes, counting shared pages once. The value may be some seconds old.
+    /// </summary>
     public long Memory()
     {
         if (_reads++ % ReadsForMemory == 0)
@@ -91,7 +95,7 @@ internal sealed class ProcessGroup
         catch (Exception exception) when (
             exception is IOException or UnauthorizedAccessException or InvalidOperationException)
         {
-            return 0; // it has ended meanwhile, or is not ours to look at
+            return 0; // the process has exited, or we lack permission to inspect it
         }
     }
 }

@@ -3,13 +3,13 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Measuring;
 
-/// <summary>Processor time and memory of the servers: from control groups where named, else /metrics.</summary>
+/// <summary>Samples the servers' CPU time and memory, from control groups if given, or else from /metrics.</summary>
 internal sealed class ServerWatch : IDisposable
 {
-    /// <summary>Cores below which a server is taken to have nothing left to do.</summary>
+    /// <summary>The servers count as idle when they use less than this share of a core.</summary>
     private const double RestMax = 0.03;
 
-    /// <summary>Seconds on end that it has to be so.</summary>
+    /// <summary>The number of consecutive seconds for which the servers must be idle.</summary>
     private const int RestSeconds = 2;
 
     private readonly List<AdminApi> _nodes = [];
@@ -32,10 +32,10 @@ internal sealed class ServerWatch : IDisposable
         Array.Fill(_cpuBefore, double.NaN);
     }
 
-    /// <summary>Seconds of processor time between the first and the last reading; NaN: none said.</summary>
+    /// <summary>The CPU seconds used between the first and last sample; NaN if no server reported any.</summary>
     public double CpuSeconds => _isKnown ? _cpu : double.NaN;
 
-    /// <summary>Cores used by all servers since the last call, NaN when none said; octets resident.</summary>
+    /// <summary>Returns the cores used since the previous call (NaN if unknown) and resident memory in bytes.</summary>
     public async Task<(double Cores, long Memory)> ReadAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         var now = time.GetTimestamp();
@@ -61,7 +61,7 @@ internal sealed class ServerWatch : IDisposable
 
             var used = cpu - _cpuBefore[index];
             _cpuBefore[index] = cpu;
-            if (used >= 0) // a node that was started again begins anew
+            if (used >= 0) // the counter of a restarted node starts again at 0
             {
                 cores = (double.IsNaN(cores) ? 0 : cores) + (used / elapsed);
                 _cpu += used;
@@ -73,8 +73,8 @@ internal sealed class ServerWatch : IDisposable
     }
 
     /// <summary>
-    /// With control groups: waits until the servers have nothing left to do, as one that still carries mail from its
-    /// queue into mailboxes. What they do then is part of what the run cost.
+    /// Waits until the servers are idle, if control groups are used. A server may still be delivering queued mail, and
+    /// that work is part of the run's cost.
     /// </summary>
     public async Task RestAsync(TimeProvider time, TimeSpan longest, CancellationToken cancellationToken)
     {
@@ -102,7 +102,7 @@ internal sealed class ServerWatch : IDisposable
         }
     }
 
-    /// <summary>The value of a metric without labels; NaN: it is not there.</summary>
+    /// <summary>Returns the first value of a metric, or NaN if the metric is missing.</summary>
     internal static double Find(string text, string name)
     {
         foreach (var line in text.AsSpan().EnumerateLines())

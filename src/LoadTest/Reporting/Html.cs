@@ -4,6 +4,6 @@ namespace MailCluster.LoadTest.Reporting;
 
 internal static class Html
 {
-    /// <summary>As text of an element or a quoted attribute.</summary>
+    /// <summary>Escapes text for use in an element or a quoted attribute.</summary>
     public static string Text(string text) => WebUtility.HtmlEncode(text);
 }

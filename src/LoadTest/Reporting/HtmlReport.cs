@@ -5,7 +5,7 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Reporting;
 
-/// <summary>One page with everything in it: no script, nothing that is fetched, light and dark.</summary>
+/// <summary>Writes a self-contained HTML report with light and dark themes, no scripts and no external files.</summary>
 public static class HtmlReport
 {
     private const int StylesMax = 8;
@@ -147,7 +147,7 @@ public static class HtmlReport
         }
     }
 
-    /// <summary>Percentiles on an axis that gives each further nine the same room.</summary>
+    /// <summary>Draws latency by percentile, on an axis where 90 %, 99 % and 99.9 % are evenly spaced.</summary>
     private static void WriteCurve(StringBuilder page, LoadResult result)
     {
         var series = Timed(result).Where(client => result.Operations[client].Latency.Count > 0).Select(client =>
@@ -162,7 +162,7 @@ public static class HtmlReport
         page.Append("</section>");
     }
 
-    /// <summary>As far as the number of values says something.</summary>
+    /// <summary>Returns the curve up to the highest percentile that the number of samples supports.</summary>
     private static (double X, double Y)[] Curve(LatencyHistogram latency)
     {
         var last = Math.Log10(Math.Clamp(latency.Count, 10, 100_000));
@@ -232,7 +232,7 @@ public static class HtmlReport
         page.Append(CultureInfo.InvariantCulture, $"</ul><p>Ledger: {Html.Text(result.LedgerPath)}</p></section>");
     }
 
-    /// <summary>Positions of the clients whose operations take a time that says something.</summary>
+    /// <summary>Returns the indexes of the clients whose latency is meaningful: all but idle and slow ones.</summary>
     private static int[] Timed(LoadResult result) =>
     [
         .. Enumerable.Range(0, result.Operations.Count)

@@ -3,11 +3,11 @@ using System.Text;
 
 namespace MailCluster.LoadTest.Reporting;
 
-/// <param name="Style">0 to 7: a colour of the page.</param>
-/// <param name="Points">NaN as y: a gap.</param>
+/// <param name="Style">The index of a colour in the style sheet, from 0 to 7.</param>
+/// <param name="Points">The data points. A y value of NaN leaves a gap.</param>
 internal sealed record ChartSeries(string Name, int Style, IReadOnlyList<(double X, double Y)> Points);
 
-/// <summary>Draws series as SVG: axes with round numbers, linear or by powers of ten.</summary>
+/// <summary>Draws a line chart as SVG, with a linear or logarithmic y axis.</summary>
 internal sealed class LineChart
 {
     private const int Width = 1040;
@@ -17,26 +17,26 @@ internal sealed class LineChart
     private const int Top = 10;
     private const int Bottom = 34;
 
-    /// <summary>Beyond these the points of a series are thinned, each group by its greatest.</summary>
+    /// <summary>A series with more points is thinned out by keeping the maximum of each group of points.</summary>
     private const int PointsMax = 1200;
 
-    /// <summary>Of the svg element.</summary>
+    /// <summary>The id of the svg element.</summary>
     public required string Id { get; init; }
 
     public required string XTitle { get; init; }
 
     public required string YTitle { get; init; }
 
-    /// <summary>y by powers of ten.</summary>
+    /// <summary>True for a logarithmic y axis.</summary>
     public bool IsLogarithmic { get; init; }
 
-    /// <summary>Where x has its marks and what they are called; null: round numbers.</summary>
+    /// <summary>The positions and labels of the x axis ticks, or null for round numbers.</summary>
     public IReadOnlyList<(double X, string Text)>? XMarks { get; init; }
 
-    /// <summary>Where the axis of x ends at least.</summary>
+    /// <summary>The x axis extends at least to this value.</summary>
     public double XMost { get; init; } = 1;
 
-    /// <summary>Upright lines for what happened.</summary>
+    /// <summary>Events, which are drawn as vertical lines.</summary>
     public IReadOnlyList<(double At, string Text)> Events { get; init; } = [];
 
     public void Draw(StringBuilder page, IReadOnlyList<ChartSeries> series)

@@ -7,7 +7,7 @@ using MailCluster.LoadTest.Measuring;
 
 namespace MailCluster.LoadTest.Reporting;
 
-/// <summary>A run as JSON lines, each with a "kind". Durations are milliseconds.</summary>
+/// <summary>Formats a run's output as JSON lines, each with a "kind" field. Latencies are in milliseconds.</summary>
 public static class LoadJsonLines
 {
     public static string Second(RunSecond second) => Write(json =>
@@ -126,7 +126,7 @@ public static class LoadJsonLines
         }
     });
 
-    /// <summary>[[milliseconds at most, how many], …].</summary>
+    /// <summary>Writes the buckets as [[upper bound in milliseconds, count], …].</summary>
     private static void WriteLatencies(Utf8JsonWriter json, ImmutableArray<(long UpTo, long Count)> latencies)
     {
         json.WriteStartArray("latencies");

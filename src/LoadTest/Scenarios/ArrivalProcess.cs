@@ -1,8 +1,8 @@
 namespace MailCluster.LoadTest.Scenarios;
 
 /// <summary>
-/// The times at which clients of one kind want to begin, drawn without a look at what became of those before: that is
-/// what makes the load open.
+/// Generates the start times of one client plan's operations. They do not depend on how earlier operations fared, which
+/// makes the load open-loop.
 /// </summary>
 internal sealed class ArrivalProcess
 {
@@ -13,7 +13,7 @@ internal sealed class ArrivalProcess
     private double _time;
     private int _left;
 
-    /// <param name="duration">Of the run: the steps are stretched to it.</param>
+    /// <param name="duration">The length of the run. The steps are scaled to fill it.</param>
     public ArrivalProcess(ArrivalPlan plan, TimeSpan duration, Random random)
     {
         _plan = plan;
@@ -28,13 +28,13 @@ internal sealed class ArrivalProcess
         }
     }
 
-    /// <param name="nanoseconds">Since the run's beginning; never falls.</param>
+    /// <param name="nanoseconds">The time since the start of the run. It never decreases.</param>
     public bool TryNext(out long nanoseconds)
     {
         if (_left == 0)
         {
             _left = _plan.Burst;
-            // In units of "one burst is due": what is left of it after a step goes on at the rate of the next.
+            // The gap to the next burst, in mean intervals. Any part beyond this step passes at the next step's rate.
             var need = _plan.Kind == ArrivalKind.Even ? 1.0 : -Math.Log(1 - _random.NextDouble());
             while (_step < _ends.Length)
             {

@@ -3,7 +3,7 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.LoadTest.Scenarios;
 
-/// <summary>"500ms", "90s", "2m", "1h": from 1 ms to 24 h.</summary>
+/// <summary>Parses and formats durations from 1 ms to 24 h, such as "500ms", "90s", "2m" and "1h".</summary>
 public static class DurationText
 {
     public static bool TryParse(string text, out TimeSpan duration)

@@ -5,8 +5,8 @@ using System.Text.Json;
 namespace MailCluster.LoadTest.Scenarios;
 
 /// <summary>
-/// Reads one JSON object key by key and remembers which were asked for: what is left over is unknown. Faults are
-/// collected, so that all are said at once.
+/// Reads a JSON object key by key, and reports the keys that were never read as unknown. Errors are collected so that
+/// all can be reported together.
 /// </summary>
 internal sealed class ObjectReader
 {
@@ -34,10 +34,10 @@ internal sealed class ObjectReader
         }
     }
 
-    /// <summary>A null says no more than a key that is not there.</summary>
+    /// <summary>A key whose value is null counts as absent.</summary>
     public bool Has(string key) => Find(key) is not null;
 
-    /// <summary>The object of a key; null: it is not there, or is no object.</summary>
+    /// <summary>Returns a reader for a nested object, or null if the key is absent.</summary>
     public ObjectReader? Object(string key) =>
         Find(key) is { } element ? new ObjectReader(element, Path(key), _faults) : null;
 
@@ -61,7 +61,7 @@ internal sealed class ObjectReader
         }
     }
 
-    /// <summary>Rows of exactly two numbers.</summary>
+    /// <summary>Reads an array in which each row has exactly two numbers.</summary>
     public IEnumerable<(double First, double Second)> Pairs(string key)
     {
         if (Find(key) is not { } element)
@@ -222,7 +222,7 @@ internal sealed class ObjectReader
 
     public void Fault(string key, string text) => _faults.Add($"{Path(key)}: {text}.");
 
-    /// <summary>Names what nobody asked for.</summary>
+    /// <summary>Reports an error for each key that was never read.</summary>
     public void End()
     {
         foreach (var key in _members.Keys.Where(key => !_known.Contains(key)))

@@ -4,15 +4,15 @@ using System.Net.Sockets;
 
 namespace MailCluster.LoadTest.Scenarios;
 
-/// <summary>What can be known before a run: each fault says what to change.</summary>
+/// <summary>Checks a scenario before it runs. Each error says what to change.</summary>
 internal static class Preflight
 {
-    /// <summary>Descriptors beside those of connections: files, the runtime's own, figures being asked for.</summary>
+    /// <summary>Descriptors reserved for files, the runtime and metrics requests.</summary>
     private const int OtherDescriptors = 100;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <param name="hasToken">The admin API can be used.</param>
+    /// <param name="hasToken">True if an admin API token is available.</param>
     public static async Task CheckAsync(Scenario scenario, bool hasToken, CancellationToken cancellationToken)
     {
         var faults = new List<string>();
@@ -111,7 +111,7 @@ internal static class Preflight
     }
 
     /// <summary>
-    /// Loopback addresses are there without being set up, but packets from them do not leave the machine's own network.
+    /// Checks the source addresses. Loopback addresses need no setup, but they cannot reach other hosts.
     /// </summary>
     private static void AddSources(Scenario scenario, List<string> faults)
     {
@@ -170,7 +170,7 @@ internal static class Preflight
         }
     }
 
-    /// <summary>Null: the system does not say.</summary>
+    /// <summary>Returns the limit on open files, or null if it is unknown.</summary>
     private static long? Descriptors()
     {
         const string limits = "/proc/self/limits";

@@ -3,10 +3,10 @@ using System.Text.Json;
 
 namespace MailCluster.LoadTest.Scenarios;
 
-/// <summary>What "mailcluster serve --ready-file" writes: the process, and where each binding listens.</summary>
+/// <summary>The file that "mailcluster serve --ready-file" writes: the process id and the listener addresses.</summary>
 internal sealed record ReadyFile(int ProcessId, Target Target)
 {
-    /// <summary>Null: it is not there, or is being written.</summary>
+    /// <summary>Returns null if the file is missing or still being written.</summary>
     public static ReadyFile? TryRead(string path)
     {
         try
@@ -17,7 +17,7 @@ internal sealed record ReadyFile(int ProcessId, Target Target)
             foreach (var listener in root.GetProperty("listeners").EnumerateObject())
             {
                 var endpoints = listener.Value.EnumerateArray().Select(place => IPEndPoint.Parse(place.GetString()!));
-                // IPv4 first: sources are loopback addresses of IPv4.
+                // Prefer IPv4, because the source addresses are IPv4.
                 places[listener.Name] = endpoints.OrderBy(place => place.AddressFamily).First();
             }
 

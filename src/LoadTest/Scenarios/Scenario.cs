@@ -3,7 +3,9 @@ using System.Net;
 
 namespace MailCluster.LoadTest.Scenarios;
 
-/// <summary>What a run does; read by <see cref="ScenarioFile"/>, told in words by <see cref="ScenarioText"/>.</summary>
+/// <summary>
+/// Defines a load run. <see cref="ScenarioFile"/> parses it, and <see cref="ScenarioText"/> describes it.
+/// </summary>
 public sealed record Scenario
 {
     public required string Name { get; init; }
@@ -15,7 +17,7 @@ public sealed record Scenario
     /// <summary>The same seed gives the same arrivals, sizes and users.</summary>
     public int Seed { get; init; } = 1;
 
-    /// <summary>False: the server is known to throw mail away.</summary>
+    /// <summary>False skips the ledger check, for a server that discards mail.</summary>
     public bool Checks { get; init; } = true;
 
     public required ImmutableArray<Target> Targets { get; init; }
@@ -29,7 +31,7 @@ public sealed record Scenario
     public required ImmutableArray<ClientPlan> Clients { get; init; }
 }
 
-/// <summary>A node: where each of its services is; null: it has none.</summary>
+/// <summary>The endpoints of one node. An endpoint is null if the node does not offer that service.</summary>
 public sealed record Target
 {
     public IPEndPoint? Smtp { get; init; }
@@ -49,16 +51,20 @@ public sealed record Target
     public Uri? Admin { get; init; }
 }
 
-/// <param name="Tenants">Customers, each with one domain: "load1.test", "load2.test" for "load{0}.test".</param>
-/// <param name="Password">Null: made for each run and set by the admin API.</param>
-/// <param name="Makes">They are made by the admin API before the run.</param>
+/// <param name="Tenants">
+/// The number of tenants. Each has one domain: "load{0}.test" gives "load1.test" and so on.
+/// </param>
+/// <param name="Password">
+/// The password pattern, or null to generate passwords and set them through the admin API.
+/// </param>
+/// <param name="Makes">True if the users are created through the admin API before the run.</param>
 public sealed record UserPlan(int Count, int Tenants, string Name, string Domain, string? Password, bool Makes);
 
-/// <param name="Addresses">Loopback addresses that connections come from; 0: the system's choice.</param>
-/// <param name="Proxied">Sources that a PROXY v2 header names; 0: no header.</param>
+/// <param name="Addresses">The number of local addresses to connect from; 0 lets the system choose.</param>
+/// <param name="Proxied">The number of client addresses to simulate with PROXY v2 headers; 0 sends no header.</param>
 public sealed record SourcePlan(IPAddress First, int Addresses, IPAddress ProxiedFirst, int Proxied);
 
-/// <param name="Bins">Octets up to and how many; a size is drawn evenly within its bin.</param>
+/// <param name="Bins">Each bin's maximum size in bytes and its weight. Sizes are uniform within a bin.</param>
 /// <param name="Source">Where the histogram was published.</param>
 public sealed record SizePlan(string Source, ImmutableArray<SizeBin> Bins);
 
@@ -88,8 +94,8 @@ public enum ArrivalKind
     Bursts,
 }
 
-/// <param name="Steps">How long and how many a second; shortened and lengthened with the run.</param>
-/// <param name="Burst">Arrivals that come at once; 1 without bursts.</param>
+/// <param name="Steps">The length and rate per second of each step. The lengths are scaled to fit the run.</param>
+/// <param name="Burst">The number of simultaneous arrivals; 1 without bursts.</param>
 public sealed record ArrivalPlan(ArrivalKind Kind, ImmutableArray<ArrivalStep> Steps, int Burst)
 {
     public double RateMax => Steps.Max(step => step.Rate);
@@ -97,53 +103,53 @@ public sealed record ArrivalPlan(ArrivalKind Kind, ImmutableArray<ArrivalStep> S
 
 public readonly record struct ArrivalStep(TimeSpan For, double Rate);
 
-/// <summary>One kind of client with its own arrivals and figures.</summary>
+/// <summary>One group of clients, with its own arrival rate and statistics.</summary>
 public sealed record ClientPlan
 {
     public required string Name { get; init; }
 
     public required ClientKind Kind { get; init; }
 
-    /// <summary>Null for clients that are there all the time.</summary>
+    /// <summary>Null for clients that stay connected for the whole run.</summary>
     public ArrivalPlan? Arrivals { get; init; }
 
-    /// <summary>Of idle and slow clients; of kept connections.</summary>
+    /// <summary>The number of idle or slow clients, or of persistent connections.</summary>
     public int Count { get; init; }
 
     public ConnectionUse Connections { get; init; } = ConnectionUse.Each;
 
-    /// <summary>Share of connections under TLS, 0 to 1.</summary>
+    /// <summary>The share of connections that use TLS, from 0 to 1.</summary>
     public double Tls { get; init; }
 
-    /// <summary>Recipients of a message: 1 to this, the greater the rarer.</summary>
+    /// <summary>The maximum number of recipients per message. Higher counts are rarer.</summary>
     public int RecipientsMax { get; init; } = 1;
 
-    /// <summary>Share of retrieved messages that are marked; by IMAP, moved to Archive.</summary>
+    /// <summary>The share of retrieved messages that are deleted (POP3) or moved to Archive (IMAP).</summary>
     public double Delete { get; init; }
 
-    /// <summary>Share of POP3 sessions that end without QUIT, marks and all.</summary>
+    /// <summary>The share of POP3 sessions that end without QUIT, so that their deletions are discarded.</summary>
     public double Abandon { get; init; }
 
-    /// <summary>Messages that a session of POP3 or IMAP retrieves at most, newest first.</summary>
+    /// <summary>The maximum number of messages that a POP3 or IMAP session retrieves; it takes the newest.</summary>
     public int RetrieveMax { get; init; } = 10;
 
-    /// <summary>Commands of an IMAP session: flags, searches and waits for news.</summary>
+    /// <summary>The number of extra commands (STORE, SEARCH, NOOP, IDLE) in each IMAP session.</summary>
     public int Commands { get; init; } = 10;
 
     public double OctetsPerSecond { get; init; } = 20;
 
-    /// <summary>Of an idle client: pop3 instead of SMTP.</summary>
+    /// <summary>True if an idle client connects to POP3 instead of SMTP.</summary>
     public bool IdlesInPop3 { get; init; }
 
-    /// <summary>Operations at once; what arrives beyond is counted as not begun.</summary>
+    /// <summary>The limit on concurrent operations. Arrivals above it are counted as not begun.</summary>
     public int InFlightMax { get; init; } = 10_000;
 
-    /// <summary>Sizes of its own, or null: the scenario's.</summary>
+    /// <summary>The message sizes for this group, or null to use the scenario's.</summary>
     public SizePlan? Sizes { get; init; }
 
-    /// <summary>Of which tenant (from 1) the users are; 0: of all.</summary>
+    /// <summary>The tenant (numbered from 1) whose users are used; 0 means all tenants.</summary>
     public int Tenant { get; init; }
 
-    /// <summary>MAIL to the end of the body of the next message are sent before the replies to them are read.</summary>
+    /// <summary>True if the next message's envelope is sent before the reply to the previous body is read.</summary>
     public bool Pipelines { get; init; } = true;
 }

@@ -5,10 +5,10 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.LoadTest.Scenarios;
 
-/// <summary>A scenario as JSON with comments and trailing commas. All faults of a file are said at once.</summary>
+/// <summary>Parses a scenario from JSON with comments and trailing commas, and reports all errors together.</summary>
 public static class ScenarioFile
 {
-    /// <summary>A client of a run may have at most so many connections or operations at once.</summary>
+    /// <summary>The maximum number of concurrent connections or operations for one client plan.</summary>
     public const int CountMax = 1_000_000;
 
     private const int UsersMax = 1_000_000;
@@ -40,7 +40,7 @@ public static class ScenarioFile
                 $"{path} has characters in line {misreadLine} that are not UTF-8. Save the file as UTF-8.");
     }
 
-    /// <param name="name">Names the text in messages.</param>
+    /// <param name="name">The name of the file, for error messages.</param>
     public static Scenario Parse(string text, string name)
     {
         var faults = new List<string>();

@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace MailCluster.LoadTest.Scenarios;
 
-/// <summary>A scenario in words, with what it adds up to.</summary>
+/// <summary>Describes a scenario in words, and warns if it exceeds a node's default limits.</summary>
 public static class ScenarioText
 {
-    /// <summary>Messages a minute that a MailCluster gateway takes from one address by default.</summary>
+    /// <summary>The gateway listener's default limit on messages per minute from one address.</summary>
     private const double RateLimit = 600;
 
-    /// <summary>Connections that it takes at once from one address by default.</summary>
+    /// <summary>The gateway listener's default limit on concurrent connections from one address.</summary>
     private const int ConnectionLimit = 20;
 
     public static IEnumerable<string> Explain(Scenario scenario)

@@ -1,6 +1,6 @@
 namespace MailCluster.LoadTest.Scenarios;
 
-/// <summary>Draws sizes from a histogram: a bin by its weight, then evenly within it.</summary>
+/// <summary>Draws message sizes from a histogram: it picks a bin by weight, then a uniform size within it.</summary>
 internal sealed class SizeDistribution
 {
     private readonly SizeBin[] _bins;
@@ -20,7 +20,7 @@ internal sealed class SizeDistribution
         }
     }
 
-    /// <summary>Octets.</summary>
+    /// <summary>The mean size, in bytes.</summary>
     public double Mean { get; }
 
     public int Draw(Random random)
@@ -30,6 +30,6 @@ internal sealed class SizeDistribution
         return random.Next(LeastOf(index), _bins[index].UpTo + 1);
     }
 
-    /// <summary>A plan of one bin means that size; otherwise a bin begins above the one before.</summary>
+    /// <summary>Returns a bin's smallest size. A histogram with a single bin means exactly that size.</summary>
     private int LeastOf(int index) => _bins.Length == 1 ? _bins[0].UpTo : index == 0 ? 1 : _bins[index - 1].UpTo + 1;
 }

@@ -3,7 +3,7 @@ using MailCluster.LoadTest.Loops;
 
 namespace MailCluster.LoadTest.Sink;
 
-/// <summary>POP3 with an empty mailbox for whoever logs in.</summary>
+/// <summary>A POP3 session that accepts any login and shows an empty mailbox.</summary>
 internal sealed class SinkPop3(Connection connection)
 {
     private const long Day = 86_400_000_000_000;

@@ -4,8 +4,8 @@ using MailCluster.LoadTest.Loops;
 namespace MailCluster.LoadTest.Sink;
 
 /// <summary>
-/// A server that takes all mail and keeps none, with empty mailboxes for everybody: what is measured against it is
-/// the generator.
+/// A server that accepts and discards all mail, and whose mailboxes are always empty. It is used to measure the load
+/// generator itself.
 /// </summary>
 public sealed class SinkServer : IDisposable
 {
@@ -35,6 +35,6 @@ public sealed class SinkServer : IDisposable
         }
     }
 
-    /// <summary>After its end.</summary>
+    /// <summary>Call only after the server has stopped.</summary>
     public void Dispose() => _loop.Dispose();
 }

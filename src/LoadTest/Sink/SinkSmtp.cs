@@ -3,14 +3,16 @@ using MailCluster.LoadTest.Loops;
 
 namespace MailCluster.LoadTest.Sink;
 
-/// <summary>SMTP as far as a well-behaved client can tell.</summary>
+/// <summary>A minimal SMTP session: just enough for a well-behaved client.</summary>
 internal sealed class SinkSmtp(Connection connection)
 {
     private const long Day = 86_400_000_000_000;
 
     private bool _inBody;
 
-    /// <summary>Of the end of a body, how many octets of CRLF.CRLF came last; a body begins after a CRLF.</summary>
+    /// <summary>
+    /// How many bytes of CRLF.CRLF have matched so far. It starts at 2, because a body follows a CRLF.
+    /// </summary>
     private int _matched;
 
     public async Task ServeAsync()
@@ -32,7 +34,7 @@ internal sealed class SinkSmtp(Connection connection)
         }
     }
 
-    /// <summary>Answers all that is whole, in one piece.</summary>
+    /// <summary>Buffers the replies to all complete commands. Returns false to close the connection.</summary>
     private bool Answer()
     {
         while (true)
@@ -99,7 +101,7 @@ internal sealed class SinkSmtp(Connection connection)
         return true;
     }
 
-    /// <summary>Octets to behind the dot's CRLF; -1: not yet.</summary>
+    /// <summary>Returns the offset after the terminating CRLF.CRLF, or -1 if it has not arrived yet.</summary>
     private int EndOfBody(ReadOnlySpan<byte> octets)
     {
         var end = "\r\n.\r\n"u8;
