@@ -4,18 +4,18 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Frontend.Import;
 
-/// <summary>Sends the folders of a mailbox to a node, one after the other; those missing there are made.</summary>
+/// <summary>Imports the folders of one mailbox into a node, one by one, and creates any that are missing.</summary>
 internal sealed class AccountImport(AdminClient client, TimeProvider time, ImportReport report)
 {
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1);
 
-    /// <summary>A node that is started again takes less.</summary>
+    /// <summary>How long temporary failures are retried. This is long enough for a node to restart.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private string Path => $"mailboxes/{AdminClient.Escape(report.Mailbox)}/folders";
 
-    /// <param name="progress">Is told how much of the sources' totals is done.</param>
-    /// <exception cref="CommandException">As of <see cref="ImportRun"/>.</exception>
+    /// <param name="progress">Receives the progress so far, in the units of the sources' totals.</param>
+    /// <exception cref="CommandException">The node refuses a request or does not answer.</exception>
     public async Task RunAsync(
         IReadOnlyList<SourceFolder> folders, Action<long> progress, CancellationToken cancellationToken)
     {
@@ -41,7 +41,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
             var isWhole = await TryReadAsync(
                 folder, report, run.RunAsync(folder.Messages, done => progress(behind + done), cancellationToken));
             behind += folder.Messages.Total;
-            // One that broke off is left as an interrupted run leaves it, so that the next run can keep its UIDs.
+            // An incomplete folder is not finalized, so that the next run can resume it and still keep its UIDs.
             var isKept = isWhole && place is not null && folder.Messages.UidValidity != 0
                 && await EndAsync(folder, place.Number, cancellationToken);
             report.Folders.Add(new ImportedFolder(
@@ -49,7 +49,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         }
     }
 
-    /// <summary>Reads the sources and sends nothing.</summary>
+    /// <summary>Performs a dry run: reads the sources and counts their messages without sending anything.</summary>
     public static async Task CountAsync(
         IReadOnlyList<SourceFolder> folders, ImportReport report, CancellationToken cancellationToken)
     {
@@ -68,7 +68,9 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         }
     }
 
-    /// <summary>False: the folder is skipped from here on, and the report says why.</summary>
+    /// <summary>
+    /// Returns false if the folder cannot be read. The rest of it is skipped, and the report says why.
+    /// </summary>
     private static async Task<bool> TryReadAsync(SourceFolder folder, ImportReport report, Task reading)
     {
         try
@@ -83,7 +85,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         }
     }
 
-    /// <summary>A special folder that was not created is merged into the mailbox's folder for the same use.</summary>
+    /// <summary>Finds the destination folder by name, or else the existing folder with the same special use.</summary>
     private static FolderImageView Find(IReadOnlyList<FolderImageView> places, SourceFolder folder) =>
         places.FirstOrDefault(place => FolderName.Equals(place.Name, folder.Name))
             ?? places.FirstOrDefault(place => folder.SpecialUse is not null
@@ -100,7 +102,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
                 UploadJson.Default.WantedFolders, UploadJson.Default.FolderViews, cancellationToken),
             cancellationToken)).Folders;
 
-    /// <summary>True: the folder here has the UIDs that it has there.</summary>
+    /// <summary>Finalizes an imported folder. Returns true if it kept the UIDs from the old server.</summary>
     private async Task<bool> EndAsync(SourceFolder folder, int number, CancellationToken cancellationToken)
     {
         var there = await PrepareAsync([], cancellationToken);

@@ -4,8 +4,8 @@ using MailCluster.Frontend.Admin;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// Dovecot's "dovecot-keywords": "0 $Junk" on a line says that "a" in the names of files stands for $Junk, "1" is "b"
-/// and so on. Of every Maildir "P" is passed on, which IMAP calls $Forwarded.
+/// Maps the letters in Maildir file names to IMAP keywords. In Dovecot's "dovecot-keywords" file, the line "0 $Junk"
+/// means that "a" stands for $Junk; 1 is "b", and so on. In every Maildir, "P" (passed) maps to $Forwarded.
 /// </summary>
 internal sealed class DovecotKeywords
 {
@@ -15,7 +15,7 @@ internal sealed class DovecotKeywords
 
     private readonly Dictionary<char, string> _names = new() { ['P'] = "$Forwarded" };
 
-    /// <summary>What is not there, or is damaged, names nothing.</summary>
+    /// <summary>Reads the file. A missing file or a damaged line defines no keywords.</summary>
     public static DovecotKeywords Read(string folder)
     {
         var keywords = new DovecotKeywords();
@@ -28,14 +28,14 @@ internal sealed class DovecotKeywords
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            // The summary counts the messages that lose something.
+            // Continue without the file. The summary counts the messages that lose keywords.
         }
 
         return keywords;
     }
 
-    /// <param name="letters">As <see cref="MaildirName.LettersOf"/>.</param>
-    /// <param name="isComplete">False: a letter stands for nothing that is known.</param>
+    /// <param name="letters">The flag letters, from <see cref="MaildirName.LettersOf"/>.</param>
+    /// <param name="isComplete">False if a letter is neither a system flag nor a known keyword.</param>
     public IReadOnlyList<string> Of(string letters, out bool isComplete)
     {
         List<string> found = [];

@@ -4,12 +4,13 @@ using K4os.Compression.LZ4;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// Dovecot's own frame around blocks of LZ4 (its src/lib-compression/iostream-lz4.h): <see cref="FirstOctets"/>, the
-/// most that a block unpacks to, then each block behind its length. Numbers have 32 bits, the highest first.
+/// Decompresses Dovecot's own LZ4 framing (its src/lib-compression/iostream-lz4.h). The format is
+/// <see cref="FirstOctets"/>, the maximum uncompressed block size, and then length-prefixed blocks. Numbers are 32-bit
+/// big-endian.
 /// </summary>
 internal sealed class DovecotLz4Stream(Stream packed) : ReadOnlyStream
 {
-    /// <summary>What Dovecot reads; it writes blocks of 64 KiB.</summary>
+    /// <summary>The largest block that Dovecot accepts. It writes blocks of 64 KiB.</summary>
     private const int BlockOctetsMax = 1024 * 1024;
 
     public static readonly byte[] FirstOctets = [.. "Dovecot-LZ4\r*"u8, 0x9B, 0xC5];
@@ -47,7 +48,7 @@ internal sealed class DovecotLz4Stream(Stream packed) : ReadOnlyStream
         base.Dispose(disposing);
     }
 
-    /// <exception cref="InvalidDataException">A block does not fit the frame.</exception>
+    /// <exception cref="InvalidDataException">A block is damaged or too large.</exception>
     private bool TryReadBlock()
     {
         if (_block.Length == 0)
@@ -72,7 +73,7 @@ internal sealed class DovecotLz4Stream(Stream packed) : ReadOnlyStream
         return _to > 0 ? true : throw new InvalidDataException("An LZ4 block cannot be decompressed.");
     }
 
-    /// <summary>Null at the end.</summary>
+    /// <summary>Returns null at the end of the stream.</summary>
     private int? ReadNumber(int most)
     {
         Span<byte> octets = stackalloc byte[sizeof(int)];

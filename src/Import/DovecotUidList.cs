@@ -2,14 +2,15 @@ using System.Globalization;
 
 namespace MailCluster.Frontend.Import;
 
-/// <param name="Uid">Of IMAP.</param>
-/// <param name="UniqueId">The POP3 unique-id that overrides the format ("P"); null: none does.</param>
-/// <param name="Order">The place in POP3's list that overrides the UID's ("O"); null: none does.</param>
-/// <param name="Guid">Its global id ("G"); null: that is the file's name.</param>
+/// <param name="Uid">The IMAP UID.</param>
+/// <param name="UniqueId">The stored POP3 unique-id ("P"), which overrides the format; null if absent.</param>
+/// <param name="Order">The position in the POP3 listing ("O"), which overrides UID order; null if absent.</param>
+/// <param name="Guid">The message's GUID ("G"). If it is null, the file name is the GUID.</param>
 internal sealed record DovecotMessage(uint Uid, string? UniqueId, uint? Order, string? Guid = null);
 
 /// <summary>
-/// Dovecot's "dovecot-uidlist", version 3: "3 V1719400000 N5 G…", then one line per message, "UID key-value… :file".
+/// Reads Dovecot's "dovecot-uidlist" file, version 3. A header line, "3 V1719400000 N5 G…", is followed by one line per
+/// message, "UID key-value… :file".
 /// </summary>
 internal sealed class DovecotUidList
 {
@@ -23,7 +24,7 @@ internal sealed class DovecotUidList
 
     public int Count => _messages.Count;
 
-    /// <exception cref="SourceFault">It is of another version, or damaged.</exception>
+    /// <exception cref="SourceFault">The file is damaged or has another version.</exception>
     public static DovecotUidList Read(TextReader text)
     {
         var header = text.ReadLine()?.Split(' ') ?? throw new SourceFault($"{FileName} is empty.");
@@ -48,8 +49,8 @@ internal sealed class DovecotUidList
         return list;
     }
 
-    /// <summary>Null: Dovecot has not seen the message yet, so no client has.</summary>
-    /// <param name="unique">The file's name without flags.</param>
+    /// <summary>Returns null if Dovecot has not indexed the message yet, so that no client has seen it.</summary>
+    /// <param name="unique">The file name without flags.</param>
     public DovecotMessage? Find(string unique) => _messages.GetValueOrDefault(unique);
 
     private static bool TryNumber(ReadOnlySpan<char> text, out uint number) =>
@@ -57,7 +58,7 @@ internal sealed class DovecotUidList
 
     private void Add(string line, int number)
     {
-        // Programs that saved it leave blanks at the ends of lines; no file's name has any there.
+        // Editors may leave trailing spaces, and no Maildir file name ends with one.
         line = line.TrimEnd();
         if (line.Length == 0)
         {
@@ -71,7 +72,7 @@ internal sealed class DovecotUidList
             throw new SourceFault($"Line {number} of {FileName} cannot be read.");
         }
 
-        // Later lines are later knowledge: Dovecot appends and rewrites the whole file now and then.
+        // A later line overrides an earlier one, because Dovecot appends changes and only sometimes rewrites the file.
         var name = MaildirName.Parse(line[(colon + 2)..]).Unique;
         string? uniqueId = null;
         string? guid = null;
@@ -80,7 +81,7 @@ internal sealed class DovecotUidList
         {
             if (word[0] == 'P')
             {
-                // Nothing behind it stands for the file's name (maildir-mail.c).
+                // An empty value means that the file name is the unique-id (Dovecot's maildir-mail.c).
                 uniqueId = word.Length > 1 ? word[1..] : name;
             }
             else if (word[0] == 'G' && word.Length > 1)

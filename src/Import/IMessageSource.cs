@@ -1,39 +1,45 @@
 namespace MailCluster.Frontend.Import;
 
-/// <summary>Another server's mailbox, in the order in which its messages are to be listed.</summary>
+/// <summary>One folder of another server's mailbox. It returns messages in the order to import them.</summary>
 internal interface IMessageSource
 {
-    /// <summary>What <see cref="SourceMessage.Progress"/> counts up to.</summary>
+    /// <summary>The value that <see cref="SourceMessage.Progress"/> reaches at the end.</summary>
     long Total { get; }
 
-    /// <summary>Folders beside this one, which are not read: with the number of their messages, for people.</summary>
+    /// <summary>Names and message counts of the other folders, which this source does not read; for display.</summary>
     IReadOnlyList<string> OtherFolders => [];
 
-    /// <summary>UIDVALIDITY of the folder at its server, after it was opened; 0: its UIDs are not to be kept.</summary>
+    /// <summary>
+    /// The folder's UIDVALIDITY on the old server, known after opening; 0 if its UIDs cannot be kept.
+    /// </summary>
     uint UidValidity => 0;
 
-    /// <summary>It has UIDs or keywords. Otherwise what comes into the inbox is as if it was delivered.</summary>
+    /// <summary>
+    /// True if the source has UIDs or keywords. If not, inbox messages are stored like new deliveries.
+    /// </summary>
     bool HasPlaces => false;
 
-    /// <summary>Reading it takes the network: a dry run counts by the sizes that its server names.</summary>
+    /// <summary>True if reading needs the network. A dry run then uses the sizes that the server reports.</summary>
     bool IsRemote => false;
 
-    /// <summary>Before it is read.</summary>
-    /// <exception cref="SourceFault">It cannot be opened.</exception>
-    /// <exception cref="FolderFault">Its server refuses it, or does not have it any more.</exception>
+    /// <summary>Prepares the source. It must be called before the source is read.</summary>
+    /// <exception cref="SourceFault">The source cannot be opened.</exception>
+    /// <exception cref="FolderFault">The server refuses the folder, or the folder no longer exists.</exception>
     Task OpenAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Before these are opened, all that are sent together; perhaps again, when they are sent again.</summary>
-    /// <exception cref="SourceFault">Its server does not answer any more.</exception>
-    /// <exception cref="FolderFault">As of <see cref="OpenAsync"/>.</exception>
+    /// <summary>
+    /// Fetches a batch of messages before they are opened. It is called again if the batch is resent.
+    /// </summary>
+    /// <exception cref="SourceFault">The server no longer answers.</exception>
+    /// <exception cref="FolderFault">The same conditions as for <see cref="OpenAsync"/>.</exception>
     Task FetchAsync(IReadOnlyList<SourceMessage> messages, CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <exception cref="SourceFault">It cannot be read, or is not what it should be.</exception>
+    /// <exception cref="SourceFault">The source cannot be read or has the wrong format.</exception>
     IEnumerable<SourceMessage> Read();
 }
 
-/// <summary>What is wrong with a source, for the administrator.</summary>
+/// <summary>An error in an import source. The message is shown to the administrator.</summary>
 internal sealed class SourceFault(string message) : Exception(message);
 
-/// <summary>One folder of a source cannot be read; the others may.</summary>
+/// <summary>One folder of a source cannot be read. The import continues with the other folders.</summary>
 internal sealed class FolderFault(string message) : Exception(message);

@@ -2,49 +2,49 @@ using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Import;
 
-/// <param name="Name">Of the message at its source.</param>
+/// <param name="Name">Identifies the message in the source.</param>
 internal sealed record SkippedMessage(string Name, string Reason);
 
-/// <param name="Imported">By this run.</param>
+/// <param name="Imported">The number of messages that this run imported.</param>
 /// <param name="KeepsUids">
-/// True: mail programs that know it from the old server fetch nothing again. Null: there it had no UIDs, or
-/// it was not read to its end.
+/// True if the old UIDs were kept, so that clients need not download the folder again. Null if the source had no UIDs
+/// or was not read to the end.
 /// </param>
 internal sealed record ImportedFolder(string Name, long Imported, bool? KeepsUids);
 
-/// <summary>What an import came to.</summary>
+/// <summary>The results of importing one mailbox.</summary>
 internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
 {
-    /// <summary>Skipped messages that are named; more are counted.</summary>
+    /// <summary>The maximum number of skipped messages that are listed; further ones are only counted.</summary>
     public const int NamedMax = 1000;
 
-    /// <summary>By this run; with DryRun, those that would be, were none there.</summary>
+    /// <summary>Messages imported by this run. A dry run counts all, including those imported earlier.</summary>
     public long Imported { get; set; }
 
-    /// <summary>Of those, as the source has them.</summary>
+    /// <summary>The total size of the imported messages in the source, in bytes.</summary>
     public long Octets { get; set; }
 
-    /// <summary>Imported by an earlier run.</summary>
+    /// <summary>Messages that an earlier run had already imported.</summary>
     public long AlreadyThere { get; set; }
 
-    /// <summary>Imported with an id of ours, though ids of the old server were asked for.</summary>
+    /// <summary>Messages that got a new POP3 unique-id, although the old ids were requested.</summary>
     public long WithoutUniqueId { get; set; }
 
-    /// <summary>Imported without flags that there is no place for.</summary>
+    /// <summary>Messages that lost flags or keywords that could not be stored.</summary>
     public long WithoutFlags { get; set; }
 
-    /// <summary>Thrown away at the source, or data of its mail program: not missing here.</summary>
+    /// <summary>Entries left out on purpose: deleted messages and internal data of the old mail software.</summary>
     public long LeftOut { get; set; }
 
     /// <summary>Folders of the source that were not read.</summary>
     public IReadOnlyList<string> OtherFolders { get; set; } = [];
 
-    /// <summary>Those that were.</summary>
+    /// <summary>The folders that were read.</summary>
     public List<ImportedFolder> Folders { get; } = [];
 
     public long SkippedCount { get; private set; }
 
-    /// <summary>The first of them.</summary>
+    /// <summary>The first skipped messages, with the reasons.</summary>
     public List<SkippedMessage> Skipped { get; } = [];
 
     public void Skip(string name, string reason)
@@ -57,8 +57,8 @@ internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
     }
 }
 
-/// <summary>What the import of a list of accounts came to.</summary>
-/// <param name="Failed">Accounts that did not come, or not to their end.</param>
+/// <summary>The results of importing a list of accounts.</summary>
+/// <param name="Failed">Accounts whose import failed or was incomplete.</param>
 internal sealed record AccountReports(IReadOnlyList<ImportReport> Accounts, IReadOnlyList<SkippedMessage> Failed);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true)]

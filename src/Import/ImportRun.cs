@@ -8,31 +8,35 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// Sends a source's messages to a node, in their order, some in each request. What the node cannot take now is sent
-/// again after a while; the node knows by each message's key what it has, so that nothing comes twice.
+/// Sends a source's messages to a node in order, in batches. Messages that the node cannot accept yet are retried after
+/// a delay. Each message has an idempotency key, so none is stored twice.
 /// </summary>
-/// <param name="folder">Its number at the node; null: the inbox, where all is as if it was delivered.</param>
+/// <param name="folder">
+/// The destination folder's number, or null to store messages in the inbox like new deliveries.
+/// </param>
 internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportReport report, int? folder = null)
 {
-    /// <summary>A request with so many octets has enough to make its commit cheap.</summary>
+    /// <summary>
+    /// A batch is sent when it reaches this many bytes, enough to make the cost of a commit negligible.
+    /// </summary>
     private const long BatchOctets = 2 * 1024 * 1024;
 
     private static readonly TimeSpan WaitMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
 
-    /// <summary>Without any progress; a node that is started again takes less.</summary>
+    /// <summary>How long to retry without any progress. This is long enough for a node to restart.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly List<SourceMessage> _batch = [];
     private long _octets;
     private bool _mayBeThere;
 
-    // What an earlier run brought is the beginning of the source.
+    // Earlier runs imported a prefix of the source, so asking stops at the first all-new batch.
     private bool _asksWhatIsKnown = true;
 
     private string Path => $"mailboxes/{AdminClient.Escape(report.Mailbox)}/messages";
 
-    /// <param name="progress">Is told how much of the source's total is done.</param>
+    /// <param name="progress">Receives the progress so far, in the units of the source's total.</param>
     /// <exception cref="CommandException">The node refuses, or does not answer for a minute.</exception>
     public async Task RunAsync(IMessageSource source, Action<long> progress, CancellationToken cancellationToken)
     {
@@ -57,7 +61,7 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
         progress(source.Total);
     }
 
-    /// <summary>Reads the source and sends nothing.</summary>
+    /// <summary>Performs a dry run: reads the source and counts its messages without sending anything.</summary>
     public static void Count(IMessageSource source, ImportReport report)
     {
         foreach (var message in source.Read())
@@ -139,7 +143,9 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
         _octets = 0;
     }
 
-    /// <summary>Spares the sending of octets that would be dropped; the node does not rely on it.</summary>
+    /// <summary>
+    /// Drops messages that the node already has. This only saves bandwidth; the node checks keys too.
+    /// </summary>
     private async Task DropKnownAsync(CancellationToken cancellationToken)
     {
         var known = await FindKnownAsync([.. _batch.Select(message => message.Key)], cancellationToken);
@@ -147,7 +153,9 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
         _asksWhatIsKnown = known.Count > 0;
     }
 
-    /// <summary>What an earlier version imported is known to the node under a key that we alone can tell.</summary>
+    /// <summary>
+    /// Drops messages that an earlier version imported under other keys, which only the importer knows.
+    /// </summary>
     private async Task DropEarlierAsync(CancellationToken cancellationToken)
     {
         HashSet<string> known = [];
@@ -213,14 +221,14 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
                 report.Skip(message.Name, result.Reason ?? "The node refused the message.");
                 break;
             default:
-                // Stays in the batch.
+                // The message stays in the batch and is retried.
                 return;
         }
 
         _batch.Remove(message);
     }
 
-    /// <summary>Null: it is skipped, and the report says why.</summary>
+    /// <summary>Returns null if the message cannot be opened. It is then skipped, and the report says why.</summary>
     private static OpenedMessage? TryOpen(SourceMessage message, ImportReport report)
     {
         try

@@ -4,18 +4,20 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// The folders of a Maildir: ".Sent.2024" beside "cur" (Maildir++), or folders in folders ("Sent/2024", Dovecot's
-/// layout "fs"). Names on disk are in modified UTF-7, or in UTF-8 where Dovecot was told so.
+/// Finds the folders of a Maildir. They are either named like ".Sent.2024" next to "cur" (Maildir++), or nested like
+/// "Sent/2024" (Dovecot's "fs" layout). Names on disk are in modified UTF-7, or in UTF-8 if Dovecot was configured so.
 /// </summary>
 internal static class MaildirFolders
 {
-    /// <summary>Nested directories that are searched; this also ends a loop of symbolic links.</summary>
+    /// <summary>The maximum directory depth that is searched. It also stops loops of symbolic links.</summary>
     private const int DepthMax = 32;
 
     private static readonly string[] Places = ["cur", "new", "tmp"];
 
-    /// <summary>The inbox first, then the others by name.</summary>
-    /// <param name="ids">How the inbox names its messages for POP3, as <see cref="MaildirSource"/> takes it.</param>
+    /// <summary>Returns the inbox, followed by the other folders sorted by name.</summary>
+    /// <param name="ids">
+    /// The format of the inbox's POP3 unique-ids, which is passed to <see cref="MaildirSource"/>.
+    /// </param>
     /// <exception cref="SourceFault">The Maildir cannot be read.</exception>
     public static IReadOnlyList<SourceFolder> Open(string root, UniqueIdFormat? ids)
     {
@@ -42,7 +44,7 @@ internal static class MaildirFolders
         .Any(static path =>
             Directory.Exists(path) && Directory.EnumerateFiles(path, "*", new EnumerationOptions()).Any());
 
-    /// <param name="below">Path below the root; empty: the root itself.</param>
+    /// <param name="below">The path relative to the root; empty for the root itself.</param>
     private static IEnumerable<(string Path, string Name)> Find(string root, string below, int level)
     {
         foreach (var folder in Directory.EnumerateDirectories(Path.Combine(root, below)))

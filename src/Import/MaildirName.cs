@@ -5,33 +5,33 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// The name of a message's file in a Maildir: seconds "." unique part "." host, then perhaps fields (",S=" and its
-/// size), then perhaps ":2," and flags, a letter each.
+/// A parsed Maildir file name. It has the form seconds.unique.host, followed by optional fields (such as ",S=" and the
+/// size), and optionally by ":2," and one letter per flag.
 /// </summary>
-/// <param name="Unique">Without flags: Dovecot's name of the message.</param>
-/// <param name="Seconds">Since 1970; 0 when the name does not begin with a number.</param>
-/// <param name="LosesFlags">There are letters that stand for no system flag (P for passed, keywords).</param>
+/// <param name="Unique">The name without flags, which is how Dovecot identifies the message.</param>
+/// <param name="Seconds">The Unix time, or 0 if the name does not start with a number.</param>
+/// <param name="LosesFlags">True if some letters are not system flags, such as P (passed) or keywords.</param>
 internal readonly record struct MaildirName(string Unique, long Seconds, MessageAttributes Flags, bool LosesFlags)
     : IComparable<MaildirName>
 {
     private const string FlagsMark = "2,";
 
-    /// <summary>Of maildir(5), in the order in which they are written.</summary>
+    /// <summary>The flags of maildir(5), in the order in which they are written.</summary>
     private const string SystemFlags = "DFPRST";
 
-    /// <summary>Dovecot's keywords are small letters.</summary>
+    /// <summary>All flag letters. Dovecot uses lower-case letters for keywords.</summary>
     private static readonly SearchValues<char> FlagLetters =
         SearchValues.Create($"{SystemFlags}abcdefghijklmnopqrstuvwxyz");
 
     /// <summary>
-    /// What stands for the colon in copies that were made on Windows, where a name cannot have one: mutt and Python
-    /// write "!" or ";", archivers "_" or "-", Cygwin and WSL U+F03A.
+    /// The colon and its substitutes in copies made on Windows, where file names cannot contain one. mutt and Python
+    /// use "!" or ";", archivers use "_" or "-", and Cygwin and WSL use U+F03A.
     /// </summary>
     private const string Colons = ":;!_-\uF03A";
 
     /// <summary>
-    /// Without fields as well, which Dovecot corrects (",S=") and programs that copy mailboxes add (",U="): stays the
-    /// same as long as the message lives.
+    /// The name without flags or fields, which never changes for a message. Fields can change: Dovecot corrects ",S=",
+    /// and programs that copy mailboxes add ",U=".
     /// </summary>
     public string Lasting => Unique.IndexOf(',', StringComparison.Ordinal) is > 0 and var comma ? Unique[..comma]
         : Unique;
@@ -59,8 +59,8 @@ internal readonly record struct MaildirName(string Unique, long Seconds, Message
     }
 
     /// <summary>
-    /// The names under which earlier versions may have imported it: with its fields, and with whatever flags it had
-    /// behind something that was no colon.
+    /// Returns the names under which earlier versions may have imported the file. They included the fields, and also
+    /// any flags that followed a substitute for the colon.
     /// </summary>
     public static IEnumerable<string> EarlierNames(string file)
     {
@@ -78,7 +78,7 @@ internal readonly record struct MaildirName(string Unique, long Seconds, Message
         }
     }
 
-    /// <summary>Flags and keywords as they are written.</summary>
+    /// <summary>Returns the flag and keyword letters of a file name.</summary>
     public static string LettersOf(string file)
     {
         var colon = FindFlags(file);
@@ -88,7 +88,7 @@ internal readonly record struct MaildirName(string Unique, long Seconds, Message
 
     public static bool IsSystemFlag(char letter) => FlagOf(letter) != MessageAttributes.None;
 
-    /// <summary>By time, then by the unique part, in which numbers count as numbers (M9 before M10).</summary>
+    /// <summary>Orders by time, then by name, comparing digits numerically (M9 before M10).</summary>
     public int CompareTo(MaildirName other)
     {
         var order = Seconds.CompareTo(other.Seconds);
@@ -120,8 +120,8 @@ internal readonly record struct MaildirName(string Unique, long Seconds, Message
     }
 
     /// <summary>
-    /// Where the name's last part begins; -1: it has none. Behind another character than a colon there have to be flags
-    /// and nothing else.
+    /// Returns the index of the separator before the flags, or -1 if there is none. A substitute for the colon counts
+    /// only if nothing but flags follows it.
     /// </summary>
     private static int FindFlags(string file)
     {

@@ -3,7 +3,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Frontend.Import;
 
-/// <summary>A Maildir: one file per message in "cur" and "new"; "tmp" has what nobody has delivered yet.</summary>
+/// <summary>Reads a Maildir folder: one file per message in "cur" and "new". Files in "tmp" are incomplete.</summary>
 internal sealed class MaildirSource : IMessageSource
 {
     private static readonly string[] Places = ["new", "cur"];
@@ -15,15 +15,15 @@ internal sealed class MaildirSource : IMessageSource
     private readonly UniqueIdFormat? _format;
     private readonly List<Entry> _entries = [];
 
-    /// <summary>Of several messages whose names differ in their fields only.</summary>
+    /// <summary>Base names shared by several files. These messages are identified by name plus fields.</summary>
     private readonly HashSet<string> _ambiguousNames;
 
     private Dictionary<string, string>? _renamed;
 
-    /// <param name="format">Null: no POP3 unique-ids are taken over.</param>
-    /// <param name="below">Path of a folder beside the inbox, below <paramref name="root"/>.</param>
+    /// <param name="format">The format of the old POP3 unique-ids, or null if they are not imported.</param>
+    /// <param name="below">The folder's path relative to <paramref name="root"/>; empty for the inbox.</param>
     /// <exception cref="SourceFault">
-    /// It is no Maildir, or Dovecot's list is not there or damaged though ids are to be taken from it.
+    /// The directory is not a Maildir, or unique-ids were requested and dovecot-uidlist is missing or damaged.
     /// </exception>
     public MaildirSource(string root, UniqueIdFormat? format, string below = "")
     {
@@ -66,7 +66,7 @@ internal sealed class MaildirSource : IMessageSource
     public bool HasPlaces => _uids is not null
         || _entries.Exists(entry => _keywords.Of(MaildirName.LettersOf(entry.File), out _).Count > 0);
 
-    /// <summary>Maildir++ has them as ".Sent", other servers as "Sent"; both have "cur".</summary>
+    /// <summary>Lists subdirectories that contain "cur": ".Sent" in Maildir++, or "Sent" in other layouts.</summary>
     public IReadOnlyList<string> OtherFolders
     {
         get
@@ -113,7 +113,7 @@ internal sealed class MaildirSource : IMessageSource
                 index + 1,
                 () => MessageFile.Open(Find(entry)))
             {
-                // Earlier versions read the inbox only.
+                // Earlier versions imported only the inbox.
                 EarlierKeys = _name.Length > 0 ? []
                     : [.. MaildirName.EarlierNames(entry.File).Where(earlier => earlier != name).Select(KeyOf)],
                 LacksUniqueId = _format is not null && !isValid,
@@ -125,7 +125,8 @@ internal sealed class MaildirSource : IMessageSource
     }
 
     /// <summary>
-    /// UIDs rise with the places that the messages get: not so where POP3 had them in another order.
+    /// Returns true if the UIDs are valid and ascend in import order. They do not if Dovecot stored a different order
+    /// for POP3.
     /// </summary>
     private bool IsByUid()
     {
@@ -137,7 +138,7 @@ internal sealed class MaildirSource : IMessageSource
 
     private string KeyOf(string name) => SourceKey.Of("maildir", _name.Length == 0 ? name : $"{_name}/{name}");
 
-    /// <summary>Null: there is none that can be read, and it is not needed.</summary>
+    /// <summary>Returns null if the file is missing or unreadable and is not required.</summary>
     private static DovecotUidList? ReadUids(string file, bool isNeeded)
     {
         try
@@ -166,7 +167,7 @@ internal sealed class MaildirSource : IMessageSource
     {
         try
         {
-            // What begins with a dot is no message (maildir(5)).
+            // Files whose names start with a dot are not messages (maildir(5)).
             return
             [
                 .. Places.Where(place => Directory.Exists(Path.Combine(_folder, place)))
@@ -182,8 +183,9 @@ internal sealed class MaildirSource : IMessageSource
     }
 
     /// <summary>
-    /// The old server may be running: it moves what is read from "new" to "cur", and renames with every flag. All are
-    /// listed anew when one is found nowhere, so a folder full of renamed files is not listed for each.
+    /// Finds a message's current path. The old server may still be running; it moves read messages from "new" to "cur"
+    /// and renames a file when its flags change. The new listing is cached, so that many renamed files do not cause one
+    /// directory scan each.
     /// </summary>
     private string Find(Entry entry)
     {
@@ -204,7 +206,7 @@ internal sealed class MaildirSource : IMessageSource
                 }
             }
 
-            // Not there when they were listed: it is gone, and gone it stays.
+            // A message that is missing from the listing has been deleted, so another scan would not find it.
             if (!_renamed.TryGetValue(IdentityOf(entry.Name), out var renamed))
             {
                 return path;
@@ -217,7 +219,10 @@ internal sealed class MaildirSource : IMessageSource
         }
     }
 
-    /// <summary>In POP3's order: Dovecot's places, then its UIDs, then what it has not seen, by time.</summary>
+    /// <summary>
+    /// A message file. Entries sort in POP3 order: by Dovecot's stored order, then by UID, and files that Dovecot has
+    /// not indexed come last, by time.
+    /// </summary>
     /// <param name="Place">"new" or "cur".</param>
     private sealed record Entry(string Place, string File, MaildirName Name, DovecotMessage? Dovecot)
         : IComparable<Entry>

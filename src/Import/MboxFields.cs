@@ -3,8 +3,8 @@ using System.Text;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// The header of a message in an mbox, without what servers and programs write into it while the message lies there,
-/// and as it may have been before the message was read.
+/// Rewrites the header of an mbox message so that the message can be recognized later. It removes the status fields
+/// that mail software changes in place, or restores them to their unread state.
 /// </summary>
 internal static class MboxFields
 {
@@ -23,8 +23,8 @@ internal static class MboxFields
         Rewrite(header, static (name, line) => Changing.Contains(name) ? [] : line, isPadded: false);
 
     /// <summary>
-    /// Before it was read UW-IMAP and Dovecot had another Status there, or Dovecot had none; both fill a field with
-    /// blanks so that the header stays as long as it was.
+    /// Returns the forms that the header may have had before the message was read: with other status flags (UW-IMAP and
+    /// Dovecot) or without them (Dovecot). Both servers pad a field with spaces to keep the header's length constant.
     /// </summary>
     public static IEnumerable<byte[]> WhenUnread(byte[] header)
     {
@@ -38,7 +38,7 @@ internal static class MboxFields
         return [.. line[..colon], .. line[colon..].Where(octet => octet is not ((byte)'R' or (byte)'A' or (byte)'F'))];
     }
 
-    /// <param name="change">Is given a field's name and its lines, and gives what takes their place.</param>
+    /// <param name="change">Receives a field's name and one of its lines, and returns the line's replacement.</param>
     private static byte[] Rewrite(byte[] header, Func<string, byte[], byte[]> change, bool isPadded)
     {
         using var output = new MemoryStream(header.Length);
@@ -50,7 +50,7 @@ internal static class MboxFields
             var line = header[at..(lineFeed < 0 ? header.Length : lineFeed + 1)];
             at += line.Length;
 
-            // A line that begins with a blank goes on with the field before it (RFC 5322 §2.2.3).
+            // A line that starts with white space continues the previous field (RFC 5322 §2.2.3).
             name = line[0] is (byte)' ' or (byte)'\t' ? name : Encoding.ASCII.GetString(HeaderLine.NameOf(line));
             output.Write(change(name, line));
             var textLength = line.AsSpan().TrimEnd("\r\n"u8).Length;

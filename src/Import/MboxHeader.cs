@@ -6,16 +6,18 @@ using MimeKit.Utils;
 
 namespace MailCluster.Frontend.Import;
 
-/// <summary>What the header of a message in an mbox says of it to mail programs.</summary>
+/// <summary>Extracts flags and other metadata from the header of an mbox message.</summary>
 internal sealed class MboxHeader
 {
-    /// <summary>Bits of nsMsgMessageFlags in X-Mozilla-Status.</summary>
+    /// <summary>The Expunged bit of nsMsgMessageFlags in X-Mozilla-Status.</summary>
     private const uint MozillaExpunged = 0x0008;
 
-    /// <summary>Deleted at the IMAP server; X-Mozilla-Status2 has the upper 16 bits in their places.</summary>
+    /// <summary>
+    /// The bit in X-Mozilla-Status2 (the upper 16 flag bits) for a message deleted on the IMAP server.
+    /// </summary>
     private const uint MozillaDeleted = 0x0020_0000;
 
-    /// <summary>Above it nobody has counted anything.</summary>
+    /// <summary>A Content-Length of this size or more is implausible and is ignored.</summary>
     private const long ContentLengthMax = 1L << 50;
 
     private bool _hasFolderData;
@@ -25,21 +27,21 @@ internal sealed class MboxHeader
 
     public MessageAttributes Flags { get; private set; }
 
-    /// <summary>Octets of the body, as the program that wrote it counted.</summary>
+    /// <summary>The body size in bytes, according to the Content-Length field.</summary>
     public long? ContentLength { get; private set; }
 
-    /// <summary>Of its Date field.</summary>
+    /// <summary>The value of the Date field.</summary>
     public DateTimeOffset? Date { get; private set; }
 
-    /// <summary>Thrown away by its user; Thunderbird leaves it in the file until the folder is compacted.</summary>
+    /// <summary>True if the user deleted the message. Thunderbird keeps it until the folder is compacted.</summary>
     public bool IsDeleted { get; private set; }
 
     /// <summary>
-    /// No message: Dovecot's and UW-IMAP's data of the folder, which lie in its first place with a notice for people.
+    /// True for the pseudo-message at the start of an mbox in which Dovecot and UW-IMAP store folder metadata.
     /// </summary>
     public bool IsFolderData => _hasFolderData && _isNamedFolderData;
 
-    /// <param name="line">Without its end.</param>
+    /// <param name="line">A header line without its line ending.</param>
     public void Take(ReadOnlySpan<byte> line)
     {
         var name = HeaderLine.NameOf(line);

@@ -4,17 +4,18 @@ using System.Security.Cryptography;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// What a message of an mbox is known by: a digest of all that its server does not change, whatever ends the lines.
+/// Identifies an mbox message by a digest that ignores line endings and the header fields that servers change.
 /// </summary>
-/// <param name="Digest">Of 32 octets.</param>
+/// <param name="Digest">The 32-byte digest.</param>
 /// <param name="Earlier">
-/// What earlier versions, which took every octet, may have known it by: as it is now, and as it was before it was read.
+/// The digests that earlier versions, which hashed every byte, may have used: for the message as it is now, and as it
+/// was before it was read.
 /// </param>
 internal sealed record MboxIdentity(byte[] Digest, IReadOnlyList<byte[]> Earlier)
 {
     private const int BufferOctets = 64 * 1024;
 
-    /// <summary>Of a longer header nothing is left out.</summary>
+    /// <summary>Status fields are removed only from this many bytes at the start of a header.</summary>
     private const int HeaderOctetsMax = 1024 * 1024;
 
     public static MboxIdentity Of(ReadOctets read, MboxMessage message)
@@ -69,7 +70,7 @@ internal sealed record MboxIdentity(byte[] Digest, IReadOnlyList<byte[]> Earlier
         }
     }
 
-    /// <summary>Takes CRLF for LF.</summary>
+    /// <summary>A SHA-256 digest that treats CRLF as LF.</summary>
     private sealed class LineDigest : IDisposable
     {
         private readonly IncrementalHash _digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -1,24 +1,24 @@
 namespace MailCluster.Frontend.Import;
 
-/// <summary>One line of an mbox: where it lies, and as much of its text as can matter.</summary>
+/// <summary>One line of an mbox: its position in the file and the start of its text.</summary>
 internal sealed class MboxLine
 {
-    /// <summary>The rest only counts.</summary>
+    /// <summary>The number of bytes kept from each line. The rest is only counted.</summary>
     public const int TextOctetsMax = 1024;
 
     private readonly byte[] _text = new byte[TextOctetsMax];
     private int _length;
 
-    /// <summary>From 1.</summary>
+    /// <summary>The line number, starting at 1.</summary>
     public long Number { get; private set; }
 
-    /// <summary>Offset of its first octet.</summary>
+    /// <summary>The offset of the line's first byte.</summary>
     public long Start { get; private set; }
 
-    /// <summary>Offset behind its line end.</summary>
+    /// <summary>The offset just after the line ending.</summary>
     public long End { get; private set; }
 
-    /// <summary>Without its line end.</summary>
+    /// <summary>The text without its line ending.</summary>
     public ReadOnlySpan<byte> Text => _text.AsSpan(0, _length).TrimEnd("\r\n"u8);
 
     public bool IsBlank => Text.IsEmpty;

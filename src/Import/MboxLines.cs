@@ -1,9 +1,9 @@
 namespace MailCluster.Frontend.Import;
 
-/// <summary>As many octets from an offset on as there are and fit; 0 at the end.</summary>
+/// <summary>Reads bytes at an offset into the buffer. Returns the count, or 0 at the end of the file.</summary>
 internal delegate int ReadOctets(Span<byte> buffer, long offset);
 
-/// <summary>The lines of an mbox one after the other, each with the one behind it.</summary>
+/// <summary>Reads an mbox line by line, with one line of lookahead.</summary>
 internal sealed class MboxLines
 {
     private const int BufferOctets = 64 * 1024;
@@ -15,7 +15,7 @@ internal sealed class MboxLines
     private int _to;
     private long _count;
 
-    /// <param name="read">Lines end in LF there.</param>
+    /// <param name="read">Reads the file. Its lines must end in LF.</param>
     public MboxLines(ReadOctets read, long start)
     {
         _read = read;
@@ -24,10 +24,10 @@ internal sealed class MboxLines
         Next = ReadLine(new MboxLine());
     }
 
-    /// <summary>Null at the end.</summary>
+    /// <summary>The current line, or null at the end of the file.</summary>
     public MboxLine? Current { get; private set; }
 
-    /// <summary>Null: the present one is the last.</summary>
+    /// <summary>The next line, or null if the current line is the last.</summary>
     public MboxLine? Next { get; private set; }
 
     public void Advance()

@@ -2,27 +2,31 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Frontend.Import;
 
-/// <summary>Where a message lies in an mbox, and what has to be known of it before it is sent.</summary>
-/// <param name="Mark">Offset of its "From " line.</param>
-/// <param name="Start">Offset of its first octet.</param>
-/// <param name="Body">Offset behind the empty line that ends its header; its end when it has no body.</param>
-/// <param name="End">Before the empty line that an mbox puts behind each message.</param>
+/// <summary>The position and metadata of one message in an mbox.</summary>
+/// <param name="Mark">The offset of the "From " line.</param>
+/// <param name="Start">The offset of the message's first byte.</param>
+/// <param name="Body">
+/// The offset after the empty line that ends the header; the message's end if it has no body.
+/// </param>
+/// <param name="End">The offset where the message ends, before the empty line that follows it in an mbox.</param>
 internal sealed record MboxMessage(long Mark, long Start, long Body, long End)
 {
-    /// <summary>Of its "From " line, else of its header; null: neither has one.</summary>
+    /// <summary>The date from the "From " line, or else from the header; null if neither has one.</summary>
     public DateTimeOffset? Date { get; init; }
 
-    /// <summary>Of X-UIDL; null: it has none.</summary>
+    /// <summary>The value of X-UIDL, or null if the field is absent.</summary>
     public string? UniqueId { get; init; }
 
     public MessageAttributes Flags { get; init; }
 
-    /// <summary>It was thrown away, or is data of a mail program: nobody misses it.</summary>
+    /// <summary>True for a deleted message or a metadata entry, which are not imported.</summary>
     public bool IsLeftOut { get; init; }
 
-    /// <summary>Its length was given and lines in it begin with "From ": so none of its lines was quoted.</summary>
+    /// <summary>
+    /// True if Content-Length covers lines that start with "From ", so the writer did not quote them.
+    /// </summary>
     public bool IsUnquoted { get; init; }
 
-    /// <summary>Why it cannot be told where it ends; null: it can.</summary>
+    /// <summary>Explains why the end of the message is ambiguous; null if it is not.</summary>
     public string? Doubt { get; init; }
 }

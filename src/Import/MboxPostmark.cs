@@ -4,13 +4,13 @@ using System.Text;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// The line before each message of an mbox (RFC 4155): "From sender Fri Jul 8 12:08:34 2011". Programs put the parts of
-/// the date in other orders, add a zone, or write it as header fields (RFC 5322 §3.3) and ISO 8601 have it.
+/// Parses the line before each mbox message (RFC 4155), such as "From sender Fri Jul 8 12:08:34 2011". Some programs
+/// reorder the parts of the date, add a time zone, or use the format of RFC 5322 §3.3 or ISO 8601.
 /// </summary>
 internal static class MboxPostmark
 {
-    /// <param name="line">With or without its end.</param>
-    /// <param name="date">In UTC where the line names no offset.</param>
+    /// <param name="line">The line, with or without its line ending.</param>
+    /// <param name="date">The date. UTC is assumed if the line has no offset.</param>
     public static bool TryParse(ReadOnlySpan<byte> line, out DateTimeOffset date)
     {
         date = default;
@@ -19,13 +19,13 @@ internal static class MboxPostmark
             return false;
         }
 
-        // Behind the date there may be a comment, or the host that UUCP had it from (RFC 976 §2.4).
+        // The date may be followed by a comment, or by the name of the sending UUCP host (RFC 976 §2.4).
         var text = Encoding.Latin1.GetString(line["From ".Length..]).Trim();
         var comment = text.EndsWith(')') ? text.LastIndexOf('(') : -1;
         comment = comment >= 0 ? comment : text.LastIndexOf(" remote from ", StringComparison.Ordinal);
         text = comment >= 0 ? text[..comment] : text;
 
-        // From the end: a sender may have words in it that look like parts of a date.
+        // Parse from the end, because the sender may contain words that look like parts of a date.
         var words = text.Split([' ', '\t', ','], StringSplitOptions.RemoveEmptyEntries);
         var parts = new DateParts();
         for (var at = words.Length - 1; at >= 0 && parts.TryTake(words[at]); at--)
@@ -36,7 +36,7 @@ internal static class MboxPostmark
     }
 
     /// <summary>
-    /// There is a time of day in it, behind a sender: a date in a language or an order that is not known here.
+    /// Returns true if a time of day follows the sender. This detects dates in an unknown language or order.
     /// </summary>
     public static bool HasTime(ReadOnlySpan<byte> line) =>
         Encoding.Latin1.GetString(line).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Skip(2)
@@ -61,16 +61,18 @@ internal static class MboxPostmark
         private string? _zone;
         private string? _half;
 
-        /// <summary>False: it is no part of a date, or one that there is already.</summary>
+        /// <summary>
+        /// Returns false if the word is not part of a date, or repeats a part that was already found.
+        /// </summary>
         public bool TryTake(string word)
         {
-            // In front of a whole date there is only the day of the week, then the sender.
+            // Once the date is complete, only the day of the week can come between it and the sender.
             if (_year > 0 && _month > 0 && _day > 0 && _time is not null)
             {
                 return IsWeekday(word) && Set(ref _weekday, word);
             }
 
-            // ISO 8601 has date and time in one word, and a time may have its offset behind it.
+            // ISO 8601 joins the date and time in one word, and the offset may be attached to the time.
             if (word.IndexOf('T', StringComparison.Ordinal) is > 7 and var between && char.IsAsciiDigit(word[^2]))
             {
                 return TryTake(word[(between + 1)..]) && TryTake(word[..between]);
@@ -101,7 +103,7 @@ internal static class MboxPostmark
             return true;
         }
 
-        /// <summary>A leap second is the one before it.</summary>
+        /// <summary>Treats a leap second as second 59.</summary>
         private static bool TryReadTime(string word, out TimeOnly time) => TimeOnly.TryParseExact(
             word.EndsWith(":60", StringComparison.Ordinal) ? $"{word[..^2]}59" : word.TrimEnd('Z'), Times,
             CultureInfo.InvariantCulture, DateTimeStyles.None, out time);
@@ -152,7 +154,7 @@ internal static class MboxPostmark
                 && (word.Length == 4 ? Set(ref _year, number) : word.Length <= 2 && Set(ref _day, number));
         }
 
-        /// <summary>+hhmm, or +hh:mm.</summary>
+        /// <summary>Parses +hhmm or +hh:mm.</summary>
         private bool TryTakeOffset(string word)
         {
             var digits = word[1..].Replace(":", "", StringComparison.Ordinal);

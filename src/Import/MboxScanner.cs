@@ -1,25 +1,25 @@
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// Finds the messages of an mbox (RFC 4155) in one pass and constant memory. Programs leave out the empty line before a
-/// "From " line, or write its date in ways of their own; so the line, what is before it and what is behind it tell
-/// together whether it begins a message.
+/// Finds the messages of an mbox (RFC 4155) in one pass and constant memory. Some programs omit the empty line before a
+/// "From " line or use unusual date formats. The scanner therefore also looks at the lines before and after it to
+/// decide whether it starts a message.
 /// </summary>
-/// <param name="read">Lines end in LF or CRLF there.</param>
-/// <param name="start">Behind a byte-order mark.</param>
+/// <param name="read">Reads the file. Its lines must end in LF or CRLF.</param>
+/// <param name="start">The offset after any byte order mark.</param>
 internal sealed class MboxScanner(ReadOctets read, long start)
 {
     private readonly MboxLines _lines = new(read, start);
 
-    /// <summary>Behind the last line that was taken.</summary>
+    /// <summary>The offset after the last line that was consumed.</summary>
     private long _end = start;
 
     private bool _isBegun;
     private bool _hasDates;
     private string? _doubt;
 
-    /// <summary>Null at the end.</summary>
-    /// <exception cref="SourceFault">It does not begin with a "From " line.</exception>
+    /// <summary>Returns the next message, or null at the end of the file.</summary>
+    /// <exception cref="SourceFault">The file does not start with a "From " line.</exception>
     public MboxMessage? Next()
     {
         if (!_isBegun)
@@ -58,7 +58,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
         };
     }
 
-    /// <summary>Null: it has none, or that of 1970, which programs write when they know none.</summary>
+    /// <summary>Returns null if the line has no date, or a date in 1970, which programs write for "unknown".</summary>
     private static DateTimeOffset? DateOf(MboxLine mark) =>
         MboxPostmark.TryParse(TextForm.WithoutMark(mark.Text), out var date) && date.Year > 1970 ? date : null;
 
@@ -89,8 +89,8 @@ internal sealed class MboxScanner(ReadOctets read, long start)
     }
 
     /// <summary>
-    /// A program that takes a message over with its "From " line puts another one before it, and perhaps quotes the
-    /// old.
+    /// Skips extra "From " lines. A program that copies a message with its "From " line adds another one, and may quote
+    /// the old one.
     /// </summary>
     private void SkipMoreMarks()
     {
@@ -100,7 +100,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
         }
     }
 
-    /// <summary>The next line is a header's, or one of several marks before it.</summary>
+    /// <summary>True if the next line is a header field or another "From " line.</summary>
     private bool IsFieldNext() =>
         _lines.Next is { } next && (!HeaderLine.NameOf(next.Text).IsEmpty || HeaderLine.IsOldFrom(next.Text));
 
@@ -120,7 +120,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
             return true;
         }
 
-        // A sentence has neither a date at its end nor a mail header behind it.
+        // Ordinary text has neither a date at its end nor a header field after it, so this line is ambiguous.
         if (isDated || isMailNext)
         {
             _doubt ??= $"Line {line.Number} may begin another message or be text: "
@@ -130,7 +130,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
         return false;
     }
 
-    /// <summary>From the empty line behind the header on, when there is one.</summary>
+    /// <summary>Finds the end of the body, starting at the empty line after the header, if there is one.</summary>
     private (long BodyStart, long End, bool IsUnquoted) FindEnd(long? contentLength)
     {
         if (_lines.Current is not { IsBlank: true } blank)
@@ -142,7 +142,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
         Advance();
         var bodyStart = _end;
 
-        // Dovecot does the same: a length is right when another message begins there.
+        // Like Dovecot, trust Content-Length only if another message starts, or the file ends, at that offset.
         var knownEnd = contentLength is { } length && EndsMessage(_end + length) ? _end + length : _end;
         var isBehindBlank = true;
         var isUnquoted = false;
@@ -160,7 +160,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
 
     private bool EndsMessage(long end)
     {
-        // With the octet before it, which ends a line.
+        // Start one byte early, to check that the body ends with a line ending.
         Span<byte> buffer = stackalloc byte[MboxLine.TextOctetsMax];
         var count = 0;
         for (int more; count < buffer.Length && (more = read(buffer[count..], end - 1 + count)) > 0;)

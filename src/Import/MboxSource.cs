@@ -6,8 +6,8 @@ using Microsoft.Win32.SafeHandles;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// An mbox: one file, one message behind the other. A message has the same name when others before it are gone; of
-/// each, 32 octets are kept to tell identical ones apart.
+/// Reads an mbox file. A message's key comes from its content, so it does not change when earlier messages are deleted.
+/// 32 bytes per message are kept in memory to tell identical copies apart.
 /// </summary>
 internal sealed class MboxSource : IMessageSource
 {
@@ -16,7 +16,7 @@ internal sealed class MboxSource : IMessageSource
     private readonly bool _takesUniqueIds;
     private readonly TextForm _form;
 
-    /// <exception cref="SourceFault">The file cannot be read, or not as it is.</exception>
+    /// <exception cref="SourceFault">The file is unreadable, compressed or in UTF-16.</exception>
     public MboxSource(string file, MboxQuoting quoting, bool takesUniqueIds)
     {
         _file = file;
@@ -95,7 +95,7 @@ internal sealed class MboxSource : IMessageSource
                 stream, octets, message.IsUnquoted ? MboxQuoting.None : _quoting, _form.EndsLinesInCr), octets);
     }
 
-    /// <summary>With LF for CR where lines end in that.</summary>
+    /// <summary>Returns a reader that converts CR to LF if the file's lines end in CR.</summary>
     private ReadOctets ReaderOf(SafeFileHandle handle) => (buffer, offset) =>
     {
         var count = RandomAccess.Read(handle, buffer, offset);

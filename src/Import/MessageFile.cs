@@ -3,19 +3,20 @@ using MailCluster.Frontend.Admin;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// A file with one message, perhaps packed. Other files may lie between them; they are told by how they begin.
+/// Opens a file that holds one message, possibly compressed. Stray files that are not messages are recognized by their
+/// names or first bytes.
 /// </summary>
 internal static class MessageFile
 {
-    /// <summary>What is looked at; a line of a message has at most 1000 octets (RFC 5322 §2.1.1).</summary>
+    /// <summary>The number of bytes that are inspected. A message line has at most 1000 (RFC 5322 §2.1.1).</summary>
     private const int BeginningOctets = 1024;
 
     private static readonly string[] FilesOfWindows = ["Thumbs.db", "ehthumbs.db", "desktop.ini"];
 
-    /// <summary>Of Dovecot's mail_crypt plugin.</summary>
+    /// <summary>The first bytes of a file encrypted by Dovecot's mail_crypt plugin.</summary>
     private static readonly byte[] Encrypted = [.. "CRYPTED"u8, 3, 7];
 
-    /// <exception cref="SourceFault">It is no message, or one that cannot be read.</exception>
+    /// <exception cref="SourceFault">The file is not a message or cannot be read.</exception>
     public static OpenedMessage Open(string path, long octetsMax = UploadedBody.OctetsMax)
     {
         if (FilesOfWindows.Contains(Path.GetFileName(path), StringComparer.OrdinalIgnoreCase))
@@ -49,7 +50,7 @@ internal static class MessageFile
         }
     }
 
-    /// <summary>Octets in front of it: a byte-order mark, and what an mbox or its delivery agent put there.</summary>
+    /// <summary>Returns the number of bytes before the message: a byte order mark and any mbox "From " lines.</summary>
     private static int FindMessage(ReadOnlySpan<byte> beginning, out TextForm form)
     {
         if (beginning.IsEmpty)
@@ -71,13 +72,13 @@ internal static class MessageFile
             at += end + 1;
         }
 
-        // Without a header behind them they are text.
+        // If no header follows, the "From " lines are part of the text.
         return !HeaderLine.NameOf(beginning[at..]).IsEmpty ? at
             : !IsBinary(beginning) ? form.MarkOctets
             : throw new SourceFault("The file is not a message: it begins with binary data.");
     }
 
-    /// <summary>Control characters that no text has.</summary>
+    /// <summary>Returns true if the bytes include control characters that do not occur in text.</summary>
     private static bool IsBinary(ReadOnlySpan<byte> octets) =>
         octets.IndexOfAnyInRange((byte)0, (byte)8) >= 0 || octets.IndexOfAnyInRange((byte)14, (byte)26) >= 0;
 

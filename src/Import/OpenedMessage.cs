@@ -1,5 +1,5 @@
 namespace MailCluster.Frontend.Import;
 
-/// <param name="Content">As it is to be stored.</param>
-/// <param name="Octets">As the source has them, unpacked.</param>
+/// <param name="Content">The message in the form in which it will be stored.</param>
+/// <param name="Octets">The message's uncompressed size in the source.</param>
 internal sealed record OpenedMessage(Stream Content, long Octets);

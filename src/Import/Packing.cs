@@ -6,9 +6,10 @@ using SharpCompress.Compressors.ZStandard;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// A way in which Dovecot's zlib plugin keeps messages. The file's name does not say it, its first octets do.
+/// A compression format of Dovecot's zlib plugin. It is detected from a file's first bytes, because the file name does
+/// not show it.
 /// </summary>
-/// <param name="Name">For the administrator.</param>
+/// <param name="Name">The format's name, for error messages.</param>
 internal sealed record Packing(string Name, byte[] FirstOctets, Func<Stream, Stream> Unpack)
 {
     private static readonly Packing Gzip =
@@ -23,7 +24,7 @@ internal sealed record Packing(string Name, byte[] FirstOctets, Func<Stream, Str
         new("lz4", DovecotLz4Stream.FirstOctets, packed => new DovecotLz4Stream(packed)),
     ];
 
-    /// <summary>Null: it is none of them.</summary>
+    /// <summary>Returns null if the data is not in a known compression format.</summary>
     public static Packing? Of(ReadOnlySpan<byte> beginning)
     {
         foreach (var packing in All)
@@ -38,12 +39,12 @@ internal sealed record Packing(string Name, byte[] FirstOctets, Func<Stream, Str
     }
 
     /// <summary>
-    /// Unpacks all of it for its length and its beginning: that it is damaged is known before a part of it was sent,
-    /// and what grows beyond all bounds is left there.
+    /// Decompresses the whole file to get its length and first bytes. This detects damage before anything is sent, and
+    /// stops at the size limit.
     /// </summary>
-    /// <param name="open">The packed file.</param>
-    /// <param name="beginning">Is filled as far as there is something.</param>
-    /// <exception cref="SourceFault">It is damaged, or larger than <paramref name="octetsMax"/>.</exception>
+    /// <param name="open">Opens the compressed file.</param>
+    /// <param name="beginning">Receives the first uncompressed bytes.</param>
+    /// <exception cref="SourceFault">The file is damaged, or expands beyond <paramref name="octetsMax"/>.</exception>
     public long Measure(Func<Stream> open, long octetsMax, Span<byte> beginning, out int beginningLength)
     {
         var octets = 0L;
@@ -62,7 +63,7 @@ internal sealed record Packing(string Name, byte[] FirstOctets, Func<Stream, Str
         }
         catch (Exception fault)
         {
-            // Each library has exceptions of its own for octets that do not fit.
+            // Each compression library throws its own exception types for corrupt data.
             throw new SourceFault($"The file is compressed with {Name} and damaged: {fault.Message}");
         }
 
@@ -76,7 +77,9 @@ internal sealed record Packing(string Name, byte[] FirstOctets, Func<Stream, Str
             : throw new SourceFault($"The file is compressed with {Name} and damaged: its end is missing.");
     }
 
-    /// <summary>RFC 1952 §2.3.1, ISIZE: GZipStream takes a file that was cut off for a whole one.</summary>
+    /// <summary>
+    /// Checks the ISIZE trailer (RFC 1952 §2.3.1), because GZipStream does not detect truncated files.
+    /// </summary>
     private static bool EndsWithLength(Func<Stream> open, long octets)
     {
         using var packed = open();

@@ -1,6 +1,6 @@
 namespace MailCluster.Frontend.Import;
 
-/// <summary>What every stream here has in common: it is read from its beginning to its end, and nothing else.</summary>
+/// <summary>The base class for forward-only, read-only streams.</summary>
 internal abstract class ReadOnlyStream : Stream
 {
     public override bool CanRead => true;

@@ -3,8 +3,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>A folder of another server's mailbox.</summary>
-/// <param name="Name">As it is called here; INBOX is the one that mail arrives in.</param>
-/// <param name="SpecialUse">Such as "\Sent" (RFC 6154 §2); null: nothing special.</param>
+/// <param name="Name">The name that the folder gets on this server; INBOX for the inbox.</param>
+/// <param name="SpecialUse">A special-use attribute such as "\Sent" (RFC 6154 §2), or null.</param>
 internal sealed record SourceFolder(string Name, string? SpecialUse, bool IsSubscribed, IMessageSource Messages)
 {
     /// <summary>Names that mail clients give their special folders, in English and in other common languages.</summary>
@@ -28,15 +28,17 @@ internal sealed record SourceFolder(string Name, string? SpecialUse, bool IsSubs
 
     public bool IsInbox => Name == FolderName.Inbox;
 
-    /// <summary>What a folder seems to be for, by its name; null: nothing special.</summary>
+    /// <summary>Guesses a folder's special use from its name. Returns null for an ordinary folder.</summary>
     public static string? UseOf(string name) => UsualNames.GetValueOrDefault(
         FolderName.IsBelow(name, FolderName.Inbox) ? name[(FolderName.Inbox.Length + 1)..] : name);
 
     /// <summary>
-    /// Leaves each use only to the folders with the best claim. Mailboxes often have an empty "Sent" that the server
-    /// created beside the "Sent Items" that the client uses.
+    /// Keeps each special use only on the best candidates: declared ones first, then non-empty ones. Mailboxes often
+    /// have an empty "Sent" that the server created next to the "Sent Items" that the client uses.
     /// </summary>
-    /// <param name="claims">IsDeclared: the server names the use (RFC 6154); otherwise it is a guess.</param>
+    /// <param name="claims">
+    /// IsDeclared is true if the server reported the use (RFC 6154), and false for a guess.
+    /// </param>
     public static IReadOnlyList<SourceFolder> WithBestUses(
         IReadOnlyList<(SourceFolder Folder, bool IsDeclared, bool HasMessages)> claims)
     {
@@ -50,8 +52,8 @@ internal sealed record SourceFolder(string Name, string? SpecialUse, bool IsSubs
         ];
     }
 
-    /// <summary>The nearest that a folder can be called here.</summary>
-    /// <param name="levels">From the top.</param>
+    /// <summary>Builds a valid folder name, replacing characters that are not allowed with "_".</summary>
+    /// <param name="levels">The parts of the path, from the top level down.</param>
     public static string NameOf(IEnumerable<string> levels)
     {
         var name = string.Join(FolderName.Separator, levels.Where(static level => level.Length > 0).Select(

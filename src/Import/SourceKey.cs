@@ -4,7 +4,7 @@ using System.Text;
 
 namespace MailCluster.Frontend.Import;
 
-/// <summary>Names of messages that are of one length whatever they are made from: 128 bits of SHA-256.</summary>
+/// <summary>Builds fixed-length idempotency keys for messages from the first 128 bits of a SHA-256 digest.</summary>
 internal static class SourceKey
 {
     public const int Octets = 16;

@@ -1,27 +1,30 @@
 namespace MailCluster.Frontend.Import;
 
-/// <summary>How an mbox keeps lines that begin with "From " from looking like the start of a message.</summary>
+/// <summary>How an mbox quotes body lines that start with "From ", so that they do not start a new message.</summary>
 internal enum MboxQuoting
 {
-    /// <summary>It is no mbox.</summary>
+    /// <summary>No lines are quoted.</summary>
     None,
 
-    /// <summary>mboxrd: "&gt;" before any number of "&gt;" and "From "; can be undone.</summary>
+    /// <summary>mboxrd: "&gt;" is added before "From " and any "&gt;" that precede it. This is reversible.</summary>
     Rd,
 
-    /// <summary>mboxo: "&gt;" before "From " only.</summary>
+    /// <summary>mboxo: "&gt;" is added only directly before "From ".</summary>
     O,
 }
 
 /// <summary>
-/// A message file as SMTP would have brought it: every line ends in CRLF, quoted "From " lines are what they were. All
-/// else passes, a bare CR too where lines end in LF. Of any size in 100 KiB of memory.
+/// Converts a message file to the form that SMTP would deliver: lines end in CRLF, and "From " lines are unquoted.
+/// Everything else is unchanged, including a bare CR in a file with LF line endings. It uses about 100 KiB of memory
+/// for any message size.
 /// </summary>
 internal sealed class StoredFormStream : ReadOnlyStream
 {
     private const int InputOctets = 32 * 1024;
 
-    /// <summary>A line with more quotes than that was hardly made by quoting; it stays as it is.</summary>
+    /// <summary>
+    /// A line that starts with more "&gt;" characters is unlikely to be quoted, and is left unchanged.
+    /// </summary>
     private const int QuotesMax = 1000;
 
     private readonly Stream _source;
@@ -38,8 +41,8 @@ internal sealed class StoredFormStream : ReadOnlyStream
     private bool _afterCr;
     private bool _isAtEnd;
 
-    /// <param name="source">At the message's beginning; disposed with this.</param>
-    /// <param name="octets">Of the message there; what is less is all there is.</param>
+    /// <param name="source">A stream positioned at the start of the message. It is disposed with this stream.</param>
+    /// <param name="octets">The maximum number of bytes to read from the source.</param>
     public StoredFormStream(Stream source, long octets, MboxQuoting quoting, bool endsLinesInCr = false)
     {
         _source = source;
@@ -143,7 +146,7 @@ internal sealed class StoredFormStream : ReadOnlyStream
         }
     }
 
-    /// <summary>False: the line is not quoted, and the octet is to be looked at again.</summary>
+    /// <summary>Returns false if the line is not quoted. The caller must then process the byte again.</summary>
     private bool TryMatch(byte octet)
     {
         if (_matched == 0 && octet == (byte)'>' && _quotes < (_quoting == MboxQuoting.O ? 1 : QuotesMax))

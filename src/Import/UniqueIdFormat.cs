@@ -4,8 +4,8 @@ using System.Text;
 namespace MailCluster.Frontend.Import;
 
 /// <summary>
-/// Dovecot's pop3_uidl_format: %u (UID), %v (UIDVALIDITY), %f (file name) and %g (global id), with "X" for hexadecimal
-/// and "08" for leading zeros before the letter; %% is a percent sign.
+/// Implements Dovecot's pop3_uidl_format: %u (UID), %v (UIDVALIDITY), %f (file name), %g (GUID) and %% (a percent
+/// sign). Before u or v, "X" selects hexadecimal and a width such as "08" adds leading zeros.
 /// </summary>
 internal sealed class UniqueIdFormat
 {
@@ -28,7 +28,7 @@ internal sealed class UniqueIdFormat
         Guid,
     }
 
-    /// <summary>Null with the fault when it has something else in it.</summary>
+    /// <summary>Returns null and an error message if the format uses anything unsupported.</summary>
     public static UniqueIdFormat? Parse(string text, out string fault)
     {
         var format = new UniqueIdFormat();
@@ -51,7 +51,7 @@ internal sealed class UniqueIdFormat
         return format;
     }
 
-    /// <param name="fileName">Without flags.</param>
+    /// <param name="fileName">The Maildir file name without flags.</param>
     public string Write(DovecotMessage message, uint uidValidity, string fileName)
     {
         var text = new StringBuilder();

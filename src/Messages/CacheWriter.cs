@@ -4,15 +4,15 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// Puts what sessions have worked out of messages into the store, behind their answers. What comes faster than it can
-/// be written is dropped, and worked out again by who asks next.
+/// Saves parsed envelopes and structures to the store in the background. If they arrive faster than they can be
+/// written, the excess is dropped and is computed again when next needed.
 /// </summary>
 internal sealed class CacheWriter : IAsyncDisposable
 {
     private const int WaitingMost = 2048;
     private const int PerWrite = 128;
 
-    /// <summary>After a failure: the store has other things to do.</summary>
+    /// <summary>The delay after a failed write, to keep load off a struggling store.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
     private readonly IMessageCache _store;
@@ -31,7 +31,7 @@ internal sealed class CacheWriter : IAsyncDisposable
 
     public void Keep(CachedOctets text) => _waiting.Writer.TryWrite(text);
 
-    /// <summary>What waits is still written.</summary>
+    /// <summary>Writes the entries that are still queued, then stops.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_waiting.Writer.TryComplete())

@@ -4,7 +4,7 @@ using MimeKit;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>What is kept of messages as the store has it (cached.proto). Null: it cannot be read.</summary>
+/// <summary>Serializes cached envelopes and structures (cached.proto). Parsing returns null for invalid data.</summary>
 internal static class CachedForm
 {
     public static byte[] Of(MessageHead head) => new CachedHead
@@ -44,7 +44,7 @@ internal static class CachedForm
         }
         catch (InvalidProtocolBufferException)
         {
-            // Parts within parts beyond what the library reads; it is worked out anew.
+            // The parts are nested deeper than protobuf can parse. The caller computes the structure again.
             return null;
         }
     }

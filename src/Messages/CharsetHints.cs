@@ -9,12 +9,14 @@ namespace MailCluster.Frontend.Imap;
 /// <summary>Finds the likely charset of unlabelled 8-bit text: one that the message names elsewhere.</summary>
 internal static partial class CharsetHints
 {
-    /// <summary>The header of the first part, or the head of an HTML text, is within this many bytes.</summary>
+    /// <summary>
+    /// How much of a body is searched: enough for the first part's header or the head of an HTML text.
+    /// </summary>
     private const int BeginningOctets = 4 * 1024;
 
     /// <summary>
-    /// Returns a function that searches the header when it is first called. It looks only at fields of
-    /// <see cref="MessageHead"/>, so that a cached header and a whole one are decoded alike.
+    /// Returns a function that searches the header on its first call. It uses only the fields in
+    /// <see cref="MessageHead"/>, so that a cached header and a complete one are decoded the same way.
     /// </summary>
     public static Func<string?> OfHeader(ReadOnlyMemory<byte> header, string? fallback = null)
     {

@@ -3,24 +3,26 @@ using MimeKit;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// A part without its transfer encoding (RFC 3516 §4.3), read from its beginning in pieces: a part may be as large as a
-/// message.
+/// Reads a MIME part with its transfer encoding removed (RFC 3516 §4.3). It reads sequentially in chunks, because a
+/// part may be as large as the whole message.
 /// </summary>
-/// <param name="start">Where its text begins in the message.</param>
+/// <param name="start">The offset of the part's body in the message.</param>
 internal sealed class DecodedPart(long start, long end, ContentEncoding encoding)
 {
     private readonly byte[] _stored = new byte[Math.Min(end - start, 32 * 1024)];
     private TransferDecoder? _decoder;
     private ReadOnlyMemory<byte> _octets;
 
-    /// <summary>Stored octets that were read of it.</summary>
+    /// <summary>The number of encoded bytes that have been consumed.</summary>
     private long _done;
 
-    /// <summary>Where the decoded piece that is at hand begins and ends, counted in decoded octets.</summary>
+    /// <summary>The offset of the current chunk within the decoded data.</summary>
     private long _first;
     private int _length;
 
-    /// <summary>Reads all of it: a literal begins with its length, and with "~" when there is a NUL in it.</summary>
+    /// <summary>
+    /// Decodes the whole part once, because a literal starts with its length, and with "~" if it has NULs.
+    /// </summary>
     public async ValueTask<(long Length, bool HasNul)> MeasureAsync(MessageText text)
     {
         var hasNul = false;
@@ -34,8 +36,8 @@ internal sealed class DecodedPart(long start, long end, ContentEncoding encoding
         return (length, hasNul);
     }
 
-    /// <summary>Some octets from here on; none: it has ended, or the message is gone.</summary>
-    /// <param name="offset">Decoded octets before them; never less than the last time.</param>
+    /// <summary>Returns the next decoded bytes. The result is empty at the end or if the message was deleted.</summary>
+    /// <param name="offset">The offset in the decoded data. It must not decrease between calls.</param>
     public async ValueTask<ReadOnlyMemory<byte>> ReadAsync(MessageText text, long offset)
     {
         while (offset >= _first + _length)

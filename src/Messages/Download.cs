@@ -8,15 +8,19 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// FETCH of BODY[] alone, for runs of messages that go out as they are stored. The store reads them straight into the
-/// connection's buffer, between their response lines, so that a run is one read and one send, and is never copied.
+/// The fast path for a FETCH of BODY[] alone, for messages that need no conversion. The store reads a batch ("run") of
+/// messages straight into the connection's buffer, leaving gaps for the response lines. A run thus takes one read and
+/// one send, with no copying.
 /// </summary>
 internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
 {
-    /// <summary>Octets of a run with its lines: what a client that does not read may hold (I8).</summary>
+    /// <summary>The maximum bytes in a run. It limits the memory held for a client that stops reading (I8).</summary>
     private const int OctetsMost = 256 * 1024;
 
-    /// <summary>Leaves room for the response line. One with very many keywords makes its run a little larger.</summary>
+    /// <summary>
+    /// The largest message in a run, leaving room for its response line. A line with very many keywords can make a run
+    /// slightly exceed the limit.
+    /// </summary>
     private const int MessageOctetsMost = OctetsMost - (8 * 1024);
 
     private const int MessagesMost = 64;
@@ -24,15 +28,17 @@ internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
     private readonly FetchItemWriter _items = new(fetch);
     private readonly List<BodyBeginning> _run = [];
 
-    /// <summary>What stands in the gaps before the messages of the run, one behind the other.</summary>
+    /// <summary>The response text for the gaps before the run's messages, concatenated.</summary>
     private readonly ArrayBufferWriter<byte> _gaps = new();
 
     private Memory<byte> _buffer;
 
-    /// <summary>Messages of the run that the store had.</summary>
+    /// <summary>The number of the run's messages that the store returned.</summary>
     private int _read;
 
-    /// <summary>The buffer of a run is taken; nothing else may be written or flushed until <see cref="End"/>.</summary>
+    /// <summary>
+    /// True while a run holds the output buffer. Nothing may be written or flushed until <see cref="End"/>.
+    /// </summary>
     public bool IsBegun => _run.Count > 0;
 
     /// <summary>The store writes into the connection's buffer until this completes.</summary>
@@ -40,12 +46,16 @@ internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
 
     private static ReadOnlySpan<byte> ResponseEnd => ")\r\n"u8;
 
-    /// <summary>The message fits into a run, and needs neither other line ends nor a <see cref="Surrogate"/>.</summary>
+    /// <summary>
+    /// True if the message fits in a run and needs no line-ending conversion or <see cref="Surrogate"/>.
+    /// </summary>
     public bool Takes(in FolderMessage message) => message.Octets <= MessageOctetsMost
         && message.Octets == message.WireOctets && Surrogate.Reasons(message, fetch.IsUtf8) == MessageTraits.None;
 
-    /// <summary>Takes the buffer for a run.</summary>
-    /// <param name="first">Index into the places of the FETCH, of a message that it <see cref="Takes"/>.</param>
+    /// <summary>Plans a run and reserves the output buffer for it.</summary>
+    /// <param name="first">
+    /// The index of the run's first message in the FETCH. It must satisfy <see cref="Takes"/>.
+    /// </param>
     public void Begin(PipeWriter output, int first)
     {
         _gaps.ResetWrittenCount();
@@ -71,10 +81,10 @@ internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
         _buffer = output.GetMemory(octets);
     }
 
-    /// <exception cref="StoreUnavailableException">From the task: the store cannot be read.</exception>
+    /// <exception cref="StoreUnavailableException">The task fails with this if the store cannot be read.</exception>
     public Task ReadAsync() => Reading = ReadRunAsync();
 
-    /// <summary>After <see cref="ReadAsync"/>: hands over the responses up to the first message that is gone.</summary>
+    /// <summary>Completes the responses after <see cref="ReadAsync"/>, stopping at the first deleted message.</summary>
     public (int Messages, long Octets) End(PipeWriter output)
     {
         var (count, octets, end) = (_read, 0L, 0);
@@ -103,7 +113,7 @@ internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
     private async Task ReadRunAsync() =>
         _read = await bodies.ReadToSendAsync(_run.ToArray(), _buffer, CancellationToken.None).ConfigureAwait(false);
 
-    /// <summary>The end of the response before, and this one up to its literal. Returns how many octets.</summary>
+    /// <summary>Writes the end of the previous response and this one up to its literal. Returns the length.</summary>
     private int WriteGap(int place, in FolderMessage message)
     {
         var before = _gaps.WrittenCount;

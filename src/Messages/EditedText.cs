@@ -4,14 +4,14 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>A range of a message that is sent in another form.</summary>
-/// <param name="Replacement">Null: the range itself, in lines of base64.</param>
+/// <summary>A range of a message that is replaced when the message is sent.</summary>
+/// <param name="Replacement">The new bytes, or null to encode the range itself in base64.</param>
 internal readonly record struct TextEdit(long Start, long End, byte[]? Replacement);
 
 /// <summary>A message with some ranges replaced, read from any offset without holding the whole in memory.</summary>
 internal sealed class EditedText
 {
-    // 57 octets make a line of 76 characters and CRLF (RFC 2045 §6.8).
+    // 57 bytes encode to a line of 76 characters plus CRLF (RFC 2045 §6.8).
     private const int PlainLine = 57;
     private const int EncodedLine = 78;
 
@@ -21,7 +21,7 @@ internal sealed class EditedText
     /// <summary>Where each edit ends in the edited text.</summary>
     private readonly long[] _ends;
 
-    /// <param name="edits">Ascending, and not overlapping.</param>
+    /// <param name="edits">The edits in ascending order. They must not overlap.</param>
     public EditedText(MessageText original, ImmutableArray<TextEdit> edits)
     {
         (_original, _edits, _ends) = (original, edits, new long[edits.Length]);
@@ -37,7 +37,7 @@ internal sealed class EditedText
 
     public long Length { get; }
 
-    /// <summary>Fewer octets than there is room for only at the end, or when the message is gone.</summary>
+    /// <summary>Fills the destination, unless the text ends first or the message was deleted.</summary>
     public async ValueTask<int> ReadAsync(long offset, Memory<byte> destination)
     {
         var done = 0;
@@ -83,7 +83,7 @@ internal sealed class EditedText
         return new(destination.Length);
     }
 
-    /// <param name="offset">In the base64 text of the range.</param>
+    /// <param name="offset">The offset within the base64 text of the range.</param>
     private async ValueTask<int> EncodeAsync(TextEdit edit, long offset, Memory<byte> destination)
     {
         var (firstLine, skipped) = Math.DivRem(offset, EncodedLine);

@@ -8,7 +8,7 @@ using MimeKit.Utils;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>Encoded words (RFC 2047). Their charset labels are as unreliable as those of bodies.</summary>
+/// <summary>Decodes and encodes RFC 2047 encoded words, whose charset labels are often wrong.</summary>
 internal static partial class EncodedWords
 {
     /// <summary>Returns the text that a reader sees.</summary>
@@ -52,7 +52,7 @@ internal static partial class EncodedWords
     public static string? EncodeUtf8(string? raw) =>
         raw is null || Ascii.IsValid(raw) || !Utf8.IsValid(FieldText.Bytes(raw)) ? raw : Encode(Decode(raw));
 
-    /// <summary>Display names are encoded as text too, because clients would show any quotes.</summary>
+    /// <summary>Encodes as unstructured text. Display names do too, because clients would show added quotes.</summary>
     public static string Encode(string text) =>
         Ascii.IsValid(text) ? text : Encoding.ASCII.GetString(Rfc2047.EncodeText(Encoding.UTF8, text));
 

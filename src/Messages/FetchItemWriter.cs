@@ -4,10 +4,10 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>Writes the items of FETCH responses (RFC 9051 §7.5.2) from what is in memory.</summary>
+/// <summary>Writes the items of FETCH responses (RFC 9051 §7.5.2) from data that is already in memory.</summary>
 internal sealed class FetchItemWriter(ImapEffect.Fetch fetch)
 {
-    /// <summary>The response that was begun last is still empty.</summary>
+    /// <summary>True if the current response has no items yet.</summary>
     public bool HasNoItem { get; private set; }
 
     public void SayName(ArrayBufferWriter<byte> output, BodySection section)
@@ -19,7 +19,7 @@ internal sealed class FetchItemWriter(ImapEffect.Fetch fetch)
         output.Say(section.Offset is { } offset ? $"<{offset}> " : " ");
     }
 
-    /// <summary>HEADER.FIELDS, or HEADER.FIELDS.NOT.</summary>
+    /// <summary>Writes a HEADER.FIELDS or HEADER.FIELDS.NOT section.</summary>
     /// <param name="header">The fields to choose from.</param>
     public void WriteFields(ArrayBufferWriter<byte> output, BodySection section, ReadOnlySpan<byte> header)
     {
@@ -35,7 +35,7 @@ internal sealed class FetchItemWriter(ImapEffect.Fetch fetch)
         output.SayWithoutNul(chosen);
     }
 
-    /// <summary>What only the text tells, as far as it was asked for.</summary>
+    /// <summary>Writes whichever of ENVELOPE, BODY, BODYSTRUCTURE and PREVIEW were requested.</summary>
     public void WriteTexts(ArrayBufferWriter<byte> output, MessageHead? head, MessageStructure? structure)
     {
         Write(output, FetchItems.Envelope, "ENVELOPE "u8, fetch.IsUtf8 ? head?.Utf8Envelope : head?.Envelope);
@@ -104,10 +104,10 @@ internal sealed class FetchItemWriter(ImapEffect.Fetch fetch)
         }
     }
 
-    /// <summary>date-time (RFC 9051 §9).</summary>
+    /// <summary>Writes a date-time (RFC 9051 §9).</summary>
     private static void SayDate(ArrayBufferWriter<byte> output, DateTimeOffset date)
     {
-        // From "Sun, 06 Nov 1994 08:49:37 GMT", which the runtime writes much faster than a custom format.
+        // Adapt the "R" format ("Sun, 06 Nov 1994 08:49:37 GMT"), which is much faster than a custom format.
         Span<byte> text = stackalloc byte[29];
         _ = date.UtcDateTime.TryFormat(text, out _, "R", System.Globalization.CultureInfo.InvariantCulture);
         (text[4], text[7], text[11]) = ((byte)'"', (byte)'-', (byte)'-');
@@ -130,7 +130,7 @@ internal sealed class FetchItemWriter(ImapEffect.Fetch fetch)
         output.Say(item);
     }
 
-    /// <summary>Items are separated by one blank.</summary>
+    /// <summary>Writes an item, preceded by a space unless it is the first.</summary>
     private void SayItem(ArrayBufferWriter<byte> output, ReadOnlySpan<byte> item)
     {
         output.Write(HasNoItem ? ""u8 : " "u8);

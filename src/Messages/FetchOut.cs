@@ -9,8 +9,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// The FETCH responses of one command, in pieces: what the folder's view has is written at once, the text of a message
-/// is read when its turn comes, and never more of it than the client takes.
+/// Streams the responses to one FETCH command. Data from the folder view is written immediately. A message's content is
+/// read only when it is next, and only as fast as the client receives it.
 /// </summary>
 internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, MessageCache cache, ILogger log)
     : IOutgoing
@@ -22,17 +22,17 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     private readonly bool _needsWhole = fetch.Plan.Sections.Any(static section =>
         section.Part.IsEmpty && section.Offset is null && section.Text is SectionText.All or SectionText.Text);
 
-    /// <summary>What is kept of each message is asked for.</summary>
+    /// <summary>True if the request needs each message's cached envelope or header fields.</summary>
     private readonly bool _needsHead = (fetch.Plan.Items & FetchItems.Envelope) != 0
         || fetch.Plan.Sections.Any(IsOfHead);
 
-    /// <summary>Something is asked for that differs in a <see cref="Surrogate"/>.</summary>
+    /// <summary>True if the request includes an item that would differ in a <see cref="Surrogate"/>.</summary>
     private readonly bool _showsText = !fetch.Plan.Sections.IsEmpty
         || (fetch.Plan.Items & (FetchItems.Size | FetchItems.Envelope | FetchItems.OfBody)) != 0;
 
     private readonly bool _isAllOfHead = fetch.Plan.Sections.All(IsOfHead);
 
-    /// <summary>Null: more or less than whole messages is asked for.</summary>
+    /// <summary>The fast path for whole messages, or null if the request does not qualify.</summary>
     private readonly Download? _download = fetch.Plan.IsDownload ? new(fetch, bodies) : null;
 
     // The message whose response is being written.
@@ -42,23 +42,25 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
     private int _next;
 
-    /// <summary>Up to this place it is in memory what the store keeps of the messages.</summary>
+    /// <summary>Messages before this index have already been looked up in the store's cache.</summary>
     private int _lookedUp;
 
     private bool NeedsStructure { get; } = (fetch.Plan.Items & FetchItems.OfBody) != 0
         || fetch.Plan.Sections.Any(static section => !IsOfHeader(section)
             && (section.Text != SectionText.All || !section.Part.IsEmpty || section.Form != SectionForm.AsItIs));
 
-    /// <summary>Whole messages that were sent, and their octets.</summary>
+    /// <summary>The number of whole messages that were sent, and their total bytes.</summary>
     public (int Messages, long Octets) Sent { get; private set; }
 
-    /// <summary>UIDs of the messages that have been removed and could not be read; null: none.</summary>
+    /// <summary>
+    /// The UIDs of messages that could not be read because they were deleted; null if there are none.
+    /// </summary>
     public List<uint>? Gone { get; private set; }
 
-    /// <summary>A part was to be decoded whose transfer encoding nobody knows.</summary>
+    /// <summary>True if a part could not be decoded because its transfer encoding is unknown.</summary>
     public bool IsAnyUnknown { get; private set; }
 
-    /// <summary>UIDs of the messages whose header was turned into US-ASCII; null: none.</summary>
+    /// <summary>The UIDs of messages whose header was downgraded to US-ASCII; null if there are none.</summary>
     public List<uint>? Downgraded { get; private set; }
 
     /// <inheritdoc cref="Download.Reading"/>
@@ -71,7 +73,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             var (messages, octets) = _download.End(output);
             if (messages == 0)
             {
-                // Read by itself it turns out to be gone, or comes all the same.
+                // The store did not return the first message. Read it separately to learn whether it was deleted.
                 return false;
             }
 
@@ -98,7 +100,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             }
             else if (_download is not null && _download.Takes(fetch.View[fetch.Places[_next]]))
             {
-                // A client that does not read must not hold two buffers (I8).
+                // Release the read-ahead buffer, so that a stalled client never holds two buffers (I8).
                 _ahead.Release();
                 _download.Begin(output, _next);
                 return false;
@@ -153,7 +155,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         _pieces.Release();
     }
 
-    /// <summary>A message of whose text nothing has to be read. False: something has.</summary>
+    /// <summary>Writes the next response from cached data. Returns false if the message has to be read.</summary>
     private bool TryWriteKnown(PipeWriter output)
     {
         var place = fetch.Places[_next];
@@ -185,7 +187,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             && (!AsksForStructure || (structure is not null && !LacksEnvelopes(structure)));
     }
 
-    /// <summary>What is kept is the form of IMAP4rev1, in which a message/global is like any attached file.</summary>
+    /// <summary>The cache has the IMAP4rev1 structure, which lacks the envelopes of message/global parts.</summary>
     private bool LacksEnvelopes(MessageStructure structure) => fetch.IsRevision2 && structure.HasGlobalMessage;
 
     private MessageTraits SurrogateReasons(in FolderMessage message) =>
@@ -196,11 +198,11 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
     private bool AsksForStructure => (fetch.Plan.Items & FetchItems.OfBody) != 0;
 
-    /// <summary>Fields of the message itself: where its parts are does not matter.</summary>
+    /// <summary>True if the section selects top-level header fields, which needs no MIME structure.</summary>
     private static bool IsOfHeader(BodySection section) =>
         section.Part.IsEmpty && section.Text is SectionText.HeaderFields or SectionText.HeaderFieldsNot;
 
-    /// <summary>All of these fields are kept.</summary>
+    /// <summary>True if the section selects only header fields that are cached.</summary>
     private static bool IsOfHead(BodySection section) => section.Part.IsEmpty
         && section.Text == SectionText.HeaderFields && section.Fields.All(MessageHead.HasField);
 
@@ -228,7 +230,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         await cache.LookUpAsync(CachedText.BodyStructure, structures).ConfigureAwait(false);
     }
 
-    /// <summary>What will be read of the messages from this one on.</summary>
+    /// <summary>Lists the messages to read ahead from this index on, and how much of each is needed.</summary>
     private IEnumerable<BodyBeginning> Wanted(int next)
     {
         for (var first = next; next < fetch.Places.Length; next++)
@@ -302,7 +304,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             }
         }
 
-        // A response has items; of a part that nobody can decode there is none.
+        // A FETCH response needs at least one item, so omit it if the only parts could not be decoded.
         if (!_items.HasNoItem)
         {
             output.Write(_sectionsLeft == 0 ? ")\r\n"u8 : ""u8);
@@ -361,7 +363,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         return new(64);
     }
 
-    /// <summary>BINARY and BINARY.SIZE (RFC 9051 §7.5.2). What has a NUL in it goes as a literal8.</summary>
+    /// <summary>Adds BINARY or BINARY.SIZE (RFC 9051 §7.5.2). Data that contains NUL is sent as a literal8.</summary>
     private async ValueTask<ArrayBufferWriter<byte>> AddDecodedAsync(
         BodySection section, MessageStructure structure, ArrayBufferWriter<byte> head)
     {

@@ -5,8 +5,8 @@ using MailCluster.Shared.Imap;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// What is to be sent of one message, in its order: octets that are there, and ranges of the message that are read when
-/// their turn comes.
+/// The queue of output for one message. Each piece is either bytes in memory, or a range of the message that is read
+/// when it reaches the front of the queue.
 /// </summary>
 internal sealed class FetchPieces
 {
@@ -14,12 +14,12 @@ internal sealed class FetchPieces
 
     private readonly Queue<Piece> _pieces = new();
 
-    /// <summary>What is left of the range whose turn it is.</summary>
+    /// <summary>The start of the unread rest of the current range.</summary>
     private long _start;
     private long _end;
     private DecodedPart? _part;
 
-    /// <summary>What was read of it and is not written.</summary>
+    /// <summary>Bytes that have been read but not yet written.</summary>
     private ReadOnlyMemory<byte> _read;
     private byte[]? _buffer;
 
@@ -34,7 +34,10 @@ internal sealed class FetchPieces
         }
     }
 
-    /// <param name="part">What the range counts in; null: the message. Its octets are sent with NUL.</param>
+    /// <param name="part">
+    /// The decoded part that the offsets refer to, or null for the message itself. NUL bytes are preserved only in a
+    /// decoded part.
+    /// </param>
     public void AddRange(long start, long end, DecodedPart? part = null)
     {
         if (start < end)
@@ -43,7 +46,7 @@ internal sealed class FetchPieces
         }
     }
 
-    /// <summary>One piece; false: it has to be read first.</summary>
+    /// <summary>Writes one piece. Returns false if more data must be read first.</summary>
     public bool TryWrite(PipeWriter output)
     {
         if (_read.IsEmpty)
@@ -69,7 +72,7 @@ internal sealed class FetchPieces
         return _start == _end;
     }
 
-    /// <summary>Some of the range whose turn it is. False: a literal that has begun does not come whole.</summary>
+    /// <summary>Reads more of the current range. Returns false if the literal being sent cannot be completed.</summary>
     public async ValueTask<bool> ReadAsync(MessageText text)
     {
         if (_part is { } part)
@@ -98,7 +101,9 @@ internal sealed class FetchPieces
         }
     }
 
-    /// <param name="Octets">None: they are read from <paramref name="Start"/> to <paramref name="End"/>.</param>
+    /// <param name="Octets">
+    /// If empty, the range from <paramref name="Start"/> to <paramref name="End"/> is read.
+    /// </param>
     private readonly record struct Piece(
         ReadOnlyMemory<byte> Octets, long Start = 0, long End = 0, DecodedPart? Part = null);
 }

@@ -60,7 +60,7 @@ internal static partial class FieldParameters
             (charset, language, pieces[0]) = (first, second, pieces[0] with { Value = value });
         }
 
-        // The decoder is made for forms, where a plus sign stands for a space.
+        // UrlDecode is meant for HTML forms and turns "+" into a space, so escape it first.
         byte[] bytes = [.. pieces.SelectMany(static piece => piece.IsExtended
             ? HttpUtility.UrlDecodeToBytes(FieldText.Bytes(piece.Value.Replace("+", "%2B", StringComparison.Ordinal)))
             : FieldText.Bytes(piece.Value))];

@@ -5,7 +5,9 @@ using MailCluster.Shared.Mime;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>HEADER.FIELDS and HEADER.FIELDS.NOT (RFC 9051 §6.4.5.1): whole fields, and an empty line behind them.
+/// <summary>
+/// Selects the fields for HEADER.FIELDS and HEADER.FIELDS.NOT (RFC 9051 §6.4.5.1). The result consists of whole fields
+/// followed by an empty line.
 /// </summary>
 internal static class HeaderChoice
 {

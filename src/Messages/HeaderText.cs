@@ -5,15 +5,17 @@ using MailCluster.Shared.Mime;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// Fields of a header as people read them. A search looks at few of them in many messages: none is decoded that nobody
-/// asks for.
+/// Extracts and decodes header fields. Only the requested fields are decoded, because a search reads a few fields from
+/// many messages.
 /// </summary>
 internal static class HeaderText
 {
-    /// <summary>Octets of a header that lists and searches look at: as many as SMTP takes by default.</summary>
+    /// <summary>
+    /// The number of header bytes that listings and searches use. It equals SMTP's default header limit.
+    /// </summary>
     public const int OctetsMost = 256 * 1024;
 
-    /// <summary>Its whole lines within <see cref="OctetsMost"/>.</summary>
+    /// <summary>Truncates a header to the complete lines within <see cref="OctetsMost"/>.</summary>
     public static ReadOnlyMemory<byte> Shorten(ReadOnlyMemory<byte> header) =>
         header.Length <= OctetsMost ? header : header[..(header.Span[..OctetsMost].LastIndexOf((byte)'\n') + 1)];
 
@@ -30,7 +32,7 @@ internal static class HeaderText
         : [.. message.Headers.Concat(message.Body?.Headers ?? []).SelectMany(
             static field => (byte[])[.. field.RawField, (byte)':', .. field.RawValue])];
 
-    /// <summary>As they were written.</summary>
+    /// <summary>Returns the raw value of each field with that name.</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> RawValues(ReadOnlyMemory<byte> header, string name)
     {
         for (var rest = header; NextField(rest.Span) is > 0 and var length; rest = rest[length..])
@@ -42,7 +44,7 @@ internal static class HeaderText
         }
     }
 
-    /// <summary>All fields, a line each.</summary>
+    /// <summary>Returns all fields decoded, one per line.</summary>
     public static string All(ReadOnlyMemory<byte> header, Func<string?> findHint)
     {
         var text = new StringBuilder(header.Length);
@@ -64,7 +66,7 @@ internal static class HeaderText
         }
     }
 
-    /// <summary>Octets of the first field with its folded lines; 0: none is left.</summary>
+    /// <summary>Returns the length of the first field including its folded lines, or 0 if no field is left.</summary>
     private static int NextField(ReadOnlySpan<byte> header)
     {
         if (header.IsEmpty || header.StartsWith("\r\n"u8))

@@ -4,12 +4,12 @@ using MimeKit.Text;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>The text of HTML as people read it: without markup, and with one blank between its words.</summary>
+/// <summary>Extracts the visible text from HTML, without markup and with single spaces between words.</summary>
 internal static class HtmlText
 {
     private const char SoftHyphen = '\u00AD';
 
-    /// <summary>Tags that end a word. All others may stand within one, unknown ones too, as in a browser.</summary>
+    /// <summary>Tags that separate words. As in a browser, all other tags may occur inside a word.</summary>
     private static readonly FrozenSet<string> Separating = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase,
         "address", "article", "aside", "blockquote", "body", "br", "button", "caption", "center", "dd", "details",
@@ -17,7 +17,7 @@ internal static class HtmlText
         "header", "hr", "img", "legend", "li", "main", "nav", "ol", "option", "p", "pre", "section", "summary",
         "table", "td", "textarea", "th", "tr", "ul");
 
-    /// <param name="withLinks">Targets of links and descriptions of images follow the text, a line each.</param>
+    /// <param name="withLinks">True to append link targets and the alt text of images, one per line.</param>
     public static string Of(string html, bool withLinks)
     {
         var (text, links) = (new StringBuilder(), new StringBuilder());

@@ -2,15 +2,17 @@ using System.IO.Pipelines;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>Octets that are too many to be written at once.</summary>
+/// <summary>A response that is too large to write at once, and is streamed in pieces.</summary>
 internal interface IOutgoing
 {
-    /// <summary>Unsent octets beyond this wait for the client.</summary>
+    /// <summary>Writing pauses when this many bytes are waiting to be sent to the client.</summary>
     const long UnflushedMax = 32 * 1024;
 
-    /// <summary>Writes what is there, up to <see cref="UnflushedMax"/>. True: that was all.</summary>
+    /// <summary>
+    /// Writes the available data, up to <see cref="UnflushedMax"/>. Returns true when the response is complete.
+    /// </summary>
     bool Write(PipeWriter output);
 
-    /// <summary>Fetches the next piece. False: there is none, and the connection must not look whole.</summary>
+    /// <summary>Reads the next piece. Returns false if that fails; the connection must then be aborted.</summary>
     ValueTask<bool> ReadAsync();
 }

@@ -7,21 +7,23 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// What is worked out of the texts of messages: in memory while it is asked for, and in the store. A body never
-/// changes, and its copies share it.
+/// Caches the parsed envelopes and MIME structures of messages, both in memory and in the store. Entries are keyed by
+/// body, which never changes and is shared by all copies of a message.
 /// </summary>
 internal sealed class MessageCache(IMessageCache store, CacheWriter writer, TimeProvider time)
 {
-    /// <summary>Some 1 KB each.</summary>
+    /// <summary>The maximum number of envelopes in memory, at about 1 KB each.</summary>
     private const int HeadsMost = 32 * 1024;
 
-    /// <summary>Some 2 KB each.</summary>
+    /// <summary>The maximum number of structures in memory, at about 2 KB each.</summary>
     private const int StructuresMost = 8 * 1024;
 
-    /// <summary>Longer ones, which are rare, are worked out each time, or by each node.</summary>
+    /// <summary>
+    /// Larger entries are rare and are not stored. They are recomputed for each request or on each node.
+    /// </summary>
     private const int OctetsMost = 8 * 1024;
 
-    /// <summary>Structures up to this are kept in memory while a client fetches part after part.</summary>
+    /// <summary>Structures up to this size are kept in memory, for clients that fetch one part after another.</summary>
     private const int LongOctetsMost = 512 * 1024;
     private const int LongStructuresMost = 32;
 
@@ -35,14 +37,14 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
     private readonly BoundedCache<(BodyId, MessageTraits), MessageStructure> _surrogates =
         new(StructuresMost, TimeSpan.FromHours(1), time);
 
-    /// <summary>Null: it has to be looked up, or worked out.</summary>
+    /// <summary>Returns null if the entry is not in memory, and must be loaded or computed.</summary>
     public MessageHead? FindHead(BodyId body) => _heads.TryGet(body, out var head) ? head : null;
 
     /// <inheritdoc cref="FindHead"/>
     public MessageStructure? FindStructure(BodyId body) =>
         _structures.TryGet(body, out var known) || _longStructures.TryGet(body, out known) ? known : null;
 
-    /// <summary>What the store has of these is in memory then.</summary>
+    /// <summary>Loads the stored cache entries for these bodies into memory.</summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask LookUpAsync(CachedText kind, IReadOnlyList<BodyId> bodies)
     {
@@ -60,7 +62,9 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
         }
     }
 
-    /// <summary>From its header. Null: the message is gone.</summary>
+    /// <summary>
+    /// Returns the cached envelope and fields, or parses the header. Null if the message was deleted.
+    /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask<MessageHead?> ReadHeadAsync(FolderMessage message, MessageText text)
     {

@@ -3,12 +3,14 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>What lists of messages show.</summary>
-/// <param name="Envelope">As the response has it.</param>
-/// <param name="Fields">Those of the header that clients ask for, as they were written, and an empty line.</param>
+/// <summary>The header data that clients need to show a message list.</summary>
+/// <param name="Envelope">The ENVELOPE, formatted for an IMAP response.</param>
+/// <param name="Fields">The commonly requested header fields, unchanged and followed by an empty line.</param>
 internal sealed record MessageHead(byte[] Envelope, byte[] Fields)
 {
-    /// <summary>Stored with each message: a new one needs a new <see cref="Actors.Storage.CachedText"/>.</summary>
+    /// <summary>
+    /// The cached fields. They are stored, so adding one needs a new <see cref="Actors.Storage.CachedText"/>.
+    /// </summary>
     private static readonly ImmutableArray<string> Names =
     [
         "Date", "Subject", "From", "Sender", "Reply-To", "To", "Cc", "Bcc", "In-Reply-To", "Message-ID", "References",
@@ -21,7 +23,7 @@ internal sealed record MessageHead(byte[] Envelope, byte[] Fields)
     /// <summary>A hint for fields that are not UTF-8 (<see cref="CharsetHints.ReadForHeaderAsync"/>).</summary>
     public string? Charset { get; init; }
 
-    /// <summary>The fields as searches see them, shared by all that do.</summary>
+    /// <summary>The fields prepared for searching. All searches share this instance.</summary>
     public SearchedMessage Searched => field ??= new(Fields, charset: Charset);
 
     /// <summary>ENVELOPE for a client that has enabled UTF-8.</summary>

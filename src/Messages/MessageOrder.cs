@@ -6,10 +6,10 @@ using MailCluster.Shared.Mime;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>SORT, and what THREAD needs (RFC 5256), from the headers of the messages that were found.</summary>
+/// <summary>Implements SORT and collects the data for THREAD (RFC 5256), from the matching messages' headers.</summary>
 internal static partial class MessageOrder
 {
-    /// <summary>A longer list is shortened to its first and last ones, as RFC 5537 §3.4.4 does it.</summary>
+    /// <summary>A longer References list keeps only its first and its last entries, as in RFC 5537 §3.4.4.</summary>
     private const int ReferencesMost = 20;
 
     public static SearchDepth DepthOf(ImmutableArray<SortKey> order) =>
@@ -17,8 +17,8 @@ internal static partial class MessageOrder
             ? SearchDepth.View : SearchDepth.Header;
 
     /// <summary>
-    /// What a message is sorted by: a number or a text for each key (RFC 5256 §3). MailKit's own order is for clients:
-    /// by whole subjects and addresses.
+    /// Returns a message's sort keys, each a number or a text (RFC 5256 §3). MailKit's sorting is not used, because it
+    /// compares whole subjects and addresses.
     /// </summary>
     public static SortedMessage Keys(
         FolderMessage message, int place, SearchedMessage? text, ImmutableArray<SortKey> order) => new(
@@ -43,8 +43,8 @@ internal static partial class MessageOrder
         return [.. sorted.Select(static message => message.Place)];
     }
 
-    /// <summary>What threading looks at.</summary>
-    /// <param name="place">In the view.</param>
+    /// <summary>Extracts the data that threading needs from a message.</summary>
+    /// <param name="place">The message's index in the folder view.</param>
     public static ThreadedMessage Summary(FolderMessage message, int place, SearchedMessage text)
     {
         ImmutableArray<string> references = [.. MessageIds(text.FirstRaw("References"))];
@@ -54,7 +54,7 @@ internal static partial class MessageOrder
             MessageIds(text.FirstRaw("Message-ID")).FirstOrDefault(),
             references.Length switch
             {
-                // RFC 5256 §3: In-Reply-To counts where there are no References.
+                // RFC 5256 §3: use In-Reply-To if there are no References.
                 0 => [.. MessageIds(text.FirstRaw("In-Reply-To")).Take(1)],
                 > ReferencesMost => references.RemoveRange(1, references.Length - ReferencesMost),
                 _ => references,
@@ -78,8 +78,8 @@ internal static partial class MessageOrder
         };
 
     /// <summary>
-    /// Returns what is between angle brackets, valid or not: a reply repeats it as it is. Quotes and folding make no
-    /// difference (RFC 5256 §3).
+    /// Returns the message ids in angle brackets, even invalid ones, because replies repeat them unchanged. Quoting and
+    /// folding are ignored (RFC 5256 §3).
     /// </summary>
     private static IEnumerable<string> MessageIds(string raw) => CommentOrId().Matches(raw)
         .Where(static match => match.Value[0] == '<')
@@ -91,5 +91,5 @@ internal static partial class MessageOrder
     private static partial Regex CommentOrId();
 }
 
-/// <param name="Place">In the view.</param>
+/// <param name="Place">The message's index in the folder view.</param>
 internal readonly record struct SortedMessage(int Place, (long Number, string Text)[] Keys);

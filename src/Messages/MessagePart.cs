@@ -3,24 +3,24 @@ using MailCluster.Shared.Imap;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>Where a part of a message stands, its header and its text (RFC 9051 §6.4.5.1). Offsets count octets as
-/// sent.
+/// <summary>
+/// The position of a MIME part in a message (RFC 9051 §6.4.5.1). Offsets count bytes as they are sent.
 /// </summary>
-/// <param name="Start">Where its header begins.</param>
-/// <param name="Text">Where its text begins, behind the empty line.</param>
-/// <param name="Parts">What a multipart is made of; none in other parts.</param>
-/// <param name="Message">The outermost part of the message in a message/rfc822; null in other parts.</param>
-/// <param name="Encoding">Its transfer encoding; null: one that nobody knows.</param>
+/// <param name="Start">The offset of the part's header.</param>
+/// <param name="Text">The offset of the part's body, after the empty line.</param>
+/// <param name="Parts">The children of a multipart; empty for other parts.</param>
+/// <param name="Message">The root part of the message inside a message/rfc822 part; null for other parts.</param>
+/// <param name="Encoding">The transfer encoding, or null if it is unknown.</param>
 internal sealed record MessagePart(
     long Start, long Text, long End, ImmutableArray<MessagePart> Parts, MessagePart? Message,
     MimeKit.ContentEncoding? Encoding = MimeKit.ContentEncoding.Default)
 {
-    /// <summary>Null: there is no such part.</summary>
-    /// <param name="numbers">From the outermost part inwards, each from 1.</param>
+    /// <summary>Returns the part with this IMAP part number, or null if it does not exist.</summary>
+    /// <param name="numbers">The components of the part number, outermost first, each starting at 1.</param>
     public MessagePart? Find(ImmutableArray<int> numbers)
     {
         var part = this;
-        // The body of a message: its parts are numbered, or it is part 1 itself.
+        // The children of a multipart body are numbered. Any other body is itself part 1.
         var body = this;
         foreach (var number in numbers)
         {
@@ -36,7 +36,7 @@ internal sealed record MessagePart(
         return part;
     }
 
-    /// <summary>From where to where a section goes; null: there is no such part.</summary>
+    /// <summary>Returns the byte range of a section, or null if the part does not exist.</summary>
     public (long Start, long End)? Find(BodySection section)
     {
         if (Find(section.Part) is not { } part)

@@ -2,16 +2,16 @@ using MimeKit;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>What a message begins with, as people read it (RFC 8970 §3).</summary>
+/// <summary>Builds a message's PREVIEW: the start of its readable text (RFC 8970 §3).</summary>
 internal static class MessagePreview
 {
-    /// <summary>Characters of a preview (RFC 8970 §3.1).</summary>
+    /// <summary>The maximum number of characters in a preview (RFC 8970 §3.1).</summary>
     private const int LengthMost = 200;
 
-    /// <summary>Octets of the stored text that are read first: mostly enough for so many characters.</summary>
+    /// <summary>The number of bytes read at first, which is usually enough for a full preview.</summary>
     private const int OctetsFirst = 8 * 1024;
 
-    /// <summary>Styles may stand before the first word: more is read until it is enough, or so much.</summary>
+    /// <summary>The maximum number of bytes read. HTML may have long styles before its first word.</summary>
     private const int OctetsMost = 512 * 1024;
 
     public static async ValueTask<string> ReadAsync(MimeTree tree)

@@ -8,26 +8,30 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// Looks for messages; reads the text only of those that neither the view nor the index of texts rules out.
+/// Searches a folder. It reads only the messages that neither the folder view nor the full-text index rules out.
 /// </summary>
 internal sealed class MessageSearch(
     IBodyStore bodies, MessageCache cache, ITextIndex index, TextIndexer indexer, ILogger log)
 {
-    /// <summary>Messages of which the view alone is asked, between two looks at the clock.</summary>
+    /// <summary>While filtering by the folder view, the deadline is checked once per this many messages.</summary>
     private const int PlacesPerCheck = 64;
 
-    /// <summary>Octets that <see cref="FewMessages"/> have together, at most.</summary>
+    /// <summary>The maximum total size at which <see cref="FewMessages"/> are read without the index.</summary>
     private const int FewOctets = 256 * 1024;
 
-    /// <summary>So few are read without asking the index, whose work grows with the whole mailbox.</summary>
+    /// <summary>
+    /// Up to this many messages are read without the index, whose cost grows with the mailbox's size.
+    /// </summary>
     internal int FewMessages { get; init; } = 8;
 
     /// <param name="make">
-    /// Makes a result from the place in the view and the text, as far as it was read: of a header, the fields of <see
-    /// cref="MessageHead"/>.
+    /// Builds a result from a message's index in the view and the content that was read. For a header search, that may
+    /// be only the fields of <see cref="MessageHead"/>.
     /// </param>
-    /// <param name="indexed">The mailbox whose index of texts is asked; a search of bodies also fills it.</param>
-    /// <param name="least">What is read of each message in any case.</param>
+    /// <param name="indexed">
+    /// The mailbox whose full-text index to use, or null. A body search also fills the index.
+    /// </param>
+    /// <param name="least">The minimum that is read from each message, whatever the search keys need.</param>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     /// <exception cref="TimeoutException">The deadline has passed.</exception>
     public async ValueTask<ImmutableArray<T>> FindAsync<T>(
@@ -77,8 +81,8 @@ internal sealed class MessageSearch(
         {
             ahead.Release();
 
-            // Also when the time has run out: the next search will be faster. A search of headers alone indexes
-            // nothing: that would read all bodies, for a mailbox in which perhaps nobody looks for words.
+            // Index even after a timeout, so that the next search is faster. A header search indexes nothing, because
+            // that would read every body in a mailbox whose bodies may never be searched.
             if (indexed is not null && depth == SearchDepth.Body)
             {
                 indexer.Add(indexed.Value, view.Folder, missing);
@@ -88,7 +92,7 @@ internal sealed class MessageSearch(
         return found.DrainToImmutable();
     }
 
-    /// <summary>The places that have to be read, and the messages among them that are not indexed.</summary>
+    /// <summary>Uses the index to find the messages that must be read, and which of them are not indexed yet.</summary>
     private async ValueTask<(int[] Places, IEnumerable<FolderMessage> Missing)> NarrowAsync(
         MailboxId mailbox, TermQuery query, FolderView view, int[] places)
     {
@@ -106,7 +110,7 @@ internal sealed class MessageSearch(
         }
         catch (StoreUnavailableException failed)
         {
-            // The index only saves work, and may have timed out in a store that still gives the texts.
+            // The index is only an optimization. Its query may time out while bodies can still be read.
             MessagesLog.StoreUnavailable(log, failed.Message);
             return (places, []);
         }

@@ -1,7 +1,7 @@
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>A message for a parser that wants a stream: read where it stands, in pieces.</summary>
-/// <param name="beforeRead">Is told the position; it stops the parser by an exception.</param>
+/// <summary>Presents a stored message to the MIME parser as a seekable stream that is read in pieces.</summary>
+/// <param name="beforeRead">Receives the position before each read. It can throw to stop the parser.</param>
 internal sealed class MessageStream(MessageText text, Action<long> beforeRead) : Stream
 {
     public override bool CanRead => true;
@@ -14,7 +14,7 @@ internal sealed class MessageStream(MessageText text, Action<long> beforeRead) :
 
     public override long Position { get; set; }
 
-    /// <summary>A message that is gone reads as if it ended there.</summary>
+    /// <summary>If the message has been deleted, the stream ends early.</summary>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         beforeRead(Position);

@@ -6,20 +6,20 @@ using MimeKit;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>What a message's MIME structure comes to: responses as they are sent, and where its parts are.</summary>
-/// <param name="Extended">BODYSTRUCTURE.</param>
-/// <param name="Plain">BODY: the same without extension data.</param>
-/// <param name="Preview">The first words of its text (RFC 8970 §3).</param>
+/// <summary>A message's parsed MIME structure: the formatted IMAP responses and the positions of its parts.</summary>
+/// <param name="Extended">The BODYSTRUCTURE response.</param>
+/// <param name="Plain">The BODY response, which is BODYSTRUCTURE without extension data.</param>
+/// <param name="Preview">The first words of the text (RFC 8970 §3).</param>
 internal sealed record MessageStructure(
     byte[] Extended, byte[] Plain, MessagePart Root, string Preview = "")
 {
-    /// <summary>What is kept takes some two times as much.</summary>
+    /// <summary>The size of both responses. A whole cache entry takes about twice as much.</summary>
     public int Octets => Extended.Length + Plain.Length;
 
     public bool HasGlobalMessage => HasMessage(Root)
         && Encoding.Latin1.GetString(Plain).Contains("(\"message\" \"global\"", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Never fails: what cannot be read as MIME is text.</summary>
+    /// <summary>Parses a message. One that cannot be parsed as MIME is described as a single text part.</summary>
     public static async ValueTask<MessageStructure> ReadAsync(MessageText text, bool isRevision2 = false)
     {
         try
@@ -56,7 +56,10 @@ internal sealed record MessageStructure(
         return output.WrittenSpan.ToArray();
     }
 
-    /// <summary>RFC 9051 §6.4.5.1: not so the headers in a bounce, which MimeKit reads as a message too.</summary>
+    /// <summary>
+    /// True for the types that have subparts in IMAP (RFC 9051 §6.4.5.1). This excludes the returned headers in a
+    /// bounce, which MimeKit also parses as a message.
+    /// </summary>
     private static bool HasPartsOfItsOwn(PartHeader header) =>
         header.Is("message", "rfc822") || header.Is("message", "global");
 
@@ -69,7 +72,7 @@ internal sealed record MessageStructure(
 
         ImmutableArray<MessagePart> parts = entity switch
         {
-            // Its text stands in for a part, under the same header: clients cannot parse an empty one.
+            // Clients cannot parse an empty multipart, so its body is presented as its only part.
             Multipart { Count: 0 } => [new(place.BeginOffset, place.HeadersEndOffset, place.EndOffset, [], null)],
             Multipart multipart => [.. multipart.Select(part => Place(part, tree, length))],
             _ => [],

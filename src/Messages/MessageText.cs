@@ -9,13 +9,15 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// A stored message as clients count its octets: every line ended by CRLF, as POP3 sends it. One that is stored so is
-/// read in pieces from where they are wanted; any other is turned into that form first, in memory.
+/// Reads a stored message in the form that clients receive, with CRLF line endings as in POP3. A message stored in that
+/// form is read in pieces at any offset. Any other message is first converted in memory.
 /// </summary>
-/// <param name="beginning">What was read of it already, as it is stored.</param>
+/// <param name="beginning">The first stored bytes, if they have already been read.</param>
 internal sealed class MessageText(IBodyStore bodies, FolderMessage message, ReadOnlyMemory<byte> beginning = default)
 {
-    /// <summary>Mostly all of the header: it is asked for again and again.</summary>
+    /// <summary>
+    /// This many leading bytes are cached. They usually hold the whole header, which is read repeatedly.
+    /// </summary>
     public const int HeaderOctets = 8 * 1024;
 
     private const int ReadOctets = 64 * 1024;
@@ -23,20 +25,20 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
     private ReadOnlyMemory<byte> _beginning = beginning;
     private byte[]? _whole;
 
-    // Where a parser is that asks for little at a time.
+    // A read-ahead buffer for parsers that make many small reads.
     private ReadOnlyMemory<byte> _piece;
     private long _pieceStart;
 
-    /// <summary>As RFC822.SIZE names it.</summary>
+    /// <summary>The size that RFC822.SIZE reports.</summary>
     public long Length => message.WireOctets;
 
-    /// <summary>Read in place of the store; null: the text is the stored one.</summary>
+    /// <summary>The edited text that is read instead of the store, or null for the stored message.</summary>
     private EditedText? Edited { get; init; }
 
     private bool IsStoredSo =>
         message.Octets == message.WireOctets || (message.Traits & MessageTraits.Binary) != 0;
 
-    /// <summary>This text with some ranges in another form; itself when there are none.</summary>
+    /// <summary>Returns this text with the edits applied, or this instance if there are none.</summary>
     public MessageText With(ImmutableArray<TextEdit> edits)
     {
         if (edits.IsEmpty)
@@ -49,7 +51,7 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
         return new(bodies, message with { Octets = octets, WireOctets = octets }) { Edited = edited };
     }
 
-    /// <summary>A range that is small enough to be held, such as a header. Empty: the message is gone.</summary>
+    /// <summary>Reads a small range, such as a header, into memory. Empty if the message was deleted.</summary>
     public async ValueTask<byte[]> ReadRangeAsync(long start, long end)
     {
         var octets = new byte[end - start];
@@ -57,7 +59,9 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
         return count == octets.Length ? octets : octets[..Math.Max(count, 0)];
     }
 
-    /// <summary>How many were read; fewer than there is room for only at the end. -1: the message is gone.</summary>
+    /// <summary>
+    /// Fills the destination unless the text ends. Returns the count, or -1 if the message was deleted.
+    /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask<int> ReadAsync(long offset, Memory<byte> destination)
     {
@@ -81,7 +85,9 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
         return Copy(_whole.AsMemory((int)Math.Min(offset, _whole.Length)), destination);
     }
 
-    /// <summary>False: it has to be read. The octets are valid as long as what was read already.</summary>
+    /// <summary>
+    /// Returns a range if it is already in memory. It is valid only as long as the read-ahead buffer is.
+    /// </summary>
     public bool TryPeek(long start, long end, out ReadOnlyMemory<byte> octets)
     {
         var isThere = IsStoredSo && end <= _beginning.Length;
@@ -89,8 +95,11 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
         return isThere;
     }
 
-    /// <summary>Up to and with its empty line; empty if the message is only text. Null: the message is gone.</summary>
-    /// <param name="octetsEnough">Reading stops anywhere behind so many octets.</param>
+    /// <summary>
+    /// Returns the header including its empty line. The result is empty if the message has no header, and null if the
+    /// message was deleted.
+    /// </summary>
+    /// <param name="octetsEnough">Reading may stop at any point after this many bytes.</param>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadHeaderAsync(int octetsEnough = int.MaxValue)
     {
@@ -123,7 +132,7 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
         return count;
     }
 
-    /// <summary>Fewer than there is room for only at the end; -1: the message is gone.</summary>
+    /// <summary>Fills the destination unless the stored bytes end. Returns -1 if the message was deleted.</summary>
     private async ValueTask<int> ReadStoredAsync(long offset, Memory<byte> destination)
     {
         var wanted = (int)Math.Clamp(message.Octets - offset, 0, destination.Length);

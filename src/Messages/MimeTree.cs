@@ -6,20 +6,24 @@ using MimeKit;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// The parts of a message with their headers, and where their texts stand, which are read when asked for.
+/// The parsed MIME parts of a message, with their headers and positions. The bodies of parts are read only on demand.
 /// </summary>
 internal sealed class MimeTree
 {
-    /// <summary>Deeper parts are shown as what they are, without what is in them.</summary>
+    /// <summary>
+    /// The maximum nesting depth. A deeper part is listed with its type, but its children are not parsed.
+    /// </summary>
     private const int DepthMost = 64;
 
-    /// <summary>Each takes some 2 KB while the message is looked at.</summary>
+    /// <summary>The maximum number of parts. Each takes about 2 KB while the tree is in memory.</summary>
     private const int PartsMost = 20_000;
 
-    /// <summary>All but the texts of parts, which is what the parser holds in memory: headers above all.</summary>
+    /// <summary>
+    /// Limits the bytes that the parser holds in memory: everything but part bodies, so mainly headers.
+    /// </summary>
     private const int HeldOctetsMost = 4 * 1024 * 1024;
 
-    /// <summary>Octets of one header with its preamble: parsing time grows with the square of a field.</summary>
+    /// <summary>Limits one header with its preamble, because parsing time is quadratic in a field's length.</summary>
     private const int HeaderOctetsMost = HeaderText.OctetsMost + (64 * 1024);
 
     private readonly MessageText _text;
@@ -44,7 +48,7 @@ internal sealed class MimeTree
 
     public MimeMessage Message { get; private set; } = new();
 
-    /// <exception cref="FormatException">It is no message, or one beyond the limits.</exception>
+    /// <exception cref="FormatException">The message cannot be parsed or exceeds the limits.</exception>
     public static async ValueTask<MimeTree> ReadAsync(MessageText text)
     {
         var header = await text.ReadHeaderAsync(HeaderText.OctetsMost).ConfigureAwait(false) ?? default;
@@ -74,21 +78,23 @@ internal sealed class MimeTree
 
     public PartHeader HeaderOf(MimeEntity entity) => _headers.GetValueOrDefault(entity) ?? new(entity);
 
-    /// <summary>A multipart in which no part was found is shown as one text.</summary>
+    /// <summary>True for a text part. A multipart without any parts is treated as text too.</summary>
     public bool IsText(MimeEntity entity) =>
         entity is TextPart or Multipart { Count: 0 } || (entity is MimePart && HeaderOf(entity).Is("text"));
 
-    /// <summary>Null: it has none, as the body of a message without one.</summary>
+    /// <summary>Returns a part's offsets, or null if it has none, like the body of a header-only message.</summary>
     public MimeEntityEndEventArgs? PlaceOf(MimeEntity entity) => _places.GetValueOrDefault(entity);
 
-    /// <summary>Octets of the part's text, as it is stored.</summary>
+    /// <summary>Returns the size of a part's body before decoding, in bytes.</summary>
     public long OctetsOf(MimeEntity entity) =>
         PlaceOf(entity) is { } place ? place.EndOffset - place.HeadersEndOffset : 0;
 
-    /// <summary>Line ends in a text or an attached message, after <see cref="CountLinesAsync"/>.</summary>
+    /// <summary>
+    /// Returns the line count of a text or attached message. Call <see cref="CountLinesAsync"/> first.
+    /// </summary>
     public int LinesOf(MimeEntity entity) => _lines.GetValueOrDefault(entity);
 
-    /// <summary>MimeKit counts a last line that has no end too, and Dovecot does not.</summary>
+    /// <summary>Counts lines as Dovecot does. MimeKit also counts a last line that has no line ending.</summary>
     public async ValueTask CountLinesAsync()
     {
         var last = new byte[1];
@@ -103,8 +109,8 @@ internal sealed class MimeTree
         }
     }
 
-    /// <summary>What people read, without transfer encoding and charset.</summary>
-    /// <param name="octetsMost">So much of the stored text is read at most.</param>
+    /// <summary>Returns a part's text, decoded from its transfer encoding and charset.</summary>
+    /// <param name="octetsMost">The maximum number of stored bytes to read.</param>
     public async ValueTask<string> ReadTextAsync(MimeEntity part, int octetsMost)
     {
         var octets = new byte[Math.Min(OctetsOf(part), octetsMost)];
@@ -122,7 +128,7 @@ internal sealed class MimeTree
     {
         var header = _headers[entity] = new(entity);
 
-        // MimeKit loses the boundary if another parameter is irregular, and it looks for the parts only after this.
+        // MimeKit loses the boundary if another parameter is malformed. Restore it before the parts are parsed.
         if (entity is Multipart multipart
             && PartHeader.Find(header.Parameters, "boundary")?.TrimEnd(' ', '\t') is { Length: > 0 } boundary
             && Ascii.IsValid(boundary) && boundary != multipart.Boundary)

@@ -69,7 +69,7 @@ internal sealed class PartHeader
     public bool Is(string type, string? subtype = null) => Type.Equals(type, StringComparison.OrdinalIgnoreCase)
         && (subtype is null || Subtype.Equals(subtype, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>An invalid type is text/plain (RFC 2045 §5.2), unless it says that the part is not text.</summary>
+    /// <summary>Treats an invalid type as text/plain (RFC 2045 §5.2), unless it names a non-text main type.</summary>
     private static (string Type, string Subtype) SplitType(string value)
     {
         var halves = value.Split('/', 2);

@@ -6,11 +6,11 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>Answers one question of SEARCH, SORT or THREAD.</summary>
+/// <summary>Executes one SEARCH, SORT or THREAD command.</summary>
 internal sealed class SearchAnswers(
     MessageSearch messages, ITenantStore tenants, MailboxId mailbox, SearchDeadline deadline)
 {
-    /// <summary>What the question asks for, or <see cref="OutOfTime"/>.</summary>
+    /// <summary>Returns the command's result, or <see cref="OutOfTime"/> if the deadline passes.</summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask<object?> AnswerAsync(ImapEffect question)
     {
@@ -49,7 +49,7 @@ internal sealed class SearchAnswers(
     private async ValueTask<ImmutableArray<T>> FindAsync<T>(
         SearchKey.And keys, FolderView view, Func<int, SearchedMessage?, T> make, SearchDepth least = SearchDepth.View)
     {
-        // The fields that are kept for lists are searched faster without the index.
+        // Cached header fields are faster to search without the full-text index.
         var isIndexed = !keys.LooksOnlyAt(MessageHead.HasField)
             && await tenants.HasSearchIndexAsync(mailbox, CancellationToken.None).ConfigureAwait(false);
         return await messages.FindAsync(keys, view, isIndexed ? mailbox : null, make, deadline, least)

@@ -2,18 +2,18 @@ using MailCluster.Shared.Imap;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>Ends one SEARCH, SORT or THREAD that takes too long, or that nobody waits for any more.</summary>
+/// <summary>Stops a SEARCH, SORT or THREAD that takes too long, or whose client has disconnected.</summary>
 /// <param name="gone">Cancelled when the client has closed its side of the connection.</param>
 internal sealed class SearchDeadline(TimeProvider time, CancellationToken gone)
 {
     public static readonly TimeSpan TimeMost = TimeSpan.FromMinutes(2);
 
-    /// <summary>A script may close its side behind its last command and still read the responses.</summary>
+    /// <summary>The limit after a half-close: a script may close its side and still read the responses.</summary>
     private static readonly TimeSpan TimeMostWhenGone = TimeSpan.FromSeconds(2);
 
     private readonly long _started = time.GetTimestamp();
 
-    /// <exception cref="TimeoutException">It is over.</exception>
+    /// <exception cref="TimeoutException">The deadline has passed.</exception>
     public void Check()
     {
         if (time.GetElapsedTime(_started) > (gone.IsCancellationRequested ? TimeMostWhenGone : TimeMost))
@@ -22,7 +22,7 @@ internal sealed class SearchDeadline(TimeProvider time, CancellationToken gone)
         }
     }
 
-    /// <summary>The same text, checking before each key that looks at it: there may be thousands.</summary>
+    /// <summary>Wraps a message to check the deadline before each search key, since there may be thousands.</summary>
     public ISearchedText Guard(ISearchedText text) => new GuardedText(text, this);
 
     private sealed class GuardedText(ISearchedText text, SearchDeadline deadline) : ISearchedText

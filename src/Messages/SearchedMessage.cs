@@ -7,12 +7,12 @@ using MimeKit;
 
 namespace MailCluster.Frontend.Imap;
 
-/// <summary>What SEARCH looks at in the text of a message: words as people read them, whatever encoded them.</summary>
+/// <summary>The decoded header and body text of a message, which SEARCH matches against.</summary>
 /// <param name="charset">A hint from <see cref="CharsetHints.ReadForHeaderAsync"/>.</param>
 internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body = null, string? charset = null)
     : ISearchedText
 {
-    /// <summary>Octets of the texts of one message, as they are stored; what is beyond is not looked at.</summary>
+    /// <summary>The maximum number of stored text bytes that are searched in one message.</summary>
     private const int OctetsMost = 4 * 1024 * 1024;
 
     private static readonly SearchValues<string> LooseAt =
@@ -20,10 +20,12 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
 
     private static readonly string[] AddressFields = ["FROM", "TO", "CC", "BCC"];
 
-    /// <summary>A client that searches while its user types asks for the same field again and again.</summary>
+    /// <summary>Caches the last field, because search-as-you-type clients request the same one repeatedly.</summary>
     private DecodedField? _lastField;
 
-    /// <summary>Webmail sorts by it for each page. In a box, so that other threads see all of it or nothing.</summary>
+    /// <summary>
+    /// Caches the date, which webmail sorts by for every page. It is boxed so that writes are atomic.
+    /// </summary>
     private StrongBox<DateTimeOffset?>? _sentAt;
 
     private Func<string?> FindHint => field ??= CharsetHints.OfHeader(header, charset);
@@ -32,13 +34,13 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
 
     public DateOnly? Sent => SentAt is { } sent ? DateOnly.FromDateTime(sent.DateTime) : null;
 
-    /// <summary>In the zone of its writer; null: there is no date that can be read.</summary>
+    /// <summary>The Date field in the sender's time zone, or null if it is missing or invalid.</summary>
     public DateTimeOffset? SentAt => (_sentAt ??= new(
         First("Date") is { } date && MimeKit.Utils.DateUtils.TryParse(date, out var sent) ? sent : null)).Value;
 
     public string Header => field ??= HeaderText.All(header, FindHint);
 
-    /// <summary>Null: the message is gone.</summary>
+    /// <summary>Returns null if the message was deleted.</summary>
     public static async ValueTask<SearchedMessage?> ReadAsync(MessageText text, SearchDepth depth)
     {
         if (await text.ReadHeaderAsync(HeaderText.OctetsMost).ConfigureAwait(false) is not { } header)
@@ -56,11 +58,14 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     public IEnumerable<string> Field(string name) =>
         (_lastField is { } last && last.Name == name ? last : _lastField = new(name, [.. Decode(name)])).Values;
 
-    /// <summary>All that a search key may look at. A value alone need not be decoded as its whole field is.</summary>
+    /// <summary>
+    /// Returns every text that a search key can match. Values are also listed separately, because a value may decode
+    /// differently from its whole field.
+    /// </summary>
     public IEnumerable<string> AllTexts() =>
         [Header, Body ?? "", .. HeaderText.AllValues(header, FindHint), .. AddressFields.SelectMany(Decode)];
 
-    /// <summary>An address with blanks or comments around its @ also comes as the envelope has it.</summary>
+    /// <summary>Decodes a field. An address with spaces or comments around its @ is added in normalized form.</summary>
     private IEnumerable<string> Decode(string name)
     {
         var values = HeaderText.Values(header, name, FindHint);
@@ -70,7 +75,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
                 .Select(address => Decoded($"{address.Name} <{address.Mailbox}@{address.Host}>")));
     }
 
-    /// <summary>Null: there is no such field.</summary>
+    /// <summary>Returns the decoded value of the first field with that name, or null if there is none.</summary>
     public string? First(string name) => HeaderText.Values(header, name, FindHint).FirstOrDefault();
 
     /// <summary>The first field of that name as raw text (<see cref="FieldText"/>); empty if there is none.</summary>
@@ -82,7 +87,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
 
     private string Decoded(string raw) => ComposedText.Of(EncodedWords.Decode(raw, FindHint));
 
-    /// <summary>All texts in it, with the names of attached files and the headers of attached messages.</summary>
+    /// <summary>Returns all text parts, attachment file names, and the headers of attached messages.</summary>
     private static async ValueTask<string> ReadBodyAsync(MessageText text, ReadOnlyMemory<byte> header)
     {
         try
@@ -111,7 +116,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
         }
         catch (FormatException)
         {
-            // FETCH shows such a message as one text, too.
+            // Search an unparsable message as a single text, which is also how FETCH presents it.
             var octets = await text.ReadRangeAsync(header.Length, Math.Min(text.Length, header.Length + OctetsMost))
                 .ConfigureAwait(false);
             return MailText.Decode(octets, null, CharsetHints.OfHeader(header));

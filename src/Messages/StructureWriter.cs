@@ -11,7 +11,7 @@ namespace MailCluster.Frontend.Imap;
 /// </summary>
 internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree, bool isExtended, bool isRevision2)
 {
-    /// <summary>The parameter of a text that names no charset (RFC 2046 §4.1.2).</summary>
+    /// <summary>The default parameter for a text part that names no charset (RFC 2046 §4.1.2).</summary>
     public const string DefaultCharset = "\"charset\" \"us-ascii\"";
 
     public void Write(MimeEntity entity)
@@ -33,7 +33,7 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
     {
         if (multipart.Count == 0)
         {
-            // The grammar wants a part. Its text stands in for one, as BODY[1] sends it.
+            // The grammar requires at least one part, so present the body as that part, as BODY[1] does.
             WritePlainText(tree.OctetsOf(multipart), tree.LinesOf(multipart));
         }
 
@@ -69,8 +69,8 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
         output.Say(" ");
         output.SayRaw(header.EncodingName);
         output.Say($" {tree.OctetsOf(entity)}");
-        // RFC 9051 §9, media-message. Clients take an envelope in any other type for a broken response, and those of
-        // IMAP4rev1 one in a message/global too.
+        // Only these types have an envelope (RFC 9051 §9, media-message). Clients reject one in any other type, and
+        // IMAP4rev1 clients also reject one in message/global.
         var isMessage = header.Is("message", "rfc822") || (isRevision2 && header.Is("message", "global"));
         if (isMessage)
         {
@@ -90,8 +90,10 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
         }
     }
 
-    /// <summary>Envelope and structure of an attached message.</summary>
-    /// <param name="message">Null: it cannot be read, as one in base64, which RFC 2046 §5.2.1 forbids.</param>
+    /// <summary>Writes the envelope and structure of an attached message.</summary>
+    /// <param name="message">
+    /// Null if the message cannot be parsed, for example because it is in base64, which RFC 2046 §5.2.1 forbids.
+    /// </param>
     private void WriteMessage(MimeMessage? message)
     {
         output.Say(" ");
@@ -110,7 +112,7 @@ internal sealed class StructureWriter(IBufferWriter<byte> output, MimeTree tree,
     private void WritePlainText(long octets, int lines) =>
         output.Say($"(\"text\" \"plain\" ({DefaultCharset}) NIL NIL \"7bit\" {octets} {lines})");
 
-    /// <summary>Disposition, language and location.</summary>
+    /// <summary>Writes the disposition, language and location.</summary>
     private void WriteEnd(PartHeader header)
     {
         if (header.Disposition is { } disposition)

@@ -7,19 +7,19 @@ using MimeKit;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// The form in which FETCH sends a message that a client cannot take as it is stored: binary parts in base64 (RFC 3516
-/// §6), and without UTF8=ACCEPT a header in US-ASCII, as POP3 sends it.
+/// Converts a message that an IMAP client cannot accept in its stored form. Binary parts are encoded in base64 (RFC
+/// 3516 §6). Without UTF8=ACCEPT, the header is downgraded to US-ASCII, as in POP3.
 /// </summary>
 internal static class Surrogate
 {
     private static readonly byte[] Base64Label = [.. " base64\r\n"u8];
     private static readonly byte[] EightBitLabel = [.. " 8bit\r\n"u8];
 
-    /// <summary>The traits of the message that this client cannot take; none: it is sent as it is stored.</summary>
+    /// <summary>Returns the message's traits that require conversion for this client, if any.</summary>
     public static MessageTraits Reasons(in FolderMessage message, bool isUtf8) =>
         message.Traits & (isUtf8 ? MessageTraits.Binary : MessageTraits.Binary | MessageTraits.Utf8Header);
 
-    /// <summary>The same text where nothing in it has to change.</summary>
+    /// <summary>Returns the converted text, or the original if nothing has to change.</summary>
     public static async ValueTask<(MessageText Text, bool IsDowngraded)> OpenAsync(
         FolderMessage message, MessageText text, MessageTraits reasons, MessageCache cache)
     {
@@ -29,7 +29,7 @@ internal static class Surrogate
             text = text.With(await EncodeBinaryPartsAsync(structure.Root, text, message.Octets).ConfigureAwait(false));
         }
 
-        // APPEND marks every 8-bit header. One in another charset is from an older client, which reads it as it is.
+        // APPEND flags every 8-bit header. One that is not UTF-8 comes from an older client, so leave it unchanged.
         return (reasons & MessageTraits.Utf8Header) != 0
             && await text.ReadHeaderAsync().ConfigureAwait(false) is { } header
             && System.Text.Unicode.Utf8.IsValid(header.Span)
@@ -53,7 +53,7 @@ internal static class Surrogate
             var isLeaf = part.Parts.IsEmpty && part.Message is null;
             edits.Add(new(part.Start + at, part.Start + at + label.Length, isLeaf ? Base64Label : EightBitLabel));
 
-            // The CRLF that is added to a message without a last one is not part of its data.
+            // A final CRLF that was added for sending is not part of the data, so do not encode it.
             var end = Math.Min(part.End, storedOctets);
             if (isLeaf && part.Text < end)
             {

@@ -7,33 +7,35 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// Indexes the messages that searches have missed in the index, behind their answers: one small write at a time, the
-/// folders in turns. It reads the texts once more, as terms take too much memory to wait for the store. What it has no
-/// room for, or fails at, the next search brings again.
+/// Adds messages to the full-text index in the background, after a search has found them unindexed. It makes one small
+/// write at a time and serves folders round-robin. It reads the messages again, because queuing their terms would take
+/// too much memory. Messages that are dropped or fail are queued again by the next search.
 /// </summary>
 internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, ILogger<TextIndexer> log) : IAsyncDisposable
 {
-    /// <summary>Messages that wait in all folders together, of 64 octets each.</summary>
+    /// <summary>The maximum number of queued messages across all folders, at 64 bytes each.</summary>
     internal const int WaitingMost = 256 * 1024;
 
     private const int FoldersMost = 1024;
     private const int MessagesPerWrite = 64;
 
-    /// <summary>A write ends with the message that brings it to so many terms: some ten letters.</summary>
+    /// <summary>
+    /// A write takes no more messages once it has this many terms, which is about ten typical messages.
+    /// </summary>
     private const int TermsPerWrite = 16 * 1024;
 
     private readonly Lock _gate = new();
 
-    // The first one stays here while it has its turn.
+    // The folders to index. The first one stays in the queue while it is being processed.
     private readonly Queue<Backlog> _backlogs = new();
     private bool _isStopped;
 
-    /// <summary>Completes when nothing waits any more.</summary>
+    /// <summary>Completes when the queue is empty.</summary>
     public Task Working { get; private set; } = Task.CompletedTask;
 
     /// <summary>
-    /// Takes as many as fill half of the room that is left, so that large folders leave room for others. Does nothing
-    /// while messages of that folder wait.
+    /// Queues messages for indexing. It uses at most half of the free capacity, so that large folders leave room for
+    /// others. It does nothing if the folder is already queued.
     /// </summary>
     public void Add(MailboxId mailbox, FolderId folder, IEnumerable<FolderMessage> messages)
     {
@@ -55,7 +57,7 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, ILogger<T
         }
     }
 
-    /// <summary>The write that is under way is the last.</summary>
+    /// <summary>Waits for the current write to finish, and starts no more.</summary>
     public async ValueTask DisposeAsync()
     {
         lock (_gate)
@@ -68,7 +70,7 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, ILogger<T
 
     private async Task RunAsync(Backlog first)
     {
-        // Neither under the lock nor in the time of the search.
+        // Yield, so that the work runs outside the caller's lock and does not delay the search.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         for (var backlog = first; backlog is not null;)
         {
@@ -87,7 +89,7 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, ILogger<T
         }
     }
 
-    /// <summary>False: the backlog is done, or given up.</summary>
+    /// <summary>Indexes one batch. Returns false if the folder is finished or its indexing was abandoned.</summary>
     private async Task<bool> IndexSomeAsync(Backlog backlog)
     {
         try
@@ -103,7 +105,7 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, ILogger<T
         }
         catch (Exception fault)
         {
-            // A bug that one message meets must not end the indexing of all other folders.
+            // A bug triggered by one message must not stop the indexing of other folders.
             MessagesLog.IndexingFault(log, fault);
             return false;
         }
@@ -133,7 +135,7 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, ILogger<T
             ahead.Release();
         }
 
-        // Gives the memory of finished messages back; it copies only when a tenth of the queue is unused.
+        // Release the memory of finished entries. TrimExcess copies only if a tenth of the queue is unused.
         backlog.Messages.TrimExcess();
         return texts;
     }

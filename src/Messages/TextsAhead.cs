@@ -6,8 +6,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Frontend.Imap;
 
 /// <summary>
-/// Texts of messages that are looked at one after the other: what is wanted of the next ones is read with the first, in
-/// one question to the store.
+/// Reads ahead for messages that are processed in sequence, so that one store request fetches the needed bytes of
+/// several messages.
 /// </summary>
 internal sealed class TextsAhead(IBodyStore bodies)
 {
@@ -18,8 +18,10 @@ internal sealed class TextsAhead(IBodyStore bodies)
     private byte[]? _buffer;
     private int _offset;
 
-    /// <summary>What the text has read ahead is valid until the next call.</summary>
-    /// <param name="wanted">What to read of this message and of those after it; looked at when nothing is left.</param>
+    /// <summary>Opens a message. Its read-ahead data is valid only until the next call.</summary>
+    /// <param name="wanted">
+    /// The bytes needed from this and later messages. It is used only to refill the buffer.
+    /// </param>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask<MessageText> OpenAsync(FolderMessage message, IEnumerable<BodyBeginning> wanted)
     {
@@ -50,7 +52,7 @@ internal sealed class TextsAhead(IBodyStore bodies)
 
     private bool IsNext(BodyId body) => _read.TryPeek(out var next) && next.Body == body;
 
-    /// <summary>Reads as many of these as fit, in place of what was left.</summary>
+    /// <summary>Replaces the buffer's contents with as many of these messages as fit.</summary>
     private async ValueTask FillAsync(IEnumerable<BodyBeginning> wanted)
     {
         _read.Clear();

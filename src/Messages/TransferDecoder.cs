@@ -22,8 +22,10 @@ internal sealed class TransferDecoder(ContentEncoding encoding)
     public static byte[] DecodeAll(byte[] input, ContentEncoding encoding) =>
         new TransferDecoder(encoding).Decode(input, input.Length, isLast: true, out _).ToArray();
 
-    /// <summary>The result is valid until the next call.</summary>
-    /// <param name="consumed">The rest of the input must be passed again, with what follows it.</param>
+    /// <summary>Decodes the next piece. The result is valid until the next call.</summary>
+    /// <param name="consumed">
+    /// The number of input bytes used. The rest must be passed again with the next piece.
+    /// </param>
     public ReadOnlyMemory<byte> Decode(byte[] input, int count, bool isLast, out int consumed)
     {
         var room = _decoder.EstimateOutputLength(count) + 3;

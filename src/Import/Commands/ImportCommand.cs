@@ -5,7 +5,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>"import maildir|mbox|imap": another server's mailbox into one of a running node.</summary>
+/// <summary>The "import" command, which copies users and mail from another server into a running node.</summary>
 internal static class ImportCommand
 {
     private const string Dovecot = "dovecot";
@@ -119,7 +119,7 @@ internal static class ImportCommand
         ImportScreen.Refuse(report.SkippedCount);
     }
 
-    /// <exception cref="CommandException">There is no such mailbox.</exception>
+    /// <exception cref="CommandException">The mailbox does not exist.</exception>
     public static async Task<ImportReport> ReportAsync(
         AdminClient client, string mailbox, string source, bool isDryRun, CancellationToken cancellationToken)
     {

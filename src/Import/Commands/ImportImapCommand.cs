@@ -5,7 +5,7 @@ using MailCluster.Frontend.Import.Users;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>"import imap": whole accounts of a running server, without access to its files.</summary>
+/// <summary>The "import imap" command, which copies accounts from a server without access to its files.</summary>
 internal sealed class ImportImapCommand
 {
     private const string PasswordVariable = "MAILCLUSTER_IMPORT_PASSWORD";
@@ -92,7 +92,7 @@ internal sealed class ImportImapCommand
         await ImportAllAsync(client, server, arguments, cancellationToken);
     }
 
-    /// <summary>One that fails does not keep the others there.</summary>
+    /// <summary>Imports every account in the list. A failed account does not stop the import of the others.</summary>
     private async Task ImportAllAsync(
         AdminClient client, ImapServer server, ParseResult arguments, CancellationToken cancellationToken)
     {
@@ -164,7 +164,7 @@ internal sealed class ImportImapCommand
         }
     }
 
-    /// <summary>Never an argument: other users of the machine see those.</summary>
+    /// <summary>Gets the password. It is never a command-line argument, which other local users could see.</summary>
     private string PasswordOf(ParseResult arguments, string whose)
     {
         if (arguments.GetValue(_passwordFile) is { } file)

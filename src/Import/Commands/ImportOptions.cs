@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>What every kind of import is told.</summary>
+/// <summary>The options shared by all mail import commands.</summary>
 internal sealed class ImportOptions
 {
     private readonly Option<string?> _mailbox = new("--mailbox")
@@ -17,7 +17,7 @@ internal sealed class ImportOptions
 
     private readonly Option<bool> _json = new("--json") { Description = "Prints the result as JSON, without progress" };
 
-    /// <param name="isOneMailbox">False: there may be a list of them.</param>
+    /// <param name="isOneMailbox">False if the command accepts a list of accounts instead of --mailbox.</param>
     public ImportOptions(Command command, bool isOneMailbox = true)
     {
         _mailbox.Required = isOneMailbox;
@@ -31,7 +31,7 @@ internal sealed class ImportOptions
 
     public AdminTarget Target { get; } = new();
 
-    /// <summary>Null: there is a list.</summary>
+    /// <summary>Returns null if a list of accounts was given instead.</summary>
     public string? MailboxOf(ParseResult arguments) => arguments.GetValue(_mailbox);
 
     public bool IsDryRun(ParseResult arguments) => arguments.GetValue(_dryRun);

@@ -5,10 +5,10 @@ using Spectre.Console;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>What an administrator sees of an import: how far it is, and what it came to.</summary>
+/// <summary>Shows an import's progress and results in the terminal.</summary>
 internal sealed class ImportScreen(Terminal terminal, bool isJson)
 {
-    /// <exception cref="CommandException">One or more messages did not come.</exception>
+    /// <exception cref="CommandException">At least one message was skipped.</exception>
     public static void Refuse(long skipped)
     {
         if (skipped > 0)

@@ -8,7 +8,7 @@ using MailCluster.Frontend.Import.Users;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>"import users": a domain's users with their passwords, and its aliases, all or none.</summary>
+/// <summary>The "import users" command, which imports users, passwords and aliases, either all or none.</summary>
 internal sealed class ImportUsersCommand
 {
     private const string Csv = "csv";
@@ -169,7 +169,9 @@ internal sealed class ImportUsersCommand
         return clear;
     }
 
-    /// <summary>Passwords in clear text become keys here: none crosses the network.</summary>
+    /// <summary>
+    /// Converts clear-text passwords to SCRAM credentials locally, so that they never cross the network.
+    /// </summary>
     private static List<ImportedUserRow> WithKeys(
         List<ImportedUserRow> users, List<(int Index, string Password)> clear, int iterations,
         CancellationToken cancellationToken)
@@ -185,7 +187,7 @@ internal sealed class ImportUsersCommand
         return made;
     }
 
-    /// <exception cref="CommandException">There is a fault: they are named by file and line.</exception>
+    /// <exception cref="CommandException">There are errors. The message lists them by file and line.</exception>
     private static void Refuse(SourceFiles files, IReadOnlyCollection<ImportNote> faults)
     {
         if (faults.Count == 0)

@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace MailCluster.Frontend.Import.Imap;
 
-/// <summary>A message from its server: in memory, or in a file without a name that ends with this.</summary>
+/// <summary>A downloaded message, held in memory or in an unlinked temporary file that Dispose closes.</summary>
 internal sealed class FetchedMessage : IDisposable
 {
     private readonly byte[]? _memory;
@@ -21,15 +21,15 @@ internal sealed class FetchedMessage : IDisposable
 
     public void Dispose() => _file?.Dispose();
 
-    /// <summary>As often as it has to be sent.</summary>
-    /// <exception cref="SourceFault">There is nothing in it.</exception>
+    /// <summary>Opens the message for reading. It can be opened again if it has to be resent.</summary>
+    /// <exception cref="SourceFault">The message is empty.</exception>
     public OpenedMessage Open() => Octets == 0 ? throw new SourceFault("The message is empty.")
         : new OpenedMessage(
             new StoredFormStream(
                 _memory is null ? new Reader(_file!) : new MemoryStream(_memory), Octets, MboxQuoting.None),
             Octets);
 
-    /// <param name="from">Where it begins; what was written from there on before is written over.</param>
+    /// <param name="from">The offset to write at. Any earlier data from that offset on is overwritten.</param>
     public async Task WriteAsync(Stream piece, long from, CancellationToken cancellationToken)
     {
         var buffer = new byte[64 * 1024];

@@ -7,8 +7,8 @@ using MailKit.Security;
 namespace MailCluster.Frontend.Import.Imap;
 
 /// <summary>
-/// An account of a running server. Nothing is changed there: folders are opened to be read only. When the connection
-/// breaks, what was asked for is asked again on a new one, for a minute.
+/// An account on the old IMAP server. Folders are opened read-only, so nothing changes there. If the connection breaks,
+/// the request is retried on a new connection for up to a minute.
 /// </summary>
 internal sealed class ImapAccount(ImapServer server, string user, string password, TimeProvider time) : IDisposable
 {
@@ -26,9 +26,9 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
 
     public void Dispose() => _client?.Dispose();
 
-    /// <summary>The user's own folders, the inbox first.</summary>
-    /// <param name="leftOut">Is told the names of those that cannot be read or show messages of others.</param>
-    /// <exception cref="SourceFault">The server cannot be asked, or does not let the user in.</exception>
+    /// <summary>Lists the user's personal folders, with the inbox first.</summary>
+    /// <param name="leftOut">Receives the names of the virtual folders that are skipped.</param>
+    /// <exception cref="SourceFault">The server is unreachable or refuses the login.</exception>
     public Task<IReadOnlyList<SourceFolder>> ListAsync(Action<string> leftOut, CancellationToken cancellationToken) =>
         AskAsync<IReadOnlyList<SourceFolder>>(
             async client =>
@@ -61,9 +61,9 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             },
             cancellationToken);
 
-    /// <summary>Reads in a folder; perhaps more than once.</summary>
-    /// <exception cref="SourceFault">As of <see cref="ListAsync"/>.</exception>
-    /// <exception cref="FolderFault">The server refuses, or the folder is gone.</exception>
+    /// <summary>Opens a folder and runs a read operation on it. The operation is repeated after a reconnect.</summary>
+    /// <exception cref="SourceFault">The same conditions as for <see cref="ListAsync"/>.</exception>
+    /// <exception cref="FolderFault">The server refuses the folder, or the folder no longer exists.</exception>
     public Task<T> ReadAsync<T>(string path, Func<ImapFolder, Task<T>> read, CancellationToken cancellationToken) =>
         AskAsync(
             async client =>
@@ -85,7 +85,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             },
             cancellationToken);
 
-    /// <summary>For the progress only. 0: the server does not say; it may open the folder all the same.</summary>
+    /// <summary>Returns the message count, or 0 if STATUS is refused. The folder may still be readable.</summary>
     private static async Task<int> CountAsync(IMailFolder folder, CancellationToken cancellationToken)
     {
         try
@@ -110,7 +110,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             return SourceFolder.NameOf([folder.FullName]);
         }
 
-        // Courier has all folders below INBOX.
+        // Remove the namespace prefix. Courier, for example, puts all folders below INBOX.
         var prefix = space.Path.TrimEnd(separator);
         return SourceFolder.NameOf((prefix.Length > 0 && folder.FullName.StartsWith(
             prefix + separator, StringComparison.OrdinalIgnoreCase)
@@ -140,7 +140,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             catch (Exception fault) when (_hasLoggedIn && time.GetElapsedTime(since) < Patience
                 && (IsOfConnection(fault) || fault is AuthenticationException))
             {
-                // A server that is started again may take connections before it knows its users.
+                // Login failures are retried too: a restarting server may accept connections before logins work.
                 _client?.Dispose();
                 _client = null;
             }
@@ -175,7 +175,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
         _client = new ImapClient { CheckCertificateRevocation = false };
         if (!server.IsChecked)
         {
-#pragma warning disable CA5359 // --insecure asks for it: old servers have certificates that nobody can check
+#pragma warning disable CA5359 // requested with --insecure, for old servers whose certificates cannot be verified
             _client.ServerCertificateValidationCallback = static (_, _, _, _) => true;
 #pragma warning restore CA5359
         }
@@ -184,7 +184,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
         await _client.AuthenticateAsync(user, password, cancellationToken);
         if (_client.Capabilities.HasFlag(ImapCapabilities.UTF8Accept))
         {
-            // Otherwise a server may send headers in UTF-8 in a form that has lost some of them.
+            // Otherwise the server may downgrade UTF-8 headers and lose some of their content.
             await _client.EnableUTF8Async(cancellationToken);
         }
 

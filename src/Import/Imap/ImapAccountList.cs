@@ -2,15 +2,15 @@ using nietras.SeparatedValues;
 
 namespace MailCluster.Frontend.Import.Imap;
 
-/// <param name="User">The name to log in with there.</param>
-/// <param name="Password">Null: the one that all have, such as a master user's.</param>
-/// <param name="Mailbox">The address here.</param>
+/// <param name="User">The login name on the old server.</param>
+/// <param name="Password">Null to use the shared password, such as a master user's.</param>
+/// <param name="Mailbox">The address of the destination mailbox.</param>
 internal sealed record ImapUser(string User, string? Password, string Mailbox);
 
 /// <summary>A CSV file (RFC 4180) of accounts. Its first line names the columns: user, mailbox, password.</summary>
 internal static class ImapAccountList
 {
-    /// <exception cref="SourceFault">A column is missing, or a line has a fault.</exception>
+    /// <exception cref="SourceFault">A column is missing, or a row is invalid.</exception>
     public static IReadOnlyList<ImapUser> Read(string text)
     {
         using var reader = Sep.Reader(static options => options with

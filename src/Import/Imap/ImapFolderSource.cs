@@ -7,14 +7,14 @@ using MailKit.Net.Imap;
 namespace MailCluster.Frontend.Import.Imap;
 
 /// <summary>
-/// A folder of a running server, ascending by UID. Small messages are fetched by one command for all that are sent
-/// together, a large one piece by piece into a file.
+/// A folder on the old IMAP server, read in UID order. The small messages of a batch are fetched with one command. A
+/// large message is fetched in pieces into a temporary file.
 /// </summary>
-/// <param name="path">Its name there.</param>
-/// <param name="count">Messages, as far as is known before it is opened.</param>
+/// <param name="path">The folder's name on the old server.</param>
+/// <param name="count">The message count that the server reported before the folder was opened.</param>
 internal sealed class ImapFolderSource(ImapAccount account, string path, int count) : IMessageSource
 {
-    /// <summary>Messages up to that size stay in memory.</summary>
+    /// <summary>Messages up to this size are held in memory.</summary>
     private const int SmallOctets = 4 * 1024 * 1024;
 
     private const MessageSummaryItems Items = MessageSummaryItems.UniqueId | MessageSummaryItems.Flags
@@ -96,7 +96,9 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         | (flags.HasFlag(MessageFlags.Deleted) ? MessageAttributes.Deleted : 0)
         | (flags.HasFlag(MessageFlags.Draft) ? MessageAttributes.Draft : 0);
 
-    /// <summary>What the server cannot read is skipped: one broken message does not keep the others there.</summary>
+    /// <summary>
+    /// Skips messages that the server cannot read, so that one broken message does not block the rest.
+    /// </summary>
     private async Task FetchSmallAsync(ImapFolder folder, List<UniqueId> uids, CancellationToken cancellationToken)
     {
         try
@@ -120,11 +122,13 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         }
         catch (ImapCommandException)
         {
-            // Its server has it in the list and cannot give it.
+            // The server lists this message but cannot return it. It is reported as skipped later.
         }
     }
 
-    /// <summary>One that is refused or removed before its end is skipped, as a small one is.</summary>
+    /// <summary>
+    /// Downloads a large message. It is skipped if it is refused or deleted before the download ends.
+    /// </summary>
     private async Task FetchLargeAsync(UniqueId uid, CancellationToken cancellationToken)
     {
         var file = new FetchedMessage();
@@ -142,7 +146,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
                 }
             }
 
-            // Some servers give an empty piece of a removed message, which looks like its end.
+            // Some servers return empty data for a deleted message, which looks like its end. Check that it exists.
             var isThere = false;
             if (await TryFetchAsync(uid, 0, 1, piece => Task.FromResult(isThere = piece.Length > 0), cancellationToken)
                 && isThere)

@@ -3,21 +3,21 @@ using MailKit.Security;
 
 namespace MailCluster.Frontend.Import.Imap;
 
-/// <summary>A running server that accounts are copied from.</summary>
-/// <param name="IsChecked">Its certificate is; otherwise any will do.</param>
+/// <summary>The IMAP server that accounts are imported from.</summary>
+/// <param name="IsChecked">True to verify the server's certificate; false accepts any certificate.</param>
 internal sealed record ImapServer(string Host, int Port, bool IsChecked)
 {
-    /// <summary>With TLS from the beginning (RFC 8314 §3.2).</summary>
+    /// <summary>The port for implicit TLS (RFC 8314 §3.2).</summary>
     private const int ImapsPort = 993;
 
-    /// <summary>With STARTTLS.</summary>
+    /// <summary>The port on which STARTTLS is used.</summary>
     private const int ImapPort = 143;
 
-    /// <summary>Nothing is said without TLS.</summary>
+    /// <summary>TLS is always required.</summary>
     public SecureSocketOptions Security =>
         Port == ImapPort ? SecureSocketOptions.StartTls : SecureSocketOptions.SslOnConnect;
 
-    /// <summary>HOST, HOST:PORT or [ADDRESS]:PORT; null: it is none of them.</summary>
+    /// <summary>Parses HOST, HOST:PORT or [ADDRESS]:PORT. Returns null for anything else.</summary>
     public static ImapServer? Parse(string text, bool isChecked)
     {
         var end = text.StartsWith('[') ? text.IndexOf(']', StringComparison.Ordinal) + 1

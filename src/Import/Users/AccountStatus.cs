@@ -5,7 +5,7 @@ namespace MailCluster.Frontend.Import.Users;
 /// <summary>Reads the columns in which other systems say that an account is disabled.</summary>
 internal static class AccountStatus
 {
-    /// <summary>The last three are iRedMail's.</summary>
+    /// <summary>Columns in which true means enabled. The last three are from iRedMail.</summary>
     private static readonly string[] Enabling =
     [
         "active", "enabled", "enable", "isactive", "isenabled", "activated", "accountenabled", "loginenabled",

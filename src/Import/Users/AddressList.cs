@@ -15,7 +15,7 @@ internal static partial class AddressList
     public static bool IsAbsent(string value) => value.Trim().ToUpperInvariant()
         is "" or "NULL" or @"\N" or "(NULL)" or "<NULL>" or "NONE" or "NAN" or "N/A" or "#N/A" or "-" or "{}" or "[]";
 
-    /// <summary>Returns null after adding a fault.</summary>
+    /// <summary>Returns the addresses, or null after recording an error.</summary>
     public static List<string>? Read(string field, int line, UserList list)
     {
         if (IsAbsent(field))
@@ -38,7 +38,7 @@ internal static partial class AddressList
             }
             else if (OtherTypes.Contains(type))
             {
-                // Such a name has spaces and semicolons in it. Plain addresses may still follow.
+                // An X.500 or similar address contains spaces and semicolons. Plain addresses may still follow it.
                 words.AddRange(some.Skip(1).Where(static word => word.Contains('@') && !word.Contains('=')));
             }
             else
@@ -88,7 +88,9 @@ internal static partial class AddressList
     [GeneratedRegex(@"[""']\s?(?=,|$)|(?<=^|,\s?)[""']")]
     private static partial Regex ListQuote();
 
-    /// <summary>A bar between two names separates them; at the start of an item it begins a command.</summary>
+    /// <summary>
+    /// Matches delivery to a command: "|" at the start of an item. Between names, "|" is a separator.
+    /// </summary>
     [GeneratedRegex(@"(?:^|[,""])\s*\||\s\|\S", RegexOptions.NonBacktracking)]
     private static partial Regex Command();
 

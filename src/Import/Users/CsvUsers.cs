@@ -1,6 +1,8 @@
 namespace MailCluster.Frontend.Import.Users;
 
-/// <summary>Reads users and aliases from a <see cref="Table"/>: it decides which of its lines are rows.</summary>
+/// <summary>
+/// Reads users and aliases from a <see cref="Table"/>, skipping titles, comments and repeated headings.
+/// </summary>
 internal static class CsvUsers
 {
     /// <summary>True if the text is a table of aliases, and not in the form of virtual(5).</summary>
@@ -67,7 +69,7 @@ internal static class CsvUsers
             && cells[columns.Count..].All(static cell => string.IsNullOrWhiteSpace(cell.Text));
         if (isWhole && table.Header.Index().All(heading => heading.Item.Text == cells[heading.Index].Text))
         {
-            // Exports that were joined repeat the column names.
+            // Concatenated exports repeat the row of column names.
             return;
         }
 

@@ -4,15 +4,15 @@ using MailCluster.Actors.Accounts.Foreign;
 namespace MailCluster.Frontend.Import.Users;
 
 /// <summary>
-/// Decides what the password field of an export means. A placeholder or a hash that was taken for the password would
-/// let anybody log in who can guess or read it. No message repeats the value.
+/// Interprets the password field of an export. If a placeholder or a hash were mistaken for the password, anyone who
+/// can guess or read it could log in. Error messages never include the value.
 /// </summary>
 internal static partial class ExportedPassword
 {
     public const string Plain = "PLAIN";
 
-    /// <summary>Returns the value as "{SCHEME}…" or "$…", or null after adding a warning or a fault.</summary>
-    /// <param name="scheme">What the format implies for a value without a scheme; null: it must name one.</param>
+    /// <summary>Returns the value as "{SCHEME}…" or "$…", or null if it is empty or unusable.</summary>
+    /// <param name="scheme">The default scheme of the file format, or null if the value must name its own.</param>
     public static string? Read(string value, string? scheme, int line, string user, UserList list)
     {
         var trimmed = value.Trim();
@@ -54,14 +54,19 @@ internal static partial class ExportedPassword
     /// <summary>True if the value begins with a scheme for clear text.</summary>
     public static bool IsClear(string? password) => password is not null && ClearScheme().IsMatch(password);
 
-    /// <summary>The last of 13 characters has only four bits. Typed passwords rarely have three capitals.</summary>
+    /// <summary>
+    /// Detects a DES crypt hash: 13 characters, of which the last encodes only four bits. It also requires three
+    /// capitals, which typed passwords rarely have.
+    /// </summary>
     private static bool IsDesCrypt(string value) =>
         DesCrypt().IsMatch(value) && value.Count(char.IsAsciiLetterUpper) > 2 && value.Any(char.IsAsciiLetterLower);
 
     [GeneratedRegex(@"^\{(?:PLAIN|CLEAR|CLEARTEXT)\}", RegexOptions.IgnoreCase)]
     private static partial Regex ClearScheme();
 
-    /// <summary>passwd -l, Solaris, FreeBSD and cPanel put a mark before the hash; people use # for the same.</summary>
+    /// <summary>
+    /// Matches a locked hash. passwd -l, Solaris, FreeBSD and cPanel add a prefix; people often use #.
+    /// </summary>
     [GeneratedRegex(
         @"^(?:\{(?!PLAIN|CLEAR)[\w.-]+\})?(?:\*(?:LK|LOCKED)\*.+"
         + @"|(?:[!*#]+|(?:LOCKED|DISABLED)[:_ -]?)(?:\$[\w-]+\$.+|\{[\w.-]+\}.+|[0-9a-f]{32}|[0-9a-f]{64,})"
@@ -76,7 +81,7 @@ internal static partial class ExportedPassword
         RegexOptions.IgnoreCase | RegexOptions.NonBacktracking)]
     private static partial Regex Placeholder();
 
-    /// <summary>Modular crypt formats, and digests of the usual sizes in hexadecimal or base64.</summary>
+    /// <summary>Matches modular crypt formats, and digests of the usual sizes in hexadecimal or base64.</summary>
     [GeneratedRegex(
         @"^(?:(?:pbkdf2\w*|argon2|bcrypt\w*|scrypt|sha\d+|md5)?\$[\w,=-]+\$.{16,}|\$[PHS]\$.+"
         + @"|(?:pbkdf2|scrypt|sha\d+|md5)[:$].{16,}|SCRAM-SHA-\d+\$.+|(?:\*|0x|\\x|md5)?[0-9a-f]{32,}(?::.+)?"

@@ -4,12 +4,12 @@ using MailCluster.Frontend.Admin;
 namespace MailCluster.Frontend.Import.Users;
 
 /// <summary>
-/// The files of one import. The API has only a line number for each row, so the lines of the alias file are sent with
-/// an offset, which tells the files apart in the answer.
+/// The files of one user import. The API identifies a row only by its line number, so an offset is added to the alias
+/// file's line numbers to tell the two files apart in the response.
 /// </summary>
 internal sealed record SourceFiles(string Users, string? Aliases)
 {
-    /// <summary>More than the lines of the largest file that is read.</summary>
+    /// <summary>This is larger than the line count of any file that can be imported.</summary>
     public const int AliasOffset = 100_000_000;
 
     private const int ShownLengthMax = 600;

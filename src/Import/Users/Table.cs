@@ -3,8 +3,8 @@ using nietras.SeparatedValues;
 
 namespace MailCluster.Frontend.Import.Users;
 
-/// <param name="Text">Without quotes and without the spaces outside them.</param>
-/// <param name="IsPadded">It had no quotes, and spaces were removed from its ends.</param>
+/// <param name="Text">The value, without its quotes or any spaces outside them.</param>
+/// <param name="IsPadded">True if the value was unquoted and had leading or trailing spaces.</param>
 internal readonly record struct Cell(string Text, bool IsQuoted, bool IsPadded);
 
 /// <summary>
@@ -26,7 +26,7 @@ internal sealed partial class Table
         Header = Split(lines[header], separator);
     }
 
-    /// <summary>Lines are counted from 1.</summary>
+    /// <summary>The number of the line with the column names, starting at 1.</summary>
     public int HeaderLine { get; }
 
     public char Separator { get; }
@@ -72,14 +72,14 @@ internal sealed partial class Table
         return table;
     }
 
-    /// <summary>Returns the rows that have a value. A fault in the quoting ends them.</summary>
+    /// <summary>Returns the non-empty rows. Reading stops at the first quoting error.</summary>
     public List<(int Line, Cell[] Cells)> ReadRows(UserList list)
     {
         var (rows, next) = (new List<(int, Cell[])>(), HeaderLine + 1);
         var lines = _lines[HeaderLine..];
         if (Header is [{ Text: "" }, .., { Text: "" }] && Separator == '|')
         {
-            // A legend may follow a table in a box.
+            // A table drawn with borders may be followed by a legend, which is dropped.
             lines = lines[..(Array.FindLastIndex(lines, static line => line.AsSpan().ContainsAny('|', '@')) + 1)];
         }
 
@@ -141,7 +141,7 @@ internal sealed partial class Table
         return reader.MoveNext() ? Array.ConvertAll(RawCells(reader.Current), CellOf) : [];
     }
 
-    /// <summary>A stray quotation mark would join cells or rows, and so hide them.</summary>
+    /// <summary>Detects a stray quotation mark, which would silently merge cells or rows.</summary>
     private bool IsMisquoted(string raw) => raw.Trim() is ['"', .. var rest]
         ? rest is not [.., '"'] || rest[..^1].Replace("\"\"", "", StringComparison.Ordinal).Contains('"')
         : raw.AsSpan().ContainsAny('\n', Separator);
@@ -153,7 +153,9 @@ internal sealed partial class Table
     [GeneratedRegex(@"^""?sep=([,;\t|:])", RegexOptions.IgnoreCase)]
     private static partial Regex SeparatorLine();
 
-    /// <summary>Rules, code fences, the row counts of psql and mysql, and the lines for Excel and PowerShell.</summary>
+    /// <summary>
+    /// Matches ruled lines, code fences, psql and mysql row counts, and Excel and PowerShell directives.
+    /// </summary>
     [GeneratedRegex(
         @"^(?:[-+=|:,;\s]*|```\w*|\(\d+ \p{L}+\)|\d+ rows? in set.*|""?sep=.*|""?#TYPE .*)\s*$",
         RegexOptions.IgnoreCase | RegexOptions.NonBacktracking)]

@@ -6,7 +6,7 @@ namespace MailCluster.Frontend.Import.Users;
 /// <summary>Reads a text file as people and programs save it: in any Unicode encoding, with any line ends.</summary>
 internal static partial class TextFile
 {
-    /// <summary>Far above what one import may hold.</summary>
+    /// <summary>The file size limit, far above what one import may contain.</summary>
     private const int OctetsMax = 64 * 1024 * 1024;
 
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);

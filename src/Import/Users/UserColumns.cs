@@ -2,10 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace MailCluster.Frontend.Import.Users;
 
-/// <summary>The columns of a table by their meaning. It remembers which of them have been asked for.</summary>
+/// <summary>Finds the columns of a table by their meaning, and tracks which of them have been used.</summary>
 internal sealed partial class UserColumns(string[] headings)
 {
-    /// <summary>In the order of precedence.</summary>
+    /// <summary>The names of address columns, in order of precedence.</summary>
     public static readonly string[] Address =
     [
         "primarysmtpaddress", "address", "email", "emailaddress", "mail", "mailaddress", "primaryemail", "username",
@@ -17,12 +17,12 @@ internal sealed partial class UserColumns(string[] headings)
 
     public static readonly string[] Password = ["password", "passwd", "userpassword", "pass", "pwd", .. Hash];
 
-    /// <summary>Exchange's lists of all addresses of a mailbox.</summary>
+    /// <summary>The columns in which Exchange lists all addresses of a mailbox.</summary>
     public static readonly string[] ProxyAddresses = ["emailaddresses", "proxyaddresses"];
 
     public static readonly string[] Aliases = ["aliases", "alias", "emailaliases", .. ProxyAddresses];
 
-    /// <summary>Exchange's forwarding of a mailbox.</summary>
+    /// <summary>The columns that hold a mailbox's forwarding address in Exchange.</summary>
     public static readonly string[] MailboxForwarding = ["forwardingsmtpaddress", "forwardingaddress"];
 
     public static readonly string[] Targets =

@@ -20,19 +20,19 @@ internal sealed class UserList(string? defaultDomain)
 
     public List<ImportNote> Faults { get; } = [];
 
-    /// <summary>What was left out or changed, without stopping the import.</summary>
+    /// <summary>Notes about data that was left out or changed. They do not stop the import.</summary>
     public List<ImportNote> Warnings { get; } = [];
 
-    /// <summary>Columns of the file that nothing is taken from.</summary>
+    /// <summary>The columns of the file that were ignored.</summary>
     public List<string> Unused { get; } = [];
 
-    /// <summary>The scheme of passwords that name none; null: the format of the file decides.</summary>
+    /// <summary>The scheme of passwords without a scheme prefix, or null to use the file format's default.</summary>
     public string? PasswordScheme { get; init; }
 
-    /// <summary>Is added to the line numbers of the file being read (<see cref="SourceFiles"/>).</summary>
+    /// <summary>The offset added to the line numbers of the file being read (see <see cref="SourceFiles"/>).</summary>
     public int LineOffset { get; set; }
 
-    /// <param name="password">As <see cref="ImportedUserRow.Password"/>; null: none.</param>
+    /// <param name="password">The password in the form of <see cref="ImportedUserRow.Password"/>, or null.</param>
     public void AddUser(int line, string name, string? password, bool suspended = false)
     {
         if (Complete(line, name) is { } address)
@@ -42,7 +42,9 @@ internal sealed class UserList(string? defaultDomain)
         }
     }
 
-    /// <param name="merges">A further row for the same alias adds targets, as in tables with one target a row.</param>
+    /// <param name="merges">
+    /// True if further rows for an alias add targets, as in tables with one target per row.
+    /// </param>
     public void AddAlias(int line, string name, IEnumerable<string> targets, bool merges = false)
     {
         var complete = targets.Select(target => Complete(line, target, isOwn: false)).ToList();
@@ -59,7 +61,7 @@ internal sealed class UserList(string? defaultDomain)
             return;
         }
 
-        // Some servers have an alias from each user to itself, which says nothing.
+        // Some servers have an alias from each user to itself. It has no effect, so it never conflicts.
         var known = Aliases[_aliases[key]];
         if (merges && known.Line > LineOffset)
         {
@@ -85,7 +87,7 @@ internal sealed class UserList(string? defaultDomain)
         AddAlias(line, address, [user]);
     }
 
-    /// <summary>An alias takes precedence over a user of its name, so it would take that user's mail away.</summary>
+    /// <summary>Rejects an extra address that is also a user: the alias would divert that user's mail.</summary>
     public void CheckFurtherAddresses()
     {
         foreach (var (line, address, user) in _furtherAddresses)
@@ -110,7 +112,7 @@ internal sealed class UserList(string? defaultDomain)
     /// <summary>Returns the name with its domain, or null after adding a fault.</summary>
     public string? Complete(int line, string name, bool isOwn = true)
     {
-        // Some scripts need the joiners. Other invisible characters come from copying, and nobody could type them.
+        // Some writing systems need the joiners. Other invisible characters come from copying and cannot be typed.
         if (name.FirstOrDefault(static each => each is not ('\u200C' or '\u200D')
             && char.GetUnicodeCategory(each) == UnicodeCategory.Format) is not '\0' and var invisible)
         {
@@ -133,6 +135,6 @@ internal sealed class UserList(string? defaultDomain)
         return address;
     }
 
-    /// <summary>"@domain" is how other servers write the catch-all.</summary>
+    /// <summary>Converts "@domain", the catch-all syntax of other servers, to "*@domain".</summary>
     private static string Spell(string address) => address.StartsWith('@') ? "*" + address : address;
 }

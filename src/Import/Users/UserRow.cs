@@ -10,7 +10,7 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
     private static readonly string[] RecipientType = ["recipienttypedetails"];
     private static readonly string[] Flags = ["flags"];
 
-    /// <summary>Only tables of mailboxes have these.</summary>
+    /// <summary>Columns that occur only in tables of mailboxes, not in tables of aliases.</summary>
     private static readonly string[] OfMailbox =
         ["primarysmtpaddress", "userprincipalname", .. UserColumns.MailboxForwarding];
 
@@ -157,7 +157,7 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
             return password;
         }
 
-        // Spaces are layout if other cells have them too.
+        // Spaces around the password are only alignment if other cells are padded too.
         if (cell.IsPadded && !table.Header.Any(static each => each.IsPadded)
             && cells.Count(static each => each.IsPadded) < 2)
         {
@@ -217,7 +217,7 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
 
     private List<string> FurtherAddresses(string address)
     {
-        // Beside the list of addresses, Exchange's Alias is a nickname that receives no mail.
+        // If Exchange's address list is present, its Alias column is only a nickname that receives no mail.
         var hasList = Filled(UserColumns.ProxyAddresses).Any();
         return
         [

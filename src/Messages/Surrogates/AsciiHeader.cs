@@ -10,12 +10,12 @@ using MimeKit.Utils;
 namespace MailCluster.Frontend.Surrogates;
 
 /// <summary>
-/// A header with UTF-8 in it (RFC 6532) in the form that older clients read: the surrogate of RFC 6858, with more left
-/// of the original where MIME has a way to say it. Fields in US-ASCII pass as they are.
+/// Downgrades a UTF-8 header (RFC 6532) to US-ASCII for older clients. It follows RFC 6858, but keeps more of the
+/// original where MIME can encode it. Fields that are already US-ASCII are unchanged.
 /// </summary>
 internal static class AsciiHeader
 {
-    /// <summary>RFC 6858 §2.1: in the place of an address that such a client could not write to.</summary>
+    /// <summary>Replaces an address that has no US-ASCII form (RFC 6858 §2.1).</summary>
     public const string NoAddress = "invalid@internationalized-address.invalid";
 
     private static readonly SearchValues<char> PhraseEnds = SearchValues.Create("<>,;:\"()");
@@ -27,8 +27,8 @@ internal static class AsciiHeader
         "Resent-Reply-To", "Resent-To", "Resent-Cc", "Resent-Bcc", "Disposition-Notification-To");
 
     /// <summary>
-    /// Fields for programs. Their comments are encoded. One with UTF-8 in its value proper has no form in US-ASCII and
-    /// is left out (RFC 6858 §2.4), so that no program is misled.
+    /// Fields that programs parse. Their comments are encoded. A field with UTF-8 in the value itself has no US-ASCII
+    /// form, and is omitted so that no program misreads it (RFC 6858 §2.4).
     /// </summary>
     private static readonly FrozenSet<string> Structured = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase,
@@ -41,12 +41,12 @@ internal static class AsciiHeader
     private static readonly FrozenSet<string> WithPhrases = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase, "Date", "Resent-Date", "In-Reply-To", "References", "List-Id");
 
-    /// <summary>The original of these is kept in a "Downgraded-" field (RFC 6857 §3.2.3).</summary>
+    /// <summary>Fields whose original value is kept in a "Downgraded-" field (RFC 6857 §3.2.3).</summary>
     private static readonly FrozenSet<string> Identifiers = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase, "Message-ID", "Resent-Message-ID", "In-Reply-To", "References");
 
-    /// <param name="header">Up to and with its empty line, if there is one.</param>
-    /// <returns>Every line ended by CRLF.</returns>
+    /// <param name="header">The header, including its final empty line if it has one.</param>
+    /// <returns>The downgraded header, with CRLF line endings.</returns>
     public static byte[] Of(ReadOnlySpan<byte> header)
     {
         var output = new ArrayBufferWriter<byte>(header.Length + 256);
@@ -101,7 +101,7 @@ internal static class AsciiHeader
         var written = field[..Math.Max(colon, 0)].TrimEnd(" \t"u8);
         if (written.IsEmpty || written.ContainsAnyExcept(AsciiSets.FieldName))
         {
-            // A stray line stays one.
+            // The line is not a valid field. Encode it as plain text and keep it.
             WriteFolded(output, Text(FieldText.Unfold(field), findHint));
             return;
         }

@@ -5,16 +5,16 @@ using MailCluster.Shared.Mime;
 
 namespace MailCluster.Frontend.Surrogates;
 
-/// <summary>The header section of a stored message, our own fields included.</summary>
+/// <summary>Reads the header of a stored message, including the fields that this server added.</summary>
 internal static class StoredHeader
 {
     private const int FirstOctets = 8 * 1024;
 
-    /// <summary>A longer one is left as it is: far above what is accepted (MaxHeaderSize).</summary>
+    /// <summary>A longer header is not downgraded. This is far above the accepted size (MaxHeaderSize).</summary>
     private const int OctetsMax = 4 * 1024 * 1024;
 
-    /// <summary>Up to and with its empty line; empty when it is longer than anybody writes one.</summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <summary>Returns the header including its empty line, or an empty array if it exceeds the size limit.</summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public static async ValueTask<byte[]> ReadAsync(
         IBodyStore bodies, BodyId body, CancellationToken cancellationToken)
     {

@@ -5,8 +5,8 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Frontend.Surrogates;
 
 /// <summary>
-/// The bodies of one maildrop as a client without UTF8 is shown them: messages that need it with a header in US-ASCII
-/// (<see cref="AsciiHeader"/>), all others and all that follows a header as they are stored. For one reader at a time.
+/// Wraps the body store for a POP3 client that has not enabled UTF8. UTF-8 headers are downgraded to US-ASCII
+/// (<see cref="AsciiHeader"/>); everything else is returned as stored. It supports one reader at a time.
 /// </summary>
 internal sealed class SurrogateBodies(IBodyStore bodies, HashSet<BodyId> surrogates) : IBodyStore
 {
@@ -59,7 +59,7 @@ internal sealed class SurrogateBodies(IBodyStore bodies, HashSet<BodyId> surroga
             body, offset + taken - _header.Length + _replaced, destination[taken..], cancellationToken);
     }
 
-    /// <summary>Up to the first message that is not shown as it is stored.</summary>
+    /// <summary>Reads a batch of messages, stopping before the first one that must be downgraded.</summary>
     public ValueTask<int> ReadMessagesAsync(
         MailboxId mailbox, ReadOnlyMemory<MessageEntry> entries, Memory<byte> destination,
         CancellationToken cancellationToken)

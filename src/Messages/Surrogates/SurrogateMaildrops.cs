@@ -8,18 +8,18 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Frontend.Surrogates;
 
 /// <summary>
-/// Maildrops for clients that did not say UTF8 (RFC 6856 §2.1): every message can be read, and its size is that of what
-/// is sent. A size is reckoned once per node from the message's header.
+/// Presents maildrops to POP3 clients that have not enabled UTF8 (RFC 6856 §2.1). Every message stays readable, and its
+/// listed size is that of the downgraded form. Each node computes a size once, from the header, and caches it.
 /// </summary>
 internal sealed class SurrogateMaildrops(IMailStore store)
 {
-    /// <summary>Some 10 MB. When it is full it begins anew.</summary>
+    /// <summary>The cache holds about 10 MB at this size. It is cleared when it is full.</summary>
     private const int SizesMax = 100_000;
 
     private readonly ConcurrentDictionary<BodyId, Difference> _differences = new();
 
-    /// <summary>The same snapshot and the store's bodies where no message needs UTF8.</summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <summary>Returns the downgraded maildrop, or the original snapshot and store if no message needs UTF8.</summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask<(MaildropSnapshot Snapshot, IBodyStore Bodies)> ShowAsync(
         MaildropSnapshot snapshot, CancellationToken cancellationToken)
     {
