@@ -1,24 +1,24 @@
 namespace MailCluster.Storage;
 
 /// <summary>
-/// Decides when a node begins its next commit. A transaction costs several times as much processor time as one more
-/// small message in it, so concurrent senders share one. A lone sender never waits. Not thread-safe.
+/// Decides when a node starts its next commit. A transaction costs several times more CPU than adding one small message
+/// to it, so concurrent senders share one (group commit). A single sender never waits. Not thread-safe.
 /// </summary>
 internal sealed class CommitPace(TimeProvider time)
 {
-    /// <summary>A commit that takes longer no longer holds up other lanes.</summary>
+    /// <summary>After a commit has run this long, other commit connections stop waiting for it.</summary>
     public static readonly TimeSpan OvertakeAfter = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Longest pause between two commits of a busy node.</summary>
+    /// <summary>The longest pause between two commits on a busy node.</summary>
     public static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(4);
 
-    /// <summary>So many units, or octets, gain nothing from waiting for more.</summary>
+    /// <summary>Once this many commit units, or bytes, are queued, waiting for more gains nothing.</summary>
     public const int FullUnits = 16;
 
     /// <inheritdoc cref="FullUnits"/>
     public const int FullOctets = 128 * 1024;
 
-    /// <summary>A node is busy when so many units were in a commit or waited at its end.</summary>
+    /// <summary>A node counts as busy if a commit, plus the queue at its end, held at least this many units.</summary>
     private const int BusyUnits = 3;
 
     private int _running;
@@ -26,7 +26,7 @@ internal sealed class CommitPace(TimeProvider time)
     private long _ended;
     private TimeSpan _pause;
 
-    /// <summary>Time until the units that wait may be committed; zero or less: now.</summary>
+    /// <summary>Returns how long the queued units must wait before their commit. Zero or less means now.</summary>
     public TimeSpan Delay(int units, long octets) =>
         units >= FullUnits || octets >= FullOctets ? TimeSpan.Zero
         : _running > 0 ? OvertakeAfter - time.GetElapsedTime(_began)
@@ -38,13 +38,13 @@ internal sealed class CommitPace(TimeProvider time)
         _began = time.GetTimestamp();
     }
 
-    /// <param name="units">Those of the commit, and those that wait now.</param>
+    /// <param name="units">The number of units in the finished commit plus those still queued.</param>
     public void End(int units)
     {
         _running--;
         _ended = time.GetTimestamp();
 
-        // As long as the commit took, so that a fast database stays fast.
+        // The pause lasts as long as the commit took, so a fast database gets only a short one.
         var took = time.GetElapsedTime(_began, _ended);
         _pause = units < BusyUnits ? TimeSpan.Zero : took < PauseMax ? took : PauseMax;
     }

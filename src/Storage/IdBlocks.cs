@@ -3,20 +3,21 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage;
 
 /// <summary>
-/// Ids of one kind from blocks that are durably taken before the first of them is given: after a crash the rest of a
-/// block is lost, never given twice. The next block is asked for at half of the present one, so giving never waits.
+/// Allocates ids of one kind from blocks that are reserved durably before use. After a crash the rest of a block is
+/// skipped, so no id is issued twice. The next block is requested when half of the current one is used, so allocation
+/// never waits.
 /// </summary>
-/// <param name="first">First id of a block that is taken already.</param>
+/// <param name="first">The first id of a block that is already reserved.</param>
 internal sealed class IdBlocks(string kind, long first)
 {
     public const string Bodies = "body";
 
     public const string Spool = "spool";
 
-    /// <summary>Ids in a block: minutes of the fastest load. SQLite's 47 bits hold 134 million blocks.</summary>
+    /// <summary>Ids per block, enough for minutes at peak load. SQLite's 47 bits hold 134 million blocks.</summary>
     public const long Size = 1 << 20;
 
-    /// <summary>Takes $1 ids of kind $2 and returns the first, in both engines.</summary>
+    /// <summary>Reserves $1 ids of kind $2 and returns the first. Works on both engines.</summary>
     public const string Take = "UPDATE id_block SET next = next + $1 WHERE kind = $2 RETURNING next - $1";
 
     private readonly Lock _gate = new();
@@ -27,8 +28,10 @@ internal sealed class IdBlocks(string kind, long first)
 
     public string Kind => kind;
 
-    /// <param name="mustAsk">The caller has to ask the store for a block, then call <see cref="Answered"/>.</param>
-    /// <exception cref="StoreUnavailableException">No block could be had for half a million ids.</exception>
+    /// <param name="mustAsk">
+    /// True if the caller must reserve another block and then call <see cref="Answered"/>.
+    /// </param>
+    /// <exception cref="StoreUnavailableException">The ids ran out because no new block could be reserved.</exception>
     public long Next(out bool mustAsk)
     {
         lock (_gate)
@@ -52,7 +55,9 @@ internal sealed class IdBlocks(string kind, long first)
         }
     }
 
-    /// <param name="following">First id of the new block; 0: none was taken, and the next id asks again.</param>
+    /// <param name="following">
+    /// The first id of the new block, or 0 if that failed. The next allocation then retries.
+    /// </param>
     public void Answered(long following)
     {
         lock (_gate)

@@ -4,8 +4,9 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Storage;
 
 /// <summary>
-/// The keywords of a mailbox, on both engines. The first 63 are in "keyword" and the others in "more_keyword", where
-/// nodes of earlier versions do not find them: those would take an id above 62 for a bit of message.keywords.
+/// SQL for the IMAP keywords of a mailbox, on both engines. The first 63 are in the table "keyword". The others are in
+/// "more_keyword", which hides them from nodes of earlier versions: those would mistake an id above 62 for a bit of
+/// message.keywords.
 /// </summary>
 internal static class KeywordSql
 {
@@ -25,7 +26,10 @@ internal static class KeywordSql
         "INSERT INTO more_keyword (mailbox, id, name) VALUES ($1, $2, $3) "
         + "ON CONFLICT (mailbox, id) DO UPDATE SET name = $3 WHERE more_keyword.name = $4";
 
-    /// <summary>The set to start from before the rows of <see cref="ListMoreInUse"/> are taken out.</summary>
+    /// <summary>
+    /// All keywords beyond the first 63. Removing the rows of <see cref="ListMoreInUse"/> from this set leaves the
+    /// unused ones.
+    /// </summary>
     public static KeywordSet AllMore => KeywordSet.All with { First = 0 };
 
     /// <summary>The parameters are the mailbox, the id, the name and the name that it replaces.</summary>

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace MailCluster.Storage;
 
-/// <summary>A file of secrets: mode 0600 from its first octet on, and there either whole or not at all.</summary>
+/// <summary>Writes a file that holds secrets. It has mode 0600 from the start and is replaced atomically.</summary>
 [UnsupportedOSPlatform("windows")]
 internal static class PrivateFile
 {

@@ -4,10 +4,10 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage;
 
-/// <summary>How a spooled message stands in its row, in both engines.</summary>
+/// <summary>Maps the columns of a spool row to a queued message, on both engines.</summary>
 internal static class SpoolColumns
 {
-    /// <summary>What <see cref="Read"/> expects.</summary>
+    /// <summary>The column list that <see cref="Read"/> expects.</summary>
     public const string Names =
         "id, mailbox, body, octets, wire_octets, sender, recipient, body_type, CAST(smtputf8 AS integer), "
         + "authenticated_user, queued, attempts, next_attempt, last_error, traits, destination, tenant, marks, "

@@ -1,10 +1,12 @@
 namespace MailCluster.Storage;
 
-/// <summary>Queries of the spool that both engines understand.</summary>
-/// <remarks>"local = TRUE" is a boolean to PostgreSQL and lets SQLite seek in spool_due; "local" would not.</remarks>
+/// <summary>Spool queries that work on both engines.</summary>
+/// <remarks>
+/// "local = TRUE" is valid in PostgreSQL and lets SQLite use the index spool_due. A bare "local" would not.
+/// </remarks>
 internal static class SpoolSql
 {
-    /// <summary>The rows that <see cref="SpoolColumns.Read"/> reads; a WHERE clause follows.</summary>
+    /// <summary>Selects the columns that <see cref="SpoolColumns.Read"/> expects. Append a WHERE clause.</summary>
     public const string Rows = $"SELECT {SpoolColumns.Names} FROM spool ";
 
     public const string Find = Rows + "WHERE id = $1";
@@ -15,6 +17,6 @@ internal static class SpoolSql
         Rows + "WHERE local = TRUE AND shard = $1 AND mailbox = $2 AND next_attempt <= $3 "
         + "ORDER BY next_attempt, id LIMIT $4";
 
-    /// <summary>When the oldest local row with an attempt before $1 was queued; null when there is none.</summary>
+    /// <summary>Selects when the oldest local row that is due before $1 was queued, or NULL if there is none.</summary>
     public const string FindOldest = "SELECT min(queued) FROM spool WHERE local = TRUE AND next_attempt < $1";
 }

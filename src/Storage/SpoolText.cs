@@ -3,7 +3,7 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Storage;
 
-/// <summary>How values of a spooled message are written in its row, in both engines.</summary>
+/// <summary>Converts the values of a queued message to and from their stored form, on both engines.</summary>
 internal static class SpoolText
 {
     private static readonly (NotifyOn On, string Text)[] s_notify =
@@ -12,12 +12,12 @@ internal static class SpoolText
         (NotifyOn.Delay, "DELAY"),
     ];
 
-    /// <summary>The end of time stands for "never": it is behind every date in the index.</summary>
+    /// <summary>The largest timestamp means "never", so that such rows sort last in the index.</summary>
     public static readonly long Never = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     public static long Due(DateTimeOffset? nextAttempt) => nextAttempt?.ToUnixTimeMilliseconds() ?? Never;
 
-    /// <summary>As RFC 6152 §2 and RFC 3030 §3 write it.</summary>
+    /// <summary>Returns the BODY= value as spelled in RFC 6152 §2 and RFC 3030 §3.</summary>
     public static string BodyType(SmtpBodyKind body) => body switch
     {
         SmtpBodyKind.EightBitMime => "8BITMIME",
@@ -32,11 +32,11 @@ internal static class SpoolText
         _ => SmtpBodyKind.SevenBit,
     };
 
-    /// <summary>NOTIFY= as RFC 3461 §4.1 writes its value; null: nothing was said.</summary>
+    /// <summary>Returns the NOTIFY= value (RFC 3461 §4.1), or null if the client gave none.</summary>
     public static string? Notify(NotifyOn notify) => notify == NotifyOn.None
         ? null : string.Join(',', s_notify.Where(value => (notify & value.On) != 0).Select(static value => value.Text));
 
-    /// <summary>RET= as RFC 3461 §4.3 writes its value; null: nothing was said.</summary>
+    /// <summary>Returns the RET= value (RFC 3461 §4.3), or null if the client gave none.</summary>
     public static string? Return(ReturnedPart part) => part switch
     {
         ReturnedPart.Full => "FULL",
@@ -61,8 +61,8 @@ internal static class SpoolText
             envelopeId);
 
     /// <summary>
-    /// What another host or a client said, as both engines can keep it: PostgreSQL's text has no NUL ("Character
-    /// Types", §8.3), and SQLite's ends there for most functions.
+    /// Replaces NUL characters in text from a remote server or client. PostgreSQL cannot store them ("Character Types",
+    /// §8.3), and most SQLite functions treat them as the end of the text.
     /// </summary>
     [return: NotNullIfNotNull(nameof(text))]
     public static string? Storable(string? text) => text?.Replace('\0', '\uFFFD');

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace MailCluster.Storage;
 
-/// <summary>Instruments of the store, on the one meter of the product.</summary>
+/// <summary>The metrics of the store, registered on the shared MailCluster meter.</summary>
 internal sealed class StorageMetrics : IDisposable
 {
     private static readonly InstrumentAdvice<double> SecondsAdvice = new()

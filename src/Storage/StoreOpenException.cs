@@ -5,7 +5,7 @@ namespace MailCluster.Storage;
 public class StoreOpenException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>Another process holds the data directory.</summary>
-/// <param name="ownerPid">As the lock file says it; null when it says nothing readable.</param>
+/// <param name="ownerPid">The process id from the pid file, or null if it cannot be read.</param>
 public sealed class DataDirectoryInUseException(string message, int? ownerPid) : StoreOpenException(message)
 {
     public int? OwnerPid { get; } = ownerPid;

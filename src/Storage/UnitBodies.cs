@@ -15,8 +15,8 @@ internal sealed class UnitBodies
     private HashSet<long> _referenced = [];
 
     /// <summary>
-    /// The body that the unit moves from its one spool row into messages. That row keeps the body from being swept
-    /// until the commit. 0 if the unit does something else.
+    /// The body that the unit moves from its single spool row into mailboxes. That row keeps the body from being swept
+    /// until the commit. 0 if the unit does anything else.
     /// </summary>
     public long TakenFromSpool { get; private set; }
 
@@ -64,7 +64,9 @@ internal sealed class UnitBodies
         }
     }
 
-    /// <summary>The one body from the store that the unit's messages use; 0 if they use none or several.</summary>
+    /// <summary>
+    /// Returns the one already stored body that the unit's messages use, or 0 if they use none or several.
+    /// </summary>
     private long OnlyStoredBody(IReadOnlyList<StoreOperation> operations)
     {
         var body = 0L;

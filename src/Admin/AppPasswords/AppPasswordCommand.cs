@@ -4,7 +4,7 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>"app-password": passwords for one device each.</summary>
+/// <summary>The "app-password" commands, which manage per-device passwords.</summary>
 internal static class AppPasswordCommand
 {
     public static void AddTo(AdminCommands commands) => commands.AddGroup(

@@ -4,7 +4,7 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>"domain dns" and "domain key".</summary>
+/// <summary>The "domain dns" and "domain key" commands.</summary>
 internal static class DomainRecordCommands
 {
     public static void AddTo(AdminCommands commands) => commands.AddToGroup("domain", Records, Keys);

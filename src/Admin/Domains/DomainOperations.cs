@@ -84,7 +84,7 @@ internal sealed class DomainOperations(
             $"{name} has users; withUsers=true removes them with their mail.");
     }
 
-    /// <summary>Reads only as many names as a message shows.</summary>
+    /// <summary>Lists the domain's contents, reading only as many names as an error message shows.</summary>
     private async Task<DomainContents> ContentsAsync(DomainRecord domain, CancellationToken cancellationToken)
     {
         var users = await directory.ListAccountsAsync(domain.Name, null, NameList.RowsToRead + 1, cancellationToken);

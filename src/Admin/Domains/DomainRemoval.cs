@@ -3,7 +3,7 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>What "domain remove" is about to delete, as read through the API.</summary>
+/// <summary>Everything that "domain remove" is about to delete, as read through the API.</summary>
 /// <param name="Users">Includes the postmaster.</param>
 internal sealed record DomainRemoval(
     IReadOnlyList<UserView> Users, IReadOnlyList<AliasView> Aliases, IReadOnlyList<SigningKeyView> Keys,

@@ -3,7 +3,7 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>"user forward".</summary>
+/// <summary>The "user forward" command.</summary>
 internal static class ForwardingCommand
 {
     public static void AddTo(AdminCommands commands) => commands.AddToGroup("user", Forward);

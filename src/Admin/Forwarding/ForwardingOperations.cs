@@ -82,7 +82,7 @@ internal sealed class ForwardingOperations(
     private static ForwardingView View(AccountRecord account, ImmutableArray<string> targets) => new(
         [.. targets.Where(target => !IsOwn(account, target))], targets.Any(target => IsOwn(account, target)));
 
-    /// <summary>The domain may be written with A-labels or U-labels.</summary>
+    /// <summary>True if the address is the user's own. Its domain may be written with A-labels or U-labels.</summary>
     private static bool IsOwn(AccountRecord account, string address)
     {
         var at = address.LastIndexOf('@');

@@ -97,7 +97,7 @@ internal static class MailAddressText
         return fault.Length == 0;
     }
 
-    /// <summary>atext of RFC 5322 §3.2.3, and the dot.</summary>
+    /// <summary>True for "atext" (RFC 5322 §3.2.3) and for the dot.</summary>
     private static bool IsAtomText(char character) =>
         char.IsAsciiLetterOrDigit(character) || "!#$%&'*+-/=?^_`{|}~.".Contains(character);
 

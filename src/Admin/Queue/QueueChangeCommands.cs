@@ -4,7 +4,7 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>"queue why", "hold", "release" and "remove".</summary>
+/// <summary>The "queue why", "queue hold", "queue release" and "queue remove" commands.</summary>
 internal static class QueueChangeCommands
 {
     public static Command Why(Terminal terminal, AdminTarget target)

@@ -4,7 +4,7 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>The names are part of the API's operation ids.</summary>
+/// <summary>The level at which a limit is set. The names are part of the API's operation ids.</summary>
 internal enum QuotaLevel
 {
     Tenant,

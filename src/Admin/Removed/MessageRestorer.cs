@@ -10,8 +10,9 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>
-/// Puts removed messages back into their folders, with their flags, keywords and dates. The mailbox's owner gives them
-/// new ids (I4), whichever node was asked. A mark in the same commit keeps a message from coming back twice (I2).
+/// Puts removed messages back into their folders, with their flags, keywords and dates. The node that owns the mailbox
+/// gives them new ids (I4), whichever node received the request. A mark in the same commit keeps a message from being
+/// restored twice (I2).
 /// </summary>
 internal sealed class MessageRestorer(IRemovedStore removed, OpenFolders folders)
 {

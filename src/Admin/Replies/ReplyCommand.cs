@@ -3,7 +3,7 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>"user reply".</summary>
+/// <summary>The "user reply" command.</summary>
 internal static class ReplyCommand
 {
     private const string DateForms = "2026-12-24 or 2026-12-24T09:30 (UTC)";

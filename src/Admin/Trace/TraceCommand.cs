@@ -150,7 +150,9 @@ internal static class TraceCommand
             "No event matches.");
     }
 
-    /// <summary>Such as "from &lt;a@b.test&gt; at 192.0.2.1 to &lt;c@d.test&gt;: 550 5.1.1 User unknown".</summary>
+    /// <summary>
+    /// Describes an event, such as "from &lt;a@b.test&gt; at 192.0.2.1 to &lt;c@d.test&gt;: 550 5.1.1 User unknown".
+    /// </summary>
     private static string Sentence(TraceView row)
     {
         var text = new StringBuilder();

@@ -37,7 +37,7 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
 
     private const int KeyLengthMax = 64;
 
-    /// <summary>"flag-keyword" of RFC 9051 §9.</summary>
+    /// <summary>The characters allowed in a "flag-keyword" (RFC 9051 §9).</summary>
     private static readonly SearchValues<char> KeywordText = SearchValues.Create(
         [.. Enumerable.Range('!', '~' - '!' + 1).Select(static code => (char)code).Except("(){%*\"\\]")]);
 

@@ -24,7 +24,7 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
 
     public BodyId Body => staging.Body;
 
-    /// <summary>Valid until disposal.</summary>
+    /// <summary>The first bytes of the message. The memory is valid until this object is disposed.</summary>
     public ReadOnlyMemory<byte> Head => _head.AsMemory(0, _headLength);
 
     public int Chunks { get; private set; }

@@ -1,18 +1,18 @@
 namespace MailCluster.Storage.History;
 
 /// <summary>
-/// What is given after a restore lies above whatever may have been given between the backup and now, which nobody knows
-/// any more (I4). Both counters follow the clock: a mailbox would have to get a new folder every second to be ahead of
-/// its UIDVALIDITY, and a message every microsecond to be ahead of its number.
+/// The counter values to continue from after a restore. They must exceed every id that was issued after the backup, and
+/// those ids are unknown (I4). Both counters are therefore derived from the clock. To overtake them, a mailbox would
+/// need a new folder every second (UIDVALIDITY) or a new message every microsecond (message number).
 /// </summary>
 internal readonly record struct AcceptedRestore(long MessageNumber, long UidValidity, string History)
 {
-    /// <summary>By how much the clocks of nodes may have been ahead of this one.</summary>
+    /// <summary>Allows for the clocks of other nodes being ahead of this one.</summary>
     private static readonly TimeSpan ClockMargin = TimeSpan.FromHours(1);
 
     private static readonly DateTimeOffset Epoch = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    /// <param name="now">The latest that any clock at hand shows.</param>
+    /// <param name="now">The latest time shown by any available clock.</param>
     public static AcceptedRestore At(DateTimeOffset now)
     {
         var ahead = now + ClockMargin;

@@ -5,8 +5,9 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Storage.History;
 
 /// <summary>
-/// A node's memory of its store, in its data directory. Written whole beside and renamed, not synced: what is
-/// remembered is durable in the store already, and a memory that is a moment old or gone refuses nothing.
+/// The file in the data directory that records a node's last commit position. It is written to a temporary file and
+/// renamed, without fsync. That is safe because the commit is already durable in the store, and a stale or missing file
+/// never causes the store to be rejected.
 /// </summary>
 internal sealed class PositionFile(string directory, ILogger log)
 {
@@ -18,7 +19,7 @@ internal sealed class PositionFile(string directory, ILogger log)
 
     private string Path => System.IO.Path.Combine(directory, Name);
 
-    /// <summary>Null: nothing is remembered, or nothing that can be read.</summary>
+    /// <summary>Returns null if the file is missing or unreadable.</summary>
     public StorePosition? Read()
     {
         try
@@ -33,8 +34,8 @@ internal sealed class PositionFile(string directory, ILogger log)
         }
     }
 
-    /// <summary>A disk that does not take it keeps what it has: mail does not wait for it.</summary>
-    /// <returns>False: it was not written.</returns>
+    /// <summary>If the write fails, the old file stays in place. Mail delivery does not depend on it.</summary>
+    /// <returns>False if the file could not be written.</returns>
     public bool Write(StorePosition position)
     {
         try

@@ -1,8 +1,8 @@
 namespace MailCluster.Storage.History;
 
 /// <summary>
-/// Notes once a second how far this node has committed, when that has changed, and once more at its end. Commits only
-/// count; nothing of theirs waits for it.
+/// Saves this node's commit position once a second if it has changed, and once more at shutdown. Commits only increment
+/// a counter and never wait for the file.
 /// </summary>
 internal sealed class PositionKeeper : IAsyncDisposable
 {
@@ -16,8 +16,8 @@ internal sealed class PositionKeeper : IAsyncDisposable
     private readonly Task _loop;
     private long _written = -1;
 
-    /// <param name="first">Of which history and node; the rest is asked for.</param>
-    /// <param name="position">From any thread.</param>
+    /// <param name="first">Supplies the history id and the node. Its position and time are ignored.</param>
+    /// <param name="position">Returns the current commit position. May be called on any thread.</param>
     public PositionKeeper(PositionFile file, StorePosition first, Func<long> position, TimeProvider time)
     {
         _file = file;
@@ -29,7 +29,7 @@ internal sealed class PositionKeeper : IAsyncDisposable
         _loop = RunAsync();
     }
 
-    /// <summary>After the last commit.</summary>
+    /// <summary>Saves the final position. Call it after the last commit.</summary>
     public async ValueTask DisposeAsync()
     {
         _timer.Dispose();

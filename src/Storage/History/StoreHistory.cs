@@ -3,11 +3,11 @@ using System.Globalization;
 
 namespace MailCluster.Storage.History;
 
-/// <summary>What a store knows of its own past, and of one node's in it.</summary>
-/// <param name="Place">Where the store is, for people.</param>
-/// <param name="Identities">In order; the last one is the present one. Never empty.</param>
-/// <param name="NodeId">Null: it has no node of this name.</param>
-/// <param name="Position">Of that node; 0 when it has none.</param>
+/// <summary>The store's restore history and the commit position of one node, used to detect a rollback.</summary>
+/// <param name="Place">The location of the store, for messages.</param>
+/// <param name="Identities">The history ids, oldest first. The last one is current. Never empty.</param>
+/// <param name="NodeId">Null if the store has no node of this name.</param>
+/// <param name="Position">The commit position of that node, or 0 if it has none.</param>
 internal sealed record StoreHistory(string Place, ImmutableArray<string> Identities, int? NodeId, long Position)
 {
     public const string Remedy =
@@ -18,8 +18,8 @@ internal sealed record StoreHistory(string Place, ImmutableArray<string> Identit
     public string Current => Identities[^1];
 
     /// <summary>
-    /// Null: nothing that the node remembers is missing. Otherwise what is, for the administrator. After an accepted
-    /// restore what was remembered of the time before counts no more.
+    /// Returns an error message if the store lacks commits that the node has recorded, otherwise null. A position that
+    /// was recorded before an accepted restore is ignored.
     /// </summary>
     public string? RefusalOf(StorePosition? remembered, string node, string directory)
     {

@@ -24,7 +24,7 @@ internal sealed class PostgresInspection : StoreInspection
         });
     }
 
-    /// <exception cref="StoreOpenException">A node could not use this server either.</exception>
+    /// <exception cref="StoreOpenException">The server is unusable; a node would fail to start on it too.</exception>
     public static async Task<PostgresInspection> OpenAsync(
         string connectionString, string node, string dataDirectory, TimeProvider time,
         CancellationToken cancellationToken)

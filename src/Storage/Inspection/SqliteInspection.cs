@@ -18,7 +18,7 @@ internal sealed class SqliteInspection : StoreInspection
 
     public long FileBytes => new FileInfo(_file).Length;
 
-    /// <summary>Null when the directory has no database.</summary>
+    /// <summary>Returns null if the directory has no database.</summary>
     /// <exception cref="StoreOpenException">The database cannot be read, or belongs to another program.</exception>
     public static SqliteInspection? Open(string dataDirectory)
     {

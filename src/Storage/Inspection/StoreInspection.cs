@@ -22,25 +22,25 @@ internal abstract class StoreInspection : ISqlEngine, IAsyncDisposable
         remove { }
     }
 
-    /// <summary>The engine and the location, for display.</summary>
+    /// <summary>The database engine and its location, for display.</summary>
     public required string Description { get; init; }
 
     /// <summary>The schema version that this program migrates to.</summary>
     public required int NewestVersion { get; init; }
 
-    /// <summary>0 when no node has created the tables yet.</summary>
+    /// <summary>The store's schema version, or 0 if no node has created the tables yet.</summary>
     public long Version { get; protected set; }
 
-    /// <summary>Server settings that can lose mail, one sentence each.</summary>
+    /// <summary>Warnings about server settings that can lose mail, one sentence each.</summary>
     public ImmutableArray<string> Advice { get; init; } = [];
 
     /// <summary>Bytes inside the store's files that are reused before the files grow.</summary>
     public long ReusableBytes { get; protected set; }
 
-    /// <summary>Null when a node would accept the store; otherwise why it looks restored from a backup.</summary>
+    /// <summary>Returns null if a node would accept the store, otherwise why it appears to be rolled back.</summary>
     public abstract Task<string?> FindRollbackAsync(CancellationToken cancellationToken);
 
-    /// <summary>Returns folded names. The query works on every released schema.</summary>
+    /// <summary>Returns case-folded domain names. The query works on every released schema.</summary>
     public ValueTask<ImmutableArray<string>> ListDomainsAsync(
         string? after, int limit, CancellationToken cancellationToken) => ReadAsync(
             session => session.ListAsync(

@@ -2,9 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>
-/// What is known of the database's health, from all connections: each reports its own trouble and the end of it.
-/// </summary>
+/// <summary>Tracks the health of the database. Each connection reports when it fails and when it recovers.</summary>
 internal sealed class Availability(TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
@@ -19,14 +17,15 @@ internal sealed class Availability(TimeProvider time, ILogger log)
     private long _logged;
     private bool _isRecoveryDue;
 
-    /// <summary>Null: commits go through.</summary>
+    /// <summary>The current failure, or null if commits are succeeding.</summary>
     public string? Fault => Volatile.Read(ref _fault);
 
-    /// <summary>The database does not answer at all.</summary>
+    /// <summary>True if the database does not respond at all.</summary>
     public bool IsAway => Volatile.Read(ref _isAway);
 
     /// <summary>
-    /// Nothing could be had from it a moment ago: nobody else needs to try. Set by who looks all the time.
+    /// True if the last attempt to connect failed, so other callers can fail fast. Set by the change feed, which probes
+    /// the database continuously.
     /// </summary>
     public bool IsUnreachable
     {
@@ -34,10 +33,10 @@ internal sealed class Availability(TimeProvider time, ILogger log)
         set => Volatile.Write(ref _isUnreachable, value);
     }
 
-    /// <summary>Another node has this one's place: nothing is written until it has one again.</summary>
+    /// <summary>True if this node was declared down or replaced. It cannot write until it has rejoined.</summary>
     public bool IsNodeLost => Volatile.Read(ref _isNodeLost);
 
-    /// <summary>The database has lost what this node had committed: it writes nothing more in it. For good.</summary>
+    /// <summary>True if the database has lost commits of this node. The node then stops writing permanently.</summary>
     public bool IsSetBack => Volatile.Read(ref _setBack) is not null;
 
     public void Fails(object who, string fault, bool isAway)
@@ -53,8 +52,8 @@ internal sealed class Availability(TimeProvider time, ILogger log)
             }
             else if (!wasFailing && (_logged == 0 || time.GetElapsedTime(_logged) > LogInterval))
             {
-                // On a disk that is nearly full small mail goes through and large mail does not: that must not fill
-                // the log as well.
+                // On a nearly full disk, small messages succeed and large ones fail. The log is rate-limited so that
+                // the alternating results do not flood it.
                 _logged = time.GetTimestamp();
                 _isRecoveryDue = true;
                 PostgresLog.WritesFail(log, fault);
@@ -85,7 +84,7 @@ internal sealed class Availability(TimeProvider time, ILogger log)
         }
     }
 
-    /// <param name="fault">What is lost, and what to do.</param>
+    /// <param name="fault">Describes what was lost and what to do.</param>
     public void SetBack(string fault)
     {
         lock (_gate)
@@ -113,7 +112,7 @@ internal sealed class Availability(TimeProvider time, ILogger log)
         }
     }
 
-    /// <summary>The node has a place again, in another start.</summary>
+    /// <summary>Called when the node has rejoined the cluster as a new incarnation.</summary>
     public void NodeTaken()
     {
         lock (_gate)

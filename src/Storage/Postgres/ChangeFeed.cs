@@ -4,9 +4,8 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Changes of the directory and of limits, told by LISTEN on a connection of its own. When that was broken, something
-/// may have been missed: everything is to be forgotten. It also shows, between two commits, whether the database is
-/// there at all.
+/// Receives directory and quota changes through LISTEN on a dedicated connection. After a reconnect, notifications may
+/// have been missed, so all caches are invalidated. The connection also serves as a health check between commits.
 /// </summary>
 internal sealed class ChangeFeed : IAsyncDisposable
 {
@@ -26,8 +25,8 @@ internal sealed class ChangeFeed : IAsyncDisposable
     private Task _loop = Task.CompletedTask;
     private bool _hasListened;
 
-    /// <param name="self">Of this start of this node: what comes from it is known here already.</param>
-    /// <param name="beat">What else is to be looked at about once a second on this connection.</param>
+    /// <param name="self">Identifies this run of this node, so that its own notifications can be ignored.</param>
+    /// <param name="beat">A periodic check that runs about once a second on this connection.</param>
     public ChangeFeed(
         DatabaseSource source, string self, Availability availability, PostgresStoreOptions options,
         Func<NpgsqlConnection, CancellationToken, Task> beat, ILogger log)
@@ -44,17 +43,17 @@ internal sealed class ChangeFeed : IAsyncDisposable
 
     public event Action? QuotaChanged;
 
-    /// <summary>Returns after the first beat and when it listens, so that nothing is missed from then on.</summary>
+    /// <summary>Completes after the first health check, once LISTEN is active and no change can be missed.</summary>
     public Task StartAsync()
     {
         _loop = Task.Run(RunAsync);
         return _listening.Task.WaitAsync(_options.Silence * 4);
     }
 
-    /// <summary>From its next connection on.</summary>
+    /// <summary>Uses the given source from the next reconnect on.</summary>
     public void Take(DatabaseSource source) => Volatile.Write(ref _source, source);
 
-    /// <summary>In the transaction of the change.</summary>
+    /// <summary>Notifies the other nodes. Call it inside the transaction that makes the change.</summary>
     public async ValueTask TellOfDirectoryAsync(
         NpgsqlConnection connection, string domain, CancellationToken cancellationToken) =>
         _ = await Sql.RunAsync(
@@ -102,7 +101,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
             catch (Exception thrown) when (
                 PostgresErrors.IsOfDatabase(thrown) || thrown is OperationCanceledException)
             {
-                // One connection may break for a cause of its own; a server that does not answer is away at once.
+                // A single broken connection is retried first. A timeout marks the database unavailable at once.
                 if (wasListening && thrown is not NpgsqlException { InnerException: TimeoutException })
                 {
                     wasListening = false;
@@ -187,7 +186,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
         }
         catch (Exception thrown)
         {
-            // A listener's defect must not stop the others.
+            // A bug in one event handler must not stop the change feed.
             PostgresLog.ListenerThrew(_log, thrown);
         }
     }

@@ -7,9 +7,9 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Gathers units into columns. Within a batch all insertions are written before all removals, so what would then be
-/// judged in another order than the units stand in goes into the next batch: whatever follows a removal, a mark or a
-/// discard for the same mailbox or body.
+/// Collects commit units into column arrays for one transaction. A batch writes all insertions before all removals, so
+/// an operation that this would reorder goes into the next batch: anything that follows a removal, a mark or a discard
+/// for the same mailbox or body.
 /// </summary>
 internal sealed class CommitBatch
 {
@@ -28,12 +28,12 @@ internal sealed class CommitBatch
 
     public IReadOnlyList<CommitUnit> Units => _units;
 
-    /// <summary>Rows that the batch adds to the spool, less those that it takes.</summary>
+    /// <summary>The net number of rows that the batch adds to the spool.</summary>
     public long SpoolChange { get; private set; }
 
     /// <summary>
-    /// Null: it is in. Otherwise why not, and nothing of it is: with others before it, it belongs into the next batch;
-    /// alone it is wrong in itself.
+    /// Adds the unit and returns null, or adds nothing and returns the reason. A rejected unit belongs in the next
+    /// batch, unless this batch is empty, in which case the unit is invalid.
     /// </summary>
     public string? Add(CommitUnit unit)
     {
@@ -197,7 +197,7 @@ internal sealed class CommitBatch
         return null;
     }
 
-    /// <summary>True once in a batch for each body that is staged, discarded or made live from chunks.</summary>
+    /// <summary>Returns false if this batch already stages, discards or completes the chunks of this body.</summary>
     private bool TryTouchStaged(long body) => _stagedBy.TryAdd(body, _units.Count);
 
     private string? Insert(StoreOperation.InsertMessage message)
@@ -324,7 +324,7 @@ internal sealed class CommitBatch
         return null;
     }
 
-    /// <summary>Written behind everything else of the batch, so nothing of the mailbox may follow in it.</summary>
+    /// <summary>These operations are written last, so no later unit in the batch may touch the mailbox.</summary>
     private string? Add(StoreOperation operation, long mailbox)
     {
         if (!MarkOf(mailbox).TryClose(_units.Count))

@@ -3,8 +3,8 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// The rows of one batch, a list per column, so that each table is written by one statement. Kept and filled again by
-/// the next batch: the statements hold on to these lists.
+/// The rows of one batch as one list per column, so that each table is written by a single statement. The lists are
+/// reused for the next batch because the prepared statements keep references to them.
 /// </summary>
 internal sealed class CommitColumns
 {
@@ -17,7 +17,7 @@ internal sealed class CommitColumns
     public readonly List<int> BodyChunks = [];
     public readonly List<ReadOnlyMemory<byte>> BodyHead = [];
 
-    /// <summary>Bodies that are in no message of their unit, and those that must be there already.</summary>
+    /// <summary>New bodies that no message of their unit refers to, and bodies that must already exist.</summary>
     public readonly List<long> Unreferenced = [];
     public readonly List<long> Existing = [];
 
@@ -46,7 +46,8 @@ internal sealed class CommitColumns
     public readonly List<long> MessageKeywords = [];
 
     /// <summary>
-    /// One row for each folder that gets messages: what its first one needs, what its last one leaves.
+    /// One row per folder that receives messages. It has the first message's ids, for validation, and the counter
+    /// values after the last message.
     /// </summary>
     public readonly List<long> FolderMailbox = [];
     public readonly List<int> FolderId = [];
@@ -65,7 +66,10 @@ internal sealed class CommitColumns
     public readonly List<long> ImportMailbox = [];
     public readonly List<string> ImportKey = [];
 
-    /// <summary>0: the row's body, whichever it is, may have lost its last reference.</summary>
+    /// <summary>
+    /// The body that stays referenced after the spool row is deleted. 0 means that the row's body may have lost its
+    /// last reference.
+    /// </summary>
     public readonly List<long> TakeBody = [];
     public readonly List<long> TakeId = [];
 
@@ -90,7 +94,7 @@ internal sealed class CommitColumns
     public readonly List<string?> SpoolReturn = [];
     public readonly List<string?> SpoolEnvelopeId = [];
 
-    /// <summary>Of copies for hosts elsewhere; null: it is for a mailbox, whose tenant counts.</summary>
+    /// <summary>The destination of outbound mail. Null for local mail, which uses its mailbox's tenant.</summary>
     public readonly List<string?> SpoolDestination = [];
     public readonly List<long?> SpoolTenant = [];
     public readonly List<int> SpoolMarks = [];
@@ -99,7 +103,10 @@ internal sealed class CommitColumns
     public readonly List<int> MarkAdded = [];
     public readonly List<int> MarkRemoved = [];
 
-    /// <summary>One row for each user who sends: what he may have sent before it in that hour, and that day.</summary>
+    /// <summary>
+    /// One row per sending user, with the highest hourly and daily counts from before the batch that still leave room
+    /// for it.
+    /// </summary>
     public readonly List<long> SentAccount = [];
     public readonly List<long> SentHour = [];
     public readonly List<long> SentRecipients = [];
@@ -131,7 +138,8 @@ internal sealed class CommitColumns
     public readonly List<long> RaiseNumber = [];
 
     /// <summary>
-    /// What is too rare for columns (<see cref="FolderSql"/>, <see cref="TroubleSql"/>), behind all else.
+    /// Operations that are too rare to need columns (<see cref="FolderSql"/>, <see cref="TroubleSql"/>). They are
+    /// written last.
     /// </summary>
     public readonly List<StoreOperation> Others = [];
 

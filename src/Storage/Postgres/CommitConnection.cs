@@ -5,7 +5,7 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>How one attempt to write a batch ended.</summary>
+/// <summary>The outcome of one attempt to write a batch.</summary>
 internal abstract record CommitAttempt
 {
     private CommitAttempt()
@@ -14,34 +14,36 @@ internal abstract record CommitAttempt
 
     public sealed record Committed : CommitAttempt;
 
-    /// <summary>A unit of the batch contradicts what is stored.</summary>
+    /// <summary>A unit in the batch conflicts with the stored data.</summary>
     public sealed record Refused(string Reason) : CommitAttempt;
 
-    /// <summary>Shards of the batch have another home, or had when its units were decided.</summary>
+    /// <summary>
+    /// Some shards of the batch are no longer owned by this node under the epoch that the units name.
+    /// </summary>
     public sealed record ShardsLost(IReadOnlyList<ShardId> Shards) : CommitAttempt;
 
     public sealed record NodeLost : CommitAttempt;
 
-    /// <summary>Another transaction was in the way.</summary>
+    /// <summary>The transaction conflicted with another one and can be retried.</summary>
     public sealed record Again(string Reason) : CommitAttempt;
 
     /// <summary>Nothing was written.</summary>
     public sealed record Failed(string Reason, bool IsOutOfSpace = false) : CommitAttempt;
 
-    /// <summary>The answer was lost: it may be written, or be written any moment.</summary>
-    /// <param name="IsOfUnit">It broke on what a unit wants to write.</param>
+    /// <summary>The reply was lost. The batch may have been committed, or may still be.</summary>
+    /// <param name="IsOfUnit">True if the attempt failed on a value that a unit tried to write.</param>
     public sealed record Unknown(string Reason, bool IsOfUnit = false) : CommitAttempt;
 }
 
 /// <summary>
-/// The one connection of a lane, made anew when it breaks, and the token by which a commit whose answer was lost is
-/// found. For one caller at a time.
+/// The database connection of one commit lane, reopened when it breaks. Every commit increments a token, which shows
+/// whether a commit whose reply was lost went through. Not safe for concurrent use.
 /// </summary>
-/// <param name="statements">Anew for each connection: they know what is prepared on theirs.</param>
+/// <param name="statements">Creates the statements for a new connection; prepared statements cannot be shared.</param>
 internal sealed class CommitConnection(Func<CommitStatements> statements, int lane, TimeSpan silence)
     : IAsyncDisposable
 {
-    // Plans are made once, when tables may still be empty: then the planner would choose to read them whole.
+    // Plans are cached, and may be made while the tables are empty, when the planner would prefer sequential scans.
     private const string Settings =
         "SET idle_in_transaction_session_timeout = 1000; SET lock_timeout = 1500; SET statement_timeout = 0; "
         + "SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; SET enable_hashjoin = off; "
@@ -55,13 +57,15 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     private long _looked;
     private long _position;
 
-    /// <summary>The last commit that is known to be in. From any thread.</summary>
+    /// <summary>The token of the last commit that is known to be durable. Thread-safe.</summary>
     public long Position => Volatile.Read(ref _position);
 
-    /// <summary>Null: it holds all that was committed here. Otherwise what the database has lost. For good.</summary>
+    /// <summary>Null unless the database has lost commits of this connection. Once set, it is never cleared.</summary>
     public string? SetBack { get; private set; }
 
-    /// <summary>Before the first use, and between two commits: as whom and on which connections it goes on.</summary>
+    /// <summary>
+    /// Sets the connection source and the node identity. Call it before first use or between commits.
+    /// </summary>
     public async Task TakeAsync(DatabaseSource source, NodePeer node)
     {
         await CloseAsync().ConfigureAwait(false);
@@ -69,7 +73,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         _node = node;
     }
 
-    /// <summary>Null: it is open. Otherwise why not.</summary>
+    /// <summary>Opens the connection if necessary. Returns null on success, otherwise the error.</summary>
     public async Task<string?> OpenAsync()
     {
         if (_connection is not null || SetBack is not null)
@@ -123,8 +127,8 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         }
         catch (PostgresException error) when (!PostgresErrors.EndsConnection(error))
         {
-            // An error that the server tells of has undone the transaction, also one at its very end. The driver leaves
-            // the connection after some (resources, defects).
+            // An error reported by the server means that the transaction was rolled back, even if it came at the very
+            // end. After some errors (resources, internal errors) the driver closes the connection.
             if (_connection!.FullState != ConnectionState.Open)
             {
                 await CloseAsync().ConfigureAwait(false);
@@ -139,15 +143,16 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         }
         catch (Exception thrown)
         {
-            // What is not of the database is a value that cannot be sent; what stands before it may be under way.
+            // A non-database exception means that a value could not be sent. Earlier statements may be running.
             await CloseAsync().ConfigureAwait(false);
             return new CommitAttempt.Unknown(PostgresErrors.Text(thrown), !PostgresErrors.IsOfDatabase(thrown));
         }
     }
 
     /// <summary>
-    /// Whether the last batch is in. Its row is locked while it is under way, so the answer waits for it; from then on
-    /// the old connection cannot commit any more. Null: the database cannot tell now, or, when it was set back, never.
+    /// Returns whether the last batch was committed. A running commit locks the token's row, so this waits for it, and
+    /// afterwards the old connection can no longer commit. Returns null if the database is unavailable or was rolled
+    /// back.
     /// </summary>
     public async Task<bool?> LookUpAsync()
     {
@@ -219,8 +224,8 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     }
 
     /// <summary>
-    /// False: a standby that was behind has taken over, or a backup was put under the running node. Looking wrote to
-    /// the row, so what was found is as durable as any commit.
+    /// Returns false if the database has lost commits, because a lagging standby was promoted or a backup was restored
+    /// under the running node. The lookup wrote to the token's row, so its result is as durable as a commit.
     /// </summary>
     private bool Knows(long token)
     {

@@ -5,10 +5,10 @@ using MailCluster.Shared;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// The units that wait, in lanes: each shard has one, so that a mailbox's writes commit in their order. A unit of
-/// several lanes takes its place in all of them at once and goes when it is first in each; because places are taken
-/// under one lock, two such units stand in the same order everywhere, and the eldest of all can always go. Bounded in
-/// octets and units over all lanes. Adding never blocks.
+/// Queues commit units in lanes. Each shard maps to one lane, so the writes to a mailbox commit in order. A unit that
+/// spans several lanes is queued in all of them and runs when it is first in each. All queueing happens under one lock,
+/// so such units have the same order in every lane and the oldest can always run. The total is bounded in bytes and in
+/// units. Adding never blocks.
 /// </summary>
 internal sealed class CommitQueue : ICommitter
 {
@@ -25,7 +25,7 @@ internal sealed class CommitQueue : ICommitter
     private long _octets;
     private int _units;
 
-    // The part of them that no writer has taken yet.
+    // The part of the totals above that no writer has taken yet.
     private long _waitingOctets;
     private int _waitingUnits;
     private long _sequence;
@@ -55,12 +55,12 @@ internal sealed class CommitQueue : ICommitter
 
     public bool TryEnqueue(CommitUnit unit)
     {
-        // What others will add is not known yet, nor where an empty unit belongs: these stand behind everything.
+        // The lanes of a unit that is empty or has several contributors are not known yet, so it is queued in all.
         var lanes = unit.HasOneContributor ? LanesOf(unit) : 0;
         var weight = unit.Weight;
         lock (_gate)
         {
-            // A single unit larger than the bound would never find room: it is taken when nothing waits.
+            // A unit that is larger than the limit would never fit, so it is accepted when the queue is empty.
             if (_closed || _units >= _unitsMax || (_octets + weight > _octetsMax && _units > 0))
             {
                 _metrics.LaneFull.Add(1);
@@ -86,7 +86,7 @@ internal sealed class CommitQueue : ICommitter
 
     public void Completed(CommitUnit unit) => Wake();
 
-    /// <summary>Has every writer that is idle look at its lane.</summary>
+    /// <summary>Wakes the idle writers that have work to do.</summary>
     public void Wake()
     {
         lock (_gate)
@@ -95,7 +95,7 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>Has one writer look round, whatever its lane holds.</summary>
+    /// <summary>Wakes one writer, even if its lane is empty.</summary>
     public void Wake(int lane)
     {
         lock (_gate)
@@ -104,13 +104,13 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>Until there may be something for the lane's writer, or the time is over.</summary>
+    /// <summary>Waits until the lane's writer may have work, or until the timeout.</summary>
     public Task WaitAsync(int lane, TimeSpan patience) => _lanes[lane].Signal.WaitAsync(patience);
 
     /// <summary>
-    /// Takes what is complete at the head of the lane, up to the bounds, in order. The lanes that this involves belong
-    /// to the caller until <see cref="Release"/>; a unit of several takes those others along if they are idle. False:
-    /// nothing can go now.
+    /// Takes complete units from the head of the lane, in order and up to the limits. A unit that spans several lanes
+    /// also claims the others, if they are idle. The caller owns the claimed lanes until it calls
+    /// <see cref="Release"/>. Returns false if nothing can be committed now.
     /// </summary>
     public bool TryTake(int lane, long octetsMax, int unitsMax, List<CommitEntry> into, out uint claimed)
     {
@@ -143,7 +143,7 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>The room of units that have ended.</summary>
+    /// <summary>Frees the queue capacity of finished units.</summary>
     public void Ended(long octets, int units)
     {
         lock (_gate)
@@ -153,8 +153,8 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>The lanes are free for others, who are told.</summary>
-    /// <param name="units">How many were taken.</param>
+    /// <summary>Releases the claimed lanes and wakes the writers that can now proceed.</summary>
+    /// <param name="units">The number of units that were taken.</param>
     public void Release(uint claimed, int units)
     {
         lock (_gate)
@@ -165,7 +165,7 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>Nothing more is taken; writers commit what is complete.</summary>
+    /// <summary>Stops accepting units. The writers still commit those that are complete.</summary>
     public void Close()
     {
         lock (_gate)
@@ -179,7 +179,7 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>When all writers have ended: what nobody will commit.</summary>
+    /// <summary>Removes and returns the uncommitted units. Call it after all writers have stopped.</summary>
     public List<CommitEntry> Drain()
     {
         lock (_gate)
@@ -198,7 +198,9 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>By shard; 0: nothing says where it belongs.</summary>
+    /// <summary>
+    /// Returns a bit mask of the unit's lanes, chosen by shard, or 0 if no operation determines a lane.
+    /// </summary>
     private uint LanesOf(CommitUnit unit)
     {
         var lanes = 0u;
@@ -223,7 +225,7 @@ internal sealed class CommitQueue : ICommitter
                     lanes |= Of(raise.Mailbox.Shard);
                     break;
 
-                // What is staged comes in the order of the body's own lane.
+                // Staged chunks go through the lane of their body, which keeps them in order.
                 case StoreOperation.InsertBody { Chunks: > 0 } body:
                     lanes |= Of(body.Body.Value);
                     break;
@@ -265,7 +267,10 @@ internal sealed class CommitQueue : ICommitter
         return lanes != 0 ? lanes : other;
     }
 
-    /// <summary>The lane with all idle ones whose head can go; alone when its own cannot.</summary>
+    /// <summary>
+    /// Returns a mask of this lane and all idle lanes whose first unit can run. If this lane's first unit cannot run,
+    /// returns this lane alone.
+    /// </summary>
     private uint Joined(int lane)
     {
         var mine = 1u << lane;
@@ -287,7 +292,9 @@ internal sealed class CommitQueue : ICommitter
 
     private uint Of(long number) => 1u << (int)((ulong)number % (uint)_lanes.Length);
 
-    /// <summary>The eldest that can go among the heads of the caller's lanes; takes its other lanes along.</summary>
+    /// <summary>
+    /// Finds the oldest unit that can run at the head of the caller's lanes, and claims its other lanes.
+    /// </summary>
     private bool TryNext(ref uint mine, [NotNullWhen(true)] out CommitEntry? next)
     {
         next = null;
@@ -349,7 +356,9 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>False: nothing waits, or it waits for the timer, which this sets.</summary>
+    /// <summary>
+    /// Returns false if nothing is queued, or if the units must wait. In that case it sets the timer.
+    /// </summary>
     private bool IsDue()
     {
         if (_waitingUnits == 0)
@@ -363,7 +372,7 @@ internal sealed class CommitQueue : ICommitter
             return true;
         }
 
-        // Timers count whole milliseconds, and one of less would fire at once.
+        // Timers count whole milliseconds, so a shorter delay would fire at once.
         _ = _paceTimer.Change(
             TimeSpan.FromMilliseconds(Math.Ceiling(delay.TotalMilliseconds)), Timeout.InfiniteTimeSpan);
         return false;
@@ -393,7 +402,7 @@ internal sealed class CommitQueue : ICommitter
 
         public bool IsBusy { get; set; }
 
-        // Under the gate, so that the count never exceeds one.
+        // Called under the lock, so the semaphore's count never exceeds one.
         public void Wake()
         {
             if (Signal.CurrentCount == 0)
@@ -404,6 +413,6 @@ internal sealed class CommitQueue : ICommitter
     }
 }
 
-/// <summary>A unit's place.</summary>
-/// <param name="Lanes">A bit for each.</param>
+/// <summary>A commit unit in the queue.</summary>
+/// <param name="Lanes">A bit mask of the lanes in which the unit is queued.</param>
 internal sealed record CommitEntry(CommitUnit Unit, uint Lanes, long Weight, long Sequence);

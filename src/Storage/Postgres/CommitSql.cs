@@ -4,16 +4,16 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// The statements of a batch, in the order in which they run. What has to hold is counted where it is written: a count
-/// that is not what the writer meant ends the transaction inside the server, so a batch is one round trip.
+/// The statements of a batch, in execution order. Each one checks its own preconditions by counting the rows that it
+/// wrote. An unexpected count aborts the transaction on the server, so a batch needs only one round trip.
 /// </summary>
 internal static class CommitSql
 {
-    /// <summary>The first of the two numbers of the lock that stands for a node; the other is its id.</summary>
+    /// <summary>The first key of a node's advisory lock. The second key is the node's id.</summary>
     public const string NodeLocks = "1296651591";
 
-    // A claimer that holds the lock alone has waited for the last commit of the node; the check is a statement of its
-    // own, so that its snapshot is younger than the lock.
+    // A node that takes over holds this lock exclusively, and so waits for the last commit of the old owner. The check
+    // is a separate statement so that its snapshot is taken after the lock is granted.
     public const string Lock = $"SELECT pg_advisory_xact_lock_shared({NodeLocks}, $1)";
 
     public const string Check =
@@ -54,7 +54,7 @@ internal static class CommitSql
         "INSERT INTO unreferenced (body, since) SELECT body, $2 FROM unnest($1::bigint[]) AS u (body) ORDER BY body "
         + "ON CONFLICT (body) DO UPDATE SET since = EXCLUDED.since";
 
-    // Held until the commit: the sweeper passes over what is locked.
+    // The bodies stay locked until the commit, and the sweeper skips locked rows.
     public const string FindBodies =
         "SELECT CASE WHEN count(*) <> cardinality($1) THEN refuse('MC003', 'a message without a body') END "
         + "FROM (SELECT 1 FROM body WHERE id = ANY ($1) FOR KEY SHARE) found";
@@ -113,8 +113,8 @@ internal static class CommitSql
         + "unnest($22::bigint[]) AS tenant, unnest($23::int[]) AS marks, "
         + "unnest($24::text[]) AS forwarded_by) u";
 
-    // A unit that puts a body into a mailbox names it: mostly that of its row, which then keeps its references. When it
-    // is another one, that has to be there, and is held until the commit as in FindBodies.
+    // A unit that delivers from the spool names the body that it puts into the mailbox. Usually that is the body of the
+    // spool row, which then stays referenced. Any other body must exist, and is locked as in FindBodies.
     public const string TakeSpooled =
         "WITH gone AS (DELETE FROM spool s USING (SELECT unnest($1::bigint[]) AS id, unnest($2::bigint[]) AS body) u "
         + "WHERE s.id = u.id RETURNING s.body, u.body AS named), "
@@ -136,9 +136,9 @@ internal static class CommitSql
         "UPDATE spool s SET marks = (s.marks & ~u.removed) | u.added FROM (SELECT unnest($1::bigint[]) AS id, "
         + "unnest($2::int[]) AS added, unnest($3::int[]) AS removed) u WHERE s.id = u.id";
 
-    // Held until the commit, so that what a user sends through several nodes is counted one after the other; in the
-    // order of ids, so that nobody waits in a circle. A statement of its own: the next one sees what was committed
-    // until here (PostgreSQL, "Read Committed Isolation Level", §13.2.1).
+    // The accounts stay locked until the commit, which serializes the counting when a user sends through several nodes.
+    // Locking in id order prevents deadlocks. This is a separate statement so that the next one sees all earlier
+    // commits (PostgreSQL, "Read Committed Isolation Level", §13.2.1).
     public const string HoldSenders = "SELECT FROM account WHERE id = ANY ($1) ORDER BY id FOR NO KEY UPDATE";
 
     public const string CountSent =
@@ -153,8 +153,8 @@ internal static class CommitSql
         + "coalesce(sum(s.recipients), 0) AS in_day FROM sent_recipients s "
         + "WHERE s.account = u.account AND s.hour BETWEEN u.hour - 23 AND u.hour) b";
 
-    // Every body that loses a reference is marked, whether or not others are left: who removes the last one at the same
-    // moment as another the one before does not see it. The sweeper looks again.
+    // Every body that loses a reference is marked, even if it has others. Two transactions that concurrently remove the
+    // last two references cannot see each other's removal. The sweeper checks again before it deletes.
     public const string DeleteMessages =
         Removal + "gone AS (DELETE FROM message m USING d WHERE m.mailbox = d.mailbox AND m.number = d.number "
         + "AND m.folder = d.folder RETURNING d.mailbox, m.folder, m.number, m.uid, m.body, m.octets, d.modseq), "
@@ -162,7 +162,7 @@ internal static class CommitSql
         + "SELECT body, $9 FROM gone GROUP BY body ORDER BY body "
         + "ON CONFLICT (body) DO UPDATE SET since = EXCLUDED.since), " + Counting + "0" + Verdict;
 
-    /// <summary>As <see cref="DeleteMessages"/>, and they can be brought back.</summary>
+    /// <summary>Like <see cref="DeleteMessages"/>, but the messages can be restored.</summary>
     public const string HideMessages =
         Removal + "gone AS (UPDATE message m SET mailbox = -m.mailbox, removed = $9 FROM d WHERE m.mailbox = d.mailbox "
         + "AND m.number = d.number AND m.folder = d.folder "
@@ -227,7 +227,7 @@ internal static class CommitSql
         + "RETURNING 1) SELECT CASE WHEN count(*) <> 1 "
         + "THEN refuse('MC004', 'this connection has been given up') END FROM written";
 
-    // The row's lock waits for a commit that is under way.
+    // FOR UPDATE waits for a running commit, which has locked the row.
     public const string FindToken = "SELECT token, looked FROM commit_token WHERE node = $1 AND lane = $2 FOR UPDATE";
 
     public const string Look = "UPDATE commit_token SET looked = looked + 1 WHERE node = $1 AND lane = $2";

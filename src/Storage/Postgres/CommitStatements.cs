@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>The statements of one commit connection, bound to the columns of its batch once and for all.</summary>
+/// <summary>The prepared statements of one commit connection, permanently bound to its batch's columns.</summary>
 internal sealed class CommitStatements : IDisposable
 {
     private readonly NpgsqlBatch _batch = new();
@@ -20,7 +20,7 @@ internal sealed class CommitStatements : IDisposable
     private readonly NpgsqlParameter<long> _token = new();
     private readonly NpgsqlParameter<long> _looked = new();
 
-    /// <param name="lane">Its number within the node.</param>
+    /// <param name="lane">The number of the commit lane on this node.</param>
     public CommitStatements(CommitColumns c, int lane, PostgresStoreOptions options, int timeoutSeconds)
     {
         var isKept = options.Removed.MessagesFor > TimeSpan.Zero;
@@ -81,8 +81,8 @@ internal sealed class CommitStatements : IDisposable
     }
 
     /// <summary>
-    /// All of them, once for a connection: left to the driver, statements that are prepared in a batch that fails stay
-    /// half prepared.
+    /// Prepares all statements once per connection. With the driver's automatic preparation, a failed batch would leave
+    /// its statements half prepared.
     /// </summary>
     public async Task PrepareAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
@@ -99,7 +99,7 @@ internal sealed class CommitStatements : IDisposable
         await _batch.PrepareAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Under which start of which node it is written from now on.</summary>
+    /// <summary>Sets the node id and incarnation under which later batches are written.</summary>
     public void WriteAs(NodePeer node)
     {
         foreach (var parameter in _node)
@@ -111,8 +111,8 @@ internal sealed class CommitStatements : IDisposable
     }
 
     /// <summary>
-    /// Everything up to the commit in one round trip: the server begins a transaction with the first statement and
-    /// commits it behind the last, or undoes all.
+    /// Runs the whole batch in one round trip. The server starts a transaction with the first statement, and either
+    /// commits it after the last or rolls everything back.
     /// </summary>
     public async Task ExecuteAsync(long token, long looked, long now)
     {
@@ -141,7 +141,7 @@ internal sealed class CommitStatements : IDisposable
             commands.Add(Command(sql, [.. values.Select(static value => new NpgsqlParameter { Value = value })]));
         }
 
-        // After the moved messages have been deleted: they must not displace messages that can still be restored.
+        // Trimming runs after moved messages are deleted, so that they do not displace restorable ones.
         if (_isKept && _columns.RemovalMailbox.Count > 0)
         {
             commands.Add(_trimRemoved);
@@ -189,7 +189,7 @@ internal sealed class CommitStatements : IDisposable
         return parameter;
     }
 
-    // A parameter belongs to one command.
+    // Creates a new parameter each time, because a parameter can belong to only one command.
     private NpgsqlParameter<long> Now()
     {
         var parameter = new NpgsqlParameter<long>();

@@ -3,16 +3,16 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>Connections of one use, each to the server that takes writes.</summary>
-/// <param name="servers">A source for each server of the connection string.</param>
+/// <summary>Opens connections for one purpose, always to the writable server.</summary>
+/// <param name="servers">One data source for each server in the connection string.</param>
 internal sealed class DatabaseSource(ImmutableArray<NpgsqlDataSource> servers, ServerSearch search) : IAsyncDisposable
 {
-    /// <summary>A server that has opened no connection by then may be gone: all are asked.</summary>
+    /// <summary>If a connection has not opened after this time, all servers are probed for a new primary.</summary>
     private static readonly TimeSpan s_hesitation = TimeSpan.FromMilliseconds(200);
 
     /// <param name="cancellationToken">
-    /// Ends the wait, not the attempt: what opens late is there for the next caller, so that a deadline shorter than a
-    /// connect takes is met in the end.
+    /// Cancels the wait, but not the connection attempt. A connection that opens late goes to the pool, so a caller
+    /// whose timeout is shorter than a connect eventually succeeds.
     /// </param>
     public ValueTask<NpgsqlConnection> OpenAsync(CancellationToken cancellationToken)
     {
@@ -81,7 +81,7 @@ internal sealed class DatabaseSource(ImmutableArray<NpgsqlDataSource> servers, S
         return opening.IsCompletedSuccessfully;
     }
 
-    /// <summary>What it opens goes to the pool, if there is one.</summary>
+    /// <summary>Waits for an abandoned connection attempt and returns its connection to the pool, if any.</summary>
     private static async Task LeaveAsync(Task<NpgsqlConnection> opening)
     {
         await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -4,8 +4,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// What IMAP changes beside adding and removing messages: statements of one commit that are not prepared, because they
-/// are rare. What has to hold is counted as in <see cref="CommitSql"/>.
+/// SQL for the IMAP changes other than adding and removing messages. These statements are rare, so they are not
+/// prepared. They check their preconditions by counting rows, as in <see cref="CommitSql"/>.
 /// </summary>
 internal static class FolderSql
 {
@@ -30,7 +30,7 @@ internal static class FolderSql
         + "RETURNING 1) SELECT CASE WHEN count(*) <> cardinality($1) "
         + "THEN refuse('MC003', 'a folder that is not there') END FROM r";
 
-    // Its last number and MODSEQ live on in the mailbox's own row (I4).
+    // The folder's last message number and MODSEQ are preserved in the mailbox's row (I4).
     private const string Delete =
         "WITH f AS (DELETE FROM folder WHERE mailbox = $1 AND id = $2 RETURNING last_number, highest_modseq), "
         + "m AS (UPDATE mailbox SET last_number = greatest(mailbox.last_number, f.last_number), "
@@ -67,7 +67,7 @@ internal static class FolderSql
         + "AND id = $2 RETURNING 1), m AS (UPDATE mailbox SET next_uidvalidity = greatest(next_uidvalidity, $3 + 1) "
         + "WHERE id = $1) SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'a folder that is not there') END FROM f";
 
-    // What was moved is in another folder: it is not to be brought back.
+    // A moved message lives on in another folder, so it must not be restorable here.
     private const string ForgetMoved = "DELETE FROM message WHERE mailbox = -$1 AND number = ANY ($2)";
 
     /// <summary>Consecutive renames share one statement, because a RENAME may move thousands of folders.</summary>

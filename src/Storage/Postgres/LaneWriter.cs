@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>What the writers of all lanes share.</summary>
+/// <summary>The dependencies that the writers of all commit lanes share.</summary>
 internal sealed record WriterSurroundings(
     PostgresStoreOptions Options,
     CommitQueue Queue,
@@ -15,8 +15,8 @@ internal sealed record WriterSurroundings(
     StorageMetrics Metrics);
 
 /// <summary>
-/// Commits one lane after another's back: what is complete at its head goes as one transaction, what arrives meanwhile
-/// is the next one.
+/// Writes the units of one commit lane. The complete units at its head form one transaction, and those that arrive in
+/// the meantime form the next.
 /// </summary>
 internal sealed class LaneWriter(
     int lane, CommitBatch batch, CommitConnection connection, WriterSurroundings surroundings) : IAsyncDisposable
@@ -34,23 +34,21 @@ internal sealed class LaneWriter(
     private Taking? _taking;
     private Task _loop = Task.CompletedTask;
 
-    /// <summary>Commits that are known to be in, of this and earlier starts of the node. From any thread.</summary>
+    /// <summary>The number of commits known to be durable, including earlier runs of the node. Thread-safe.</summary>
     public long Position => connection.Position;
 
-    // Of a database that is there every unit is a new question; one that is away is not asked for each.
+    // While the database is unavailable, units fail fast during the backoff. Otherwise every unit is attempted.
     private bool IsPausing =>
         _isAway && surroundings.Time.GetElapsedTime(_failedAt) < _pause;
 
-    /// <summary>Before the start. Null: the lane can write. Otherwise why not.</summary>
+    /// <summary>Opens the connection before the writer starts. Returns null on success, otherwise the error.</summary>
     public async Task<string?> OpenAsync(DatabaseSource source, NodePeer node)
     {
         await connection.TakeAsync(source, node).ConfigureAwait(false);
         return await connection.OpenAsync().ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Completes when the batch that is under way has ended and the next one will be written as this start of the node.
-    /// </summary>
+    /// <summary>Switches to a new incarnation of the node. Completes when the running batch has finished.</summary>
     public Task TakeAsync(DatabaseSource source, NodePeer node)
     {
         var taking = new Taking(source, node);
@@ -66,7 +64,7 @@ internal sealed class LaneWriter(
 
     public void Start() => _loop = Task.Run(RunAsync);
 
-    /// <summary>After the queue was closed: what is complete is committed.</summary>
+    /// <summary>Waits until the complete units are committed. Close the queue first.</summary>
     public async ValueTask DisposeAsync()
     {
         await _loop.ConfigureAwait(false);
@@ -99,7 +97,7 @@ internal sealed class LaneWriter(
                 return;
             }
 
-            // While failing nobody may send mail that would show that writes work again.
+            // While writes fail there may be no mail to show that they work again, so the writer probes.
             var patience = _fault is null ? Timeout.InfiniteTimeSpan : Pause();
             await queue.WaitAsync(lane, patience).ConfigureAwait(false);
             if (_fault is not null && Pause() == TimeSpan.Zero)
@@ -124,7 +122,7 @@ internal sealed class LaneWriter(
         return left > TimeSpan.Zero ? left : TimeSpan.Zero;
     }
 
-    /// <summary>In order, as many at a time as one transaction takes.</summary>
+    /// <summary>Writes the taken units in order, with as many in each transaction as it can hold.</summary>
     private async Task WriteTakenAsync()
     {
         var at = 0;
@@ -168,14 +166,14 @@ internal sealed class LaneWriter(
     }
 
     /// <summary>
-    /// Writes these units, which fit into one batch, and ends each. None: shows whether writing works.
+    /// Writes units that fit into one batch and reports each outcome. An empty list tests whether writes work.
     /// </summary>
-    /// <param name="isBuilt">The batch holds them already.</param>
+    /// <param name="isBuilt">True if the units have already been added to the batch.</param>
     private async Task WriteAsync(IReadOnlyList<CommitUnit> units, bool isBuilt = false)
     {
         if (surroundings.Availability is { IsNodeLost: true } or { IsUnreachable: true } or { IsSetBack: true })
         {
-            // Looked at again after a pause, not at once.
+            // Restarts the backoff, so that the next probe does not run at once.
             _failedAt = surroundings.Time.GetTimestamp();
             Fail(units);
             return;
@@ -272,7 +270,8 @@ internal sealed class LaneWriter(
     }
 
     /// <summary>
-    /// Until the database tells, or the store closes: nothing of the batch is answered, and the lane stands.
+    /// Finds out whether a commit went through, retrying until the database answers or the store closes. Meanwhile the
+    /// lane is blocked and the units get no outcome.
     /// </summary>
     private async Task<CommitAttempt> LookUpAsync(IReadOnlyList<CommitUnit> units, CommitAttempt.Unknown unknown)
     {
@@ -283,7 +282,7 @@ internal sealed class LaneWriter(
             {
                 PostgresLog.OutcomeKnown(surroundings.Log, units.Count, isIn ? "committed" : "not committed");
 
-                // What is not in is written again, unless the database ends whoever tries.
+                // An uncommitted batch is retried, unless one of its own values caused the failure.
                 return isIn ? new CommitAttempt.Committed()
                     : unknown.IsOfUnit ? new CommitAttempt.Refused(unknown.Reason)
                     : new CommitAttempt.Again(unknown.Reason);
@@ -337,7 +336,7 @@ internal sealed class LaneWriter(
         }
     }
 
-    // Members are hardly ever at fault: halves are tried until the guilty one is alone.
+    // Invalid units are rare, so a refused batch is bisected until the offending unit is found.
     private async Task BisectAsync(IReadOnlyList<CommitUnit> units, string reason)
     {
         if (units.Count == 1)
@@ -354,7 +353,7 @@ internal sealed class LaneWriter(
         }
     }
 
-    /// <summary>The units that are left.</summary>
+    /// <summary>Fails the units that write to a lost shard, and returns the others.</summary>
     private List<CommitUnit> FailLost(IReadOnlyList<CommitUnit> units, IReadOnlyList<ShardId> lost)
     {
         var left = new List<CommitUnit>(units.Count);
@@ -376,7 +375,7 @@ internal sealed class LaneWriter(
 
     private void Refuse(CommitUnit unit, string reason)
     {
-        // A user at his limit is nobody's fault.
+        // A user who reaches the sending limit is not an error worth logging.
         if (reason != OutboundSql.OverLimit)
         {
             StorageLog.UnitRefused(surroundings.Log, reason);
@@ -413,7 +412,7 @@ internal sealed class LaneWriter(
         }
         catch (Exception thrown)
         {
-            // A participant's defect must not stop the mail of all others.
+            // A bug in one commit callback must not stop all other mail.
             StorageLog.ParticipantThrew(surroundings.Log, thrown);
         }
     }

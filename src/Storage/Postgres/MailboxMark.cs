@@ -1,6 +1,6 @@
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>How far a mailbox has come within the batch.</summary>
+/// <summary>The state of one mailbox within the batch that is being built.</summary>
 internal struct MailboxMark
 {
     private int _closedBy = -1;
@@ -15,7 +15,7 @@ internal struct MailboxMark
 
     public bool IsRemoving { get; set; }
 
-    /// <summary>An earlier unit of the batch removes or marks: what comes now must be written after it.</summary>
+    /// <summary>True if an earlier unit in the batch removes or marks, so this unit needs a later batch.</summary>
     public readonly bool IsClosedBefore(int unit) => _closedBy >= 0 && _closedBy != unit;
 
     public bool TryClose(int unit)

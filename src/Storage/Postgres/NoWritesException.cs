@@ -2,8 +2,10 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>A server was found, but none that the store can write to.</summary>
-/// <param name="isPassing">Another server may be about to take over.</param>
+/// <summary>Thrown when the servers that could be reached are not writable.</summary>
+/// <param name="isPassing">
+/// True if the error may be temporary, because another server may be about to take over.
+/// </param>
 internal sealed class NoWritesException(string message, bool isPassing) : NpgsqlException(message)
 {
     public override bool IsTransient => isPassing;

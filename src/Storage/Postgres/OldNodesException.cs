@@ -1,6 +1,7 @@
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Nodes of a version that this one cannot be in one cluster with are alive, or were killed a moment ago.
+/// Thrown when nodes of an incompatible older version are running, or were killed so recently that their leases are
+/// still valid.
 /// </summary>
 public sealed class OldNodesException(string message) : StoreOpenException(message);

@@ -3,8 +3,8 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Finds a pooler that gives a session of the server to one client after the other. What was set or listened for in one
-/// transaction is then not there in the next, and who ends the sessions of a dead node ends those of others.
+/// Detects a connection pooler that shares server sessions between clients. With such a pooler, SET and LISTEN do not
+/// outlast a transaction, and terminating a dead node's sessions would also hit other nodes.
 /// </summary>
 internal static class PoolerCheck
 {
@@ -16,7 +16,7 @@ internal static class PoolerCheck
         var session = await Sql.ScalarAsync<int>(first, Session, cancellationToken).ConfigureAwait(false);
         if (session == first.ProcessID)
         {
-            // It is the server itself that answers.
+            // The process ids match, so this is a direct connection to the server.
             return false;
         }
 

@@ -6,7 +6,9 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>Pieces of bodies, never more of one than is asked for; nothing is held between two reads.</summary>
+/// <summary>
+/// Reads ranges of message bodies. It fetches only what is requested and holds nothing between reads.
+/// </summary>
 internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyStore
 {
     private const string HeadOfMessage =
@@ -126,12 +128,12 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
     }
 
     /// <exception cref="StoreUnavailableException">
-    /// The body is not there: its message is gone for longer than it is kept.
+    /// The body no longer exists, because its message was removed too long ago.
     /// </exception>
     private static async ValueTask<int> ReadBodyAsync(
         NpgsqlConnection connection, Piece piece, CancellationToken cancellationToken)
     {
-        // Beyond what a head can be, only sizes are of interest.
+        // The offset is clamped to an int. Beyond the largest possible head, only the sizes are needed.
         await using var command = new NpgsqlCommand(HeadOfBody, connection)
         {
             Parameters =
@@ -145,7 +147,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
             ?? throw Missing(piece.Body);
     }
 
-    /// <summary>Null: no row.</summary>
+    /// <summary>Returns the number of bytes read, or null if the query finds no row.</summary>
     private static async ValueTask<int?> ReadHeadAsync(
         NpgsqlConnection connection, NpgsqlCommand command, Piece piece, CancellationToken cancellationToken)
     {
@@ -174,7 +176,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
                 piece.Destination[taken..], cancellationToken).ConfigureAwait(false);
     }
 
-    /// <param name="offset">From the first octet of the first chunk.</param>
+    /// <param name="offset">The offset from the start of the first chunk.</param>
     private static async ValueTask<int> ReadChunksAsync(
         NpgsqlConnection connection, long body, long offset, int length, Memory<byte> destination,
         CancellationToken cancellationToken)

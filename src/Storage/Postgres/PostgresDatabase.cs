@@ -7,8 +7,8 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// A database that was found, is ours and has the schema of this program. Makes the sources of connections that
-/// membership and the mail store use.
+/// A PostgreSQL database that has been reached, verified as ours and migrated to the current schema. It creates the
+/// connection sources for cluster membership and the mail store.
 /// </summary>
 public sealed class PostgresDatabase
 {
@@ -36,26 +36,32 @@ public sealed class PostgresDatabase
         Place = $"{string.Join(',', _servers)}/{connection.Database}";
     }
 
-    /// <summary>host:port/database, for people.</summary>
+    /// <summary>The location as host:port/database, for messages.</summary>
     public string Place { get; }
 
-    /// <summary>What an administrator should know of the server's settings, each in a sentence.</summary>
+    /// <summary>Warnings about the server's settings for the administrator, one sentence each.</summary>
     public ImmutableArray<string> Advice { get; private set; } = [];
 
-    /// <summary>Scripts that this opening applied.</summary>
+    /// <summary>The number of migrations that were applied when the database was opened.</summary>
     public int Migrations { get; private set; }
 
-    /// <summary>Made with the database: what all nodes derive alike from it nobody else can.</summary>
+    /// <summary>
+    /// A secret that was generated with the database. All nodes derive their shared keys from it.
+    /// </summary>
     public ImmutableArray<byte> Secret { get; private set; } = [];
 
     public string ServerVersion { get; private set; } = "";
 
-    /// <exception cref="StoreOpenException">Says what is wrong and where; never the password.</exception>
+    /// <exception cref="StoreOpenException">
+    /// The message names the problem and the server, never the password.
+    /// </exception>
     public static Task<PostgresDatabase> OpenAsync(
         string connectionString, TimeProvider time, ILoggerFactory log, CancellationToken cancellationToken) =>
         OpenAsync(connectionString, migrates: true, time, log, cancellationToken);
 
-    /// <param name="migrates">False: checks the server and changes nothing; the schema may be of any version.</param>
+    /// <param name="migrates">
+    /// If false, only checks the server and changes nothing. The schema may have any version.
+    /// </param>
     internal static async Task<PostgresDatabase> OpenAsync(
         string connectionString, bool migrates, TimeProvider time, ILoggerFactory log,
         CancellationToken cancellationToken)
@@ -91,7 +97,7 @@ public sealed class PostgresDatabase
                 }
                 catch (OldNodesException) when (attempt < ConnectAttempts)
                 {
-                    // One that was killed a moment ago has a lease for some seconds.
+                    // A node that was just killed keeps its lease for a few seconds.
                     await Task.Delay(s_betweenAttempts, time, cancellationToken).ConfigureAwait(false);
                 }
             }
@@ -111,10 +117,10 @@ public sealed class PostgresDatabase
     }
 
     /// <summary>
-    /// Connections to the server that takes writes. Times, names and keep-alives are this program's, whatever the
-    /// connection string says; <paramref name="change"/> may set other times and names.
+    /// Creates a source of connections to the writable server. Timeouts, application names and keep-alives override the
+    /// connection string. <paramref name="change"/> may set other timeouts and names.
     /// </summary>
-    /// <param name="session">Settings of each session beside <see cref="SessionSettings"/>.</param>
+    /// <param name="session">Session settings in addition to those of <see cref="SessionSettings"/>.</param>
     internal DatabaseSource CreateSource(
         string applicationName, Action<NpgsqlConnectionStringBuilder>? change = null,
         params ReadOnlySpan<(string Name, string Value)> session)
@@ -156,7 +162,7 @@ public sealed class PostgresDatabase
             TcpKeepAliveTime = 0,
             TcpKeepAliveInterval = 0,
 
-            // Nobody waits for an answer to a cancellation: a silent database is left, and asked anew.
+            // Does not wait for the reply to a cancellation. An unresponsive connection is dropped and reopened.
             CancellationTimeout = -1,
         };
         change?.Invoke(settings);
@@ -164,8 +170,8 @@ public sealed class PostgresDatabase
     }
 
     /// <summary>
-    /// A node is often started together with its database, or while that moves to another server: what passes is
-    /// waited for. Attempts are counted, not timed, so a machine that was stopped in between has them all the same.
+    /// Retries transient errors, because a node often starts together with its database or during a failover. The limit
+    /// is a number of attempts and not a time, so a machine that was paused still gets all of them.
     /// </summary>
     private static async Task<NpgsqlConnection> ConnectAsync(
         DatabaseSource source, string place, TimeProvider time, ILogger logger, CancellationToken cancellationToken)
@@ -214,7 +220,7 @@ public sealed class PostgresDatabase
                     + "the store needs a writable server. Remove this parameter.");
         }
 
-        // Which server it is to be is ours to say.
+        // This program selects the server itself, so the driver's selection options are removed.
         foreach (var choice in (string[])["Target Session Attributes", "Load Balance Hosts", "Host Recheck Seconds"])
         {
             _ = connection.Remove(choice);
@@ -223,7 +229,7 @@ public sealed class PostgresDatabase
         return connection;
     }
 
-    /// <summary>Each with its port, but for a directory of sockets.</summary>
+    /// <summary>Returns the configured servers. Each has its port appended, except for socket directories.</summary>
     private static ImmutableArray<string> ServersOf(NpgsqlConnectionStringBuilder connection) =>
     [
         .. connection.Host!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
@@ -232,10 +238,10 @@ public sealed class PostgresDatabase
                 : string.Create(CultureInfo.InvariantCulture, $"{host}:{connection.Port}")),
     ];
 
-    /// <summary>A path, or a name in the abstract namespace. A Unix socket refuses the options of TCP.</summary>
+    /// <summary>True for a path or an abstract socket name. Unix sockets reject TCP options.</summary>
     private static bool IsSocketDirectory(string host) => host is ['/' or '@', ..];
 
-    /// <summary>Null: not the database's doing.</summary>
+    /// <summary>Returns the message for the administrator, or null if the exception is not a database error.</summary>
     private static string? Refusal(Exception thrown, NpgsqlConnectionStringBuilder connection, string place) =>
         thrown switch
         {

@@ -7,8 +7,8 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// The history of a database: whether a node may go on with it, and how it is told to. Commit tokens, which every
-/// commit writes anyway, tell how far a node was.
+/// Detects that the database was rolled back, and accepts a restore on request. The commit tokens, which every commit
+/// writes anyway, show how far each node had got.
 /// </summary>
 public sealed class PostgresHistory
 {
@@ -28,13 +28,13 @@ public sealed class PostgresHistory
                 + (SELECT count(*) FROM folder f WHERE f.mailbox = m.id)
         """;
 
-    /// <summary>No start of a node from before commits any more, not even one that stood still meanwhile.</summary>
+    /// <summary>Marks all nodes down, so that no earlier incarnation can commit, even one that was paused.</summary>
     private const string EndNodes = "UPDATE node SET state = 3 WHERE state <> 3";
 
     private const string FreeShards =
         "UPDATE shard SET owner = NULL, incarnation = NULL, epoch = epoch + 1 WHERE owner IS NOT NULL";
 
-    /// <summary>Those that were given after the backup are not given again.</summary>
+    /// <summary>Skips the incarnation numbers that may have been issued after the backup.</summary>
     private const string RaiseIncarnation = "SELECT setval('incarnation', last_value + 1000000) FROM incarnation";
 
     private const string Add =
@@ -55,8 +55,10 @@ public sealed class PostgresHistory
 
     internal string Node { get; }
 
-    /// <summary>Before the node takes its place.</summary>
-    /// <exception cref="StoreOpenException">The data directory remembers what the database lacks.</exception>
+    /// <summary>Checks the database against the saved commit position. Call it before the node joins.</summary>
+    /// <exception cref="StoreOpenException">
+    /// The database lacks commits that the data directory has recorded.
+    /// </exception>
     public static async Task<PostgresHistory> CheckAsync(
         PostgresDatabase database, string node, string directory, ILoggerFactory log,
         CancellationToken cancellationToken)
@@ -82,11 +84,12 @@ public sealed class PostgresHistory
     }
 
     /// <summary>
-    /// With every node stopped: what is given from now on was never given before, whatever the database has lost.
+    /// Accepts a restore by advancing all counters past any value that the lost commits may have used. Every node must
+    /// be stopped.
     /// </summary>
-    /// <param name="directory">Of a node: which history it remembers is known from now on.</param>
+    /// <param name="directory">A node's data directory. The history id saved there is added to the database.</param>
     /// <returns>The number of mailboxes.</returns>
-    /// <exception cref="StoreOpenException">A node is alive, or the database does not do it.</exception>
+    /// <exception cref="StoreOpenException">A node is still running, or the database fails.</exception>
     public static async Task<long> AcceptAsync(
         string connectionString, string directory, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -118,7 +121,7 @@ public sealed class PostgresHistory
 
     private static async Task StopNodesAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
-        // As every change of membership does; and commits that were checked before are waited for.
+        // Takes the lock of every membership change, then waits for commits that have passed their checks.
         _ = await Sql.RunAsync(connection, Cluster.ClusterSql.Rise, cancellationToken).ConfigureAwait(false);
         _ = await Sql.RunAsync(
             connection, $"SELECT pg_advisory_xact_lock({CommitSql.NodeLocks}, id) FROM node ORDER BY id",

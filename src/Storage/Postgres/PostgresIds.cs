@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>Gives the ids of <see cref="IdBlocks"/>, and takes each further block for this node.</summary>
+/// <summary>Allocates ids from <see cref="IdBlocks"/> and reserves further blocks for this node.</summary>
 internal sealed class PostgresIds(string kind, long first, ReadPool pool)
 {
     private readonly IdBlocks _blocks = new(kind, first);
@@ -18,7 +18,7 @@ internal sealed class PostgresIds(string kind, long first, ReadPool pool)
         return (long)(await lease.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!;
     }
 
-    /// <exception cref="StoreUnavailableException">No block could be had for half a million ids.</exception>
+    /// <exception cref="StoreUnavailableException">The ids ran out because no new block could be reserved.</exception>
     public long Next()
     {
         var id = _blocks.Next(out var mustAsk);
@@ -39,7 +39,7 @@ internal sealed class PostgresIds(string kind, long first, ReadPool pool)
         }
         catch (StoreUnavailableException)
         {
-            // The next id asks again.
+            // The next allocation retries.
         }
         finally
         {

@@ -9,7 +9,7 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>The store of one node of a cluster on PostgreSQL.</summary>
+/// <summary>The PostgreSQL mail store of one cluster node.</summary>
 public sealed class PostgresMailStore : IMailStore, IFenceTaker
 {
     private static readonly TimeSpan CountInterval = TimeSpan.FromSeconds(10);
@@ -41,7 +41,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         _metrics = new StorageMetrics(meters);
         _availability = new Availability(time, log);
 
-        // The pace follows the database, whose commits take real time whatever clock dates the mail.
+        // Pacing uses the system clock, because commits take real time whichever clock dates the mail.
         _queue = new CommitQueue(options, _metrics, TimeProvider.System);
         _metrics.ObserveLane(() => _queue.Octets);
     }
@@ -87,7 +87,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 
     public bool IsAway => _availability.IsAway;
 
-    /// <summary>The database has lost commits of this node, which writes nothing more in it.</summary>
+    /// <summary>True if the database has lost commits of this node, which has therefore stopped writing.</summary>
     public bool IsSetBack => _availability.IsSetBack;
 
     public long ReusableOctets => 0;
@@ -95,12 +95,12 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     internal PostgresSweeper Sweeper => _sweeper!;
 
     /// <summary>
-    /// The name that connections of a start of a node have: who takes its place ends those first.
+    /// The application_name of the connections of one node incarnation. A node that takes over terminates them first.
     /// </summary>
     public static string ApplicationName(NodePeer node) => string.Create(
         CultureInfo.InvariantCulture, $"mailcluster/{node.Id.Value}/{node.Incarnation.Value}");
 
-    /// <param name="fence">As this node joined: what it writes is refused when it has lost that place.</param>
+    /// <param name="fence">The node's identity from joining. Writes are refused once it is down or replaced.</param>
     /// <exception cref="StoreOpenException">The database cannot be written to.</exception>
     public static async Task<PostgresMailStore> OpenAsync(
         PostgresDatabase database, NodePeer fence, PostgresStoreOptions options, TimeProvider time,
@@ -127,14 +127,14 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         }
     }
 
-    /// <summary>From now on the data directory knows how far this node has committed. Once, after the open.</summary>
+    /// <summary>Starts saving the commit position in the data directory. Call it once, after opening.</summary>
     public void Remember(PostgresHistory history) => _keeper = new PositionKeeper(
         history.File,
         new StorePosition(history.Current, history.Node, _node.Id.Value, 0, default),
         () => _writers.Sum(static writer => writer.Position),
         _time);
 
-    /// <summary>Commits what is complete, as far as the database takes it; the rest fails.</summary>
+    /// <summary>Commits the complete units if the database accepts them, and fails the rest.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_sweeper is not null)
@@ -172,8 +172,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     }
 
     /// <summary>
-    /// Everything is done under another start of the node from the completion on: connections have its name, commits
-    /// are refused when it has lost its place. What is under way ends before.
+    /// Switches the store to a new incarnation of the node, after the running commits have finished. New connections
+    /// carry that incarnation's name, and commits are refused once it is down or replaced.
     /// </summary>
     public async Task TakeAsync(NodePeer peer)
     {

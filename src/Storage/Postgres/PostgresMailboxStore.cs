@@ -51,7 +51,7 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
             (Mailbox: mailbox, Key: key, Foreign: foreignUniqueId),
             cancellationToken);
 
-    /// <summary>One round trip and one snapshot.</summary>
+    /// <summary>Builds the queries that load a mailbox in one round trip and from one snapshot.</summary>
     /// <param name="inboxMax">Null for a full load.</param>
     private static NpgsqlBatch LoadStatements(NpgsqlConnection connection, MailboxId mailbox, int? inboxMax)
     {
@@ -155,7 +155,7 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
     private static async ValueTask<(ImmutableArray<MessageEntry>? Inbox, ForeignUniqueIds? Foreign)> InboxAsync(
         NpgsqlDataReader rows, int inboxMax, CancellationToken cancellationToken)
     {
-        // Counted first: the array is made once and in its final size, whatever the mailbox holds.
+        // The messages are counted first, so that the array is allocated once at its final size.
         await NextAsync(rows, cancellationToken).ConfigureAwait(false);
         var messages = await rows.ReadAsync(cancellationToken).ConfigureAwait(false) ? rows.GetInt64(0) : 0;
         if (messages > inboxMax)

@@ -5,37 +5,38 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Numbered SQL scripts, each applied once, in order, all that are due in one transaction. Programs that start at the
-/// same time wait for each other.
+/// Applies the pending SQL migrations in order, in one transaction. Nodes that start at the same time wait for each
+/// other.
 /// </summary>
 internal static class PostgresMigrator
 {
-    /// <summary>Beside the locks of nodes, whose first number is one less.</summary>
+    /// <summary>The migration lock. Its first key is one higher than that of the node locks.</summary>
     public const string Lock = "pg_advisory_xact_lock(1296651592, 1)";
 
-    /// <summary>The script that made the table of nodes.</summary>
+    /// <summary>The migration that created the node table.</summary>
     private const int FirstWithNodes = 5;
 
-    /// <summary>Nodes of the schema before this one speak another protocol with each other.</summary>
+    /// <summary>Nodes with a schema older than this version use an incompatible cluster protocol.</summary>
     private const int NewLinks = 8;
 
     /// <summary>
-    /// A script that waits for a table stops all who want it after, and mail is not stored meanwhile. So none waits
-    /// longer than a delivery does; who has the table for long, as a VACUUM, is waited for between tries.
+    /// A migration that waits for a table lock blocks all later queries on that table, so no mail is stored meanwhile.
+    /// It therefore waits no longer than a delivery would. Long lock holders, such as VACUUM, are waited for between
+    /// attempts.
     /// </summary>
     private const string ShortWaits = "SET LOCAL lock_timeout = 1000";
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
-    /// <summary>Then it is said what is in the way.</summary>
+    /// <summary>After this many attempts the migration fails with an error about the locked table.</summary>
     private const int TriesMost = 300;
 
     public static int NewestVersion => Scripts()[^1].Version;
 
     /// <returns>The number of scripts applied.</returns>
-    /// <exception cref="OldNodesException">Nodes run that would not understand this one.</exception>
+    /// <exception cref="OldNodesException">Nodes of an incompatible older version are running.</exception>
     /// <exception cref="StoreOpenException">
-    /// The schema is newer than this program, or the database is another's.
+    /// The schema is newer than this program, or the database belongs to another program.
     /// </exception>
     public static async Task<int> RunAsync(
         NpgsqlConnection connection, string place, DateTimeOffset now, CancellationToken cancellationToken)
@@ -118,8 +119,8 @@ internal static class PostgresMigrator
     }
 
     /// <summary>
-    /// Nothing is changed while they live, so that they can be restarted. Their table is locked first: nobody joins
-    /// between the look and the change.
+    /// Refuses to migrate while old nodes are running, so that they can still be restarted. The node table is locked
+    /// first, so no node can join between the check and the migration.
     /// </summary>
     private static async Task RefuseBesideOldNodesAsync(
         NpgsqlConnection connection, string place, CancellationToken cancellationToken)
@@ -137,7 +138,7 @@ internal static class PostgresMigrator
         }
     }
 
-    // A database that another program made must not get our tables. What an extension brought is nobody's.
+    // Our tables must not be added to another program's database. Tables that belong to an extension are ignored.
     public static async Task RefuseForeignAsync(
         NpgsqlConnection connection, string place, CancellationToken cancellationToken)
     {

@@ -22,7 +22,7 @@ internal sealed class PostgresQueries(NpgsqlConnection connection, CancellationT
     }
 }
 
-/// <summary>The row at which the reader stands.</summary>
+/// <summary>The current row of a data reader.</summary>
 internal sealed class PostgresRow(NpgsqlDataReader row) : ISqlRow
 {
     public bool IsNull(int column) => row.IsDBNull(column);

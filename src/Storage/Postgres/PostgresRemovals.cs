@@ -2,13 +2,13 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>Deletes removed messages whose time is over.</summary>
+/// <summary>Permanently deletes removed messages that have been kept long enough.</summary>
 internal static class PostgresRemovals
 {
     private const int MessagesPerBatch = 1000;
 
-    // The body is due from when it lost its message, unless it lost another reference since; the sweeper looks for
-    // others.
+    // The body counts as unreferenced since the message's removal, unless it lost another reference later. The sweeper
+    // checks for remaining references.
     private const string Drop =
         "WITH dropped AS (DELETE FROM message m USING (SELECT unnest($1::bigint[]) AS mailbox, "
         + "unnest($2::bigint[]) AS number) d WHERE m.mailbox = d.mailbox AND m.number = d.number "
@@ -16,7 +16,7 @@ internal static class PostgresRemovals
         + "INSERT INTO unreferenced (body, since) SELECT body, max(removed) FROM dropped GROUP BY body "
         + "ORDER BY body ON CONFLICT (body) DO UPDATE SET since = greatest(unreferenced.since, EXCLUDED.since)";
 
-    /// <summary>Those that no other node is at work on.</summary>
+    /// <summary>Deletes one batch of expired messages, skipping those that another node has locked.</summary>
     public static async ValueTask<(bool IsMore, int Gone)> DropDueAsync(
         NpgsqlConnection connection, long before, CancellationToken stop)
     {

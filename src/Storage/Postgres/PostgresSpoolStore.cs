@@ -8,7 +8,7 @@ namespace MailCluster.Storage.Postgres;
 
 internal sealed class PostgresSpoolStore(ReadPool pool, PostgresIds ids, SpoolCount count) : ISpoolStore
 {
-    // The first row of each mailbox in the index is the one that is due first: one seek tells of all its rows.
+    // A mailbox's first row in the index is the one that is due first, so one seek per mailbox is enough.
     private const string Mailboxes =
         "WITH RECURSIVE box AS ("
         + "(SELECT shard, mailbox, next_attempt FROM spool WHERE local AND (shard, mailbox) >= ($1, $2) "
@@ -75,14 +75,14 @@ internal sealed class PostgresSpoolStore(ReadPool pool, PostgresIds ids, SpoolCo
             id,
             cancellationToken);
 
-    /// <summary>Of one message, at most a thousand.</summary>
+    /// <summary>Lists the spool rows of one message, at most 1,000.</summary>
     public ValueTask<ImmutableArray<SpoolRow>> ListOfAsync(BodyId message, CancellationToken cancellationToken) =>
         pool.ReadAsync(
             static (connection, body, stop) => Sql.ListAsync(connection, SpoolSql.ListOfBody, Read, stop, body.Value),
             message,
             cancellationToken);
 
-    // Nodes take ids in blocks: only a node's own are in the order of acceptance.
+    // Nodes reserve ids in blocks, so the lowest id is not necessarily the oldest row.
     public ValueTask<DateTimeOffset?> FindOldestAsync(CancellationToken cancellationToken) =>
         pool.ReadAsync(
             static async (connection, never, stop) =>

@@ -7,8 +7,8 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Deletes bodies that nothing has referred to for a day and chunks of messages that never came to their end, in small
-/// transactions. Every node has one; what one is at work on the others pass over.
+/// Deletes bodies that have been unreferenced for a day, and the chunks of incompletely received messages, in small
+/// transactions. Every node runs a sweeper, and each skips the rows that another has locked.
 /// </summary>
 internal sealed class PostgresSweeper : IAsyncDisposable
 {
@@ -16,8 +16,8 @@ internal sealed class PostgresSweeper : IAsyncDisposable
     private const int ChunksPerBatch = 256;
     private const int MarksPerBatch = 1000;
 
-    // Who commits a new reference to a body holds its row; the references are looked for in a later statement, so
-    // whatever was committed until the row was locked is seen, and nothing can come after.
+    // A commit that adds a reference to a body locks the body's row. The sweeper looks for references in a later
+    // statement, so it sees all that were committed before it got the lock, and no new one can appear.
     private const string LockBodies =
         "SELECT id FROM body WHERE id = ANY ($1) FOR UPDATE SKIP LOCKED";
 
@@ -52,7 +52,7 @@ internal sealed class PostgresSweeper : IAsyncDisposable
         _loop = RunAsync();
     }
 
-    /// <summary>All that is due now and that no other node is at work on. The number of bodies that went.</summary>
+    /// <summary>Deletes everything that is due and not locked by another node. Returns the number of bodies.</summary>
     public async Task<int> SweepAsync(CancellationToken cancellationToken)
     {
         _ = await AllAsync(UsageMerge.RunAsync, cancellationToken).ConfigureAwait(false);
@@ -143,15 +143,15 @@ internal sealed class PostgresSweeper : IAsyncDisposable
         _ = await Sql.RunAsync(connection, "DELETE FROM body WHERE id = ANY ($1)", stop, whole).ConfigureAwait(false);
         if (whole.Length > 0)
         {
-            // From here on only the trace knows of them.
+            // From now on the message trace is the only record of these bodies.
             _ = await TraceStore.WriteAsync(
                 new PostgresQueries(connection, stop),
                 TracePacking.Erased([.. whole.Select(static body => new BodyId(body))], _time.GetUtcNow()))
                 .ConfigureAwait(false);
         }
 
-        // Those that are referred to are looked at again when they lose a reference; those that are not there are done
-        // with; those that somebody held are left, and so are those that go in several transactions.
+        // Referenced bodies are unmarked, and are marked again when they lose a reference. Missing bodies are unmarked
+        // too. Bodies that were locked, or that need more transactions, stay marked.
         long[] done = [.. due.Except(locked.Except(whole).Intersect(free))];
         long[] held = [.. await Sql.ListAsync(
             connection, "SELECT id FROM body WHERE id = ANY ($1)", row => row.GetInt64(0), stop,
@@ -209,7 +209,9 @@ internal sealed class PostgresSweeper : IAsyncDisposable
             $"SELECT body FROM {table} WHERE since <= $1 ORDER BY since LIMIT $2 FOR UPDATE SKIP LOCKED",
             row => row.GetInt64(0), stop, Before(age), BodiesPerBatch).ConfigureAwait(false)];
 
-    /// <summary>Of the bodies those that have none left; large ones go in several transactions.</summary>
+    /// <summary>
+    /// Deletes one batch of chunks and returns the bodies that have none left. Large bodies need several transactions.
+    /// </summary>
     private static async ValueTask<(long[] Whole, bool IsMore)> DropChunksAsync(
         NpgsqlConnection connection, long[] bodies, CancellationToken stop)
     {

@@ -8,8 +8,8 @@ namespace MailCluster.Storage.Postgres;
 internal sealed class PostgresTextIndex(ISqlEngine engine) : ITextIndex
 {
     /// <summary>
-    /// Returns when the writes to the index of tenant $1 that are under way have ended. Later writes cannot pass it: an
-    /// advisory lock is granted only "if it does not conflict with any existing or waiting lock request" (PostgreSQL,
+    /// Waits for the running writes to the index of tenant $1. Later writes cannot overtake it: an advisory lock is
+    /// granted only "if it does not conflict with any existing or waiting lock request" (PostgreSQL,
     /// src/backend/storage/lmgr/README). A row locked FOR SHARE has no such queue.
     /// </summary>
     public const string AwaitWrites = $"SELECT pg_advisory_xact_lock({TenantLocks}, ($1 % 2147483647)::integer)";
@@ -21,7 +21,7 @@ internal sealed class PostgresTextIndex(ISqlEngine engine) : ITextIndex
         $"SELECT pg_advisory_xact_lock_shared({TenantLocks}, (abs(tenant) % 2147483647)::integer) "
         + "FROM account WHERE id = $1";
 
-    // In one order: nodes that write the same ones wait for each other, and never in a circle.
+    // Rows are inserted in a fixed order, so nodes that write the same rows cannot deadlock.
     private const string Add =
         "INSERT INTO indexed_text (mailbox, body, terms, version) "
         + "SELECT $1, n.body, n.terms, 1 FROM unnest($2::bigint[], $3::bytea[]) AS n (body, terms) "
@@ -58,7 +58,7 @@ internal sealed class PostgresTextIndex(ISqlEngine engine) : ITextIndex
             cancellationToken);
     }
 
-    /// <summary>Three octets a term, the highest first.</summary>
+    /// <summary>Packs each term into three bytes, big-endian.</summary>
     private static byte[] Packed(IndexedText text)
     {
         var (octets, at) = (new byte[text.Terms.Length * 3], 0);

@@ -4,8 +4,8 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Connections that read, and those that the directory's changes are made on. A caller has one for one short read;
-/// while all are taken others wait, up to a bound.
+/// The connection pool for reads and directory changes. A caller borrows a connection for one short operation. When all
+/// are in use, a limited number of callers wait.
 /// </summary>
 internal sealed class ReadPool(
     DatabaseSource source, PostgresStoreOptions options, Availability availability, StorageMetrics metrics)
@@ -17,10 +17,12 @@ internal sealed class ReadPool(
 
     public void Dispose() => _free.Dispose();
 
-    /// <summary>Reads that begin from now on use these connections.</summary>
+    /// <summary>Switches later reads to the given connection source.</summary>
     public void Take(DatabaseSource source) => Volatile.Write(ref _source, source);
 
-    /// <exception cref="StoreUnavailableException">The database does not answer, or too many wait.</exception>
+    /// <exception cref="StoreUnavailableException">
+    /// The database is unavailable, or too many reads are waiting.
+    /// </exception>
     public async ValueTask<TResult> ReadAsync<TState, TResult>(
         Func<NpgsqlConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state,
         CancellationToken cancellationToken)
@@ -63,8 +65,8 @@ internal sealed class ReadPool(
     }
 
     /// <summary>
-    /// One transaction of an administrator: it may take its time. Committed when the task completes; when that fails,
-    /// nobody knows.
+    /// Runs an administrative transaction, which may take long and is not cancelled once started. It is committed when
+    /// the task completes. If the task fails, the outcome is unknown.
     /// </summary>
     public async Task<TResult> WriteAsync<TResult>(
         Func<NpgsqlConnection, CancellationToken, ValueTask<TResult>> write, CancellationToken cancellationToken)

@@ -4,27 +4,28 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Which server of the connection string takes writes: what one search has found all connections use, until it does not
-/// answer. All servers are asked at once, so that one that has lost its power, and refuses nothing, holds nobody up.
+/// Finds the writable server among those in the connection string. All connections use the result until that server
+/// stops responding. The servers are probed in parallel, so that one that is powered off, and therefore sends no
+/// refusal, causes no delay.
 /// </summary>
-/// <param name="servers">Their names, for people.</param>
-/// <param name="connect">Makes the source of connections to one of them, by its place in the list.</param>
+/// <param name="servers">The server names, for messages.</param>
+/// <param name="connect">Creates a data source for the server with the given index.</param>
 internal sealed class ServerSearch(ImmutableArray<string> servers, Func<int, NpgsqlDataSource> connect)
 {
-    /// <summary>How long a search goes on; the next one begins when somebody asks.</summary>
+    /// <summary>The time limit of one search. The next search starts on demand.</summary>
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(4);
 
-    /// <summary>Until a server that does not take writes is asked again: it may be promoted meanwhile.</summary>
+    /// <summary>The delay before a read-only server is probed again, as it may have been promoted.</summary>
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
     private Task<Finding> _search = Task.FromResult(new Finding(0, ""));
     private int _current;
 
-    /// <summary>Took writes when it was last asked; the first one before that.</summary>
+    /// <summary>The index of the server that was last found writable. Initially the first server.</summary>
     public int Current => Volatile.Read(ref _current);
 
-    /// <summary>One search at a time, for all who ask.</summary>
+    /// <summary>Starts a search, or joins the one that is running.</summary>
     public Task<Finding> FindAsync()
     {
         lock (_gate)
@@ -40,7 +41,7 @@ internal sealed class ServerSearch(ImmutableArray<string> servers, Func<int, Npg
 
     private async Task<Finding> SearchAsync()
     {
-        // Not disposed of: who is still asking looks at it after the end.
+        // Not disposed, because probes that are still running use it after the search has ended.
         var stop = new CancellationTokenSource(s_patience);
         var answers = new string?[servers.Length];
         var asked = servers.Select((_, server) => AskAsync(server, answers, stop)).ToList();
@@ -60,7 +61,7 @@ internal sealed class ServerSearch(ImmutableArray<string> servers, Func<int, Npg
         return new(null, string.Join("; ", servers.Select((name, server) => $"{name}: {answers[server]}")));
     }
 
-    /// <summary>Null: the search has ended without this one.</summary>
+    /// <summary>Probes one server until it is writable. Returns null if the search ends first.</summary>
     private async Task<int?> AskAsync(int server, string?[] answers, CancellationTokenSource stop)
     {
         await using var source = connect(server);
@@ -73,14 +74,14 @@ internal sealed class ServerSearch(ImmutableArray<string> servers, Func<int, Npg
             }
             catch (Exception thrown)
             {
-                // Whatever it is, this server is not the one.
+                // Any error means that this server cannot be used.
                 answers[server] = stop.IsCancellationRequested ? answers[server] ?? "no answer"
                     : PostgresErrors.Text(thrown);
             }
 
             if (answers.All(static answer => answer is not null))
             {
-                // All have said no: whoever asks decides whether to ask again.
+                // Every server has failed. The caller decides whether to search again.
                 await stop.CancelAsync().ConfigureAwait(false);
             }
 
@@ -90,7 +91,7 @@ internal sealed class ServerSearch(ImmutableArray<string> servers, Func<int, Npg
         return null;
     }
 
-    /// <param name="Server">Null: none takes writes.</param>
-    /// <param name="Answers">Then what each of them said.</param>
+    /// <param name="Server">The index of the writable server, or null if there is none.</param>
+    /// <param name="Answers">The error from each server, if none is writable.</param>
     public readonly record struct Finding(int? Server, string Answers);
 }

@@ -3,17 +3,17 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// What holds in every session of this program, whatever is set for the server, the database or the user. Said in the
-/// session itself: poolers refuse or drop what stands in a start-up packet.
+/// The settings that every session of this program uses, overriding those of the server, the database and the user.
+/// They are applied inside the session, because poolers reject or drop settings in the startup packet.
 /// </summary>
 internal sealed class SessionSettings
 {
-    // A version that does not know a setting does not need it.
+    // Settings that the server does not know are skipped; such a version does not need them.
     private const string Apply =
         "SELECT set_config(name, value, false) FROM unnest($1::text[], $2::text[]) AS wanted (name, value) "
         + "WHERE current_setting(name, true) IS NOT NULL";
 
-    // Off would acknowledge mail that a crash loses. All other values wait for this server's disk at least.
+    // With "off", a crash could lose acknowledged mail. All other values wait at least for the local disk.
     private const string Synchronous =
         "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'";
 
@@ -22,29 +22,30 @@ internal sealed class SessionSettings
 
     private static readonly (string Name, string Value)[] s_always =
     [
-        // Who waited for a lock has to see what its holder did: the fence and all changes of the cluster rely on it.
+        // After waiting for a lock, a statement must see its holder's changes. Fencing and membership rely on this.
         ("default_transaction_isolation", "read committed"),
 
-        // A commit that is cancelled while it waits for a standby is answered as if it were there.
+        // A commit that is cancelled while it waits for a standby reports success without being replicated.
         ("statement_timeout", "0"),
         ("transaction_timeout", "0"),
         ("lock_timeout", "0"),
 
-        // Connections are idle for as long as no mail comes; a node that is gone keeps no locks.
+        // Connections may be idle for as long as no mail arrives, but a dead node must not keep its locks.
         ("idle_session_timeout", "0"),
         ("idle_in_transaction_session_timeout", "60s"),
 
-        // A statement that is refused is an answer, not the end of the session.
+        // A refused statement is a normal result and must not end the session.
         ("exit_on_error", "off"),
     ];
 
     private readonly string[] _names;
     private readonly string[] _values;
 
-    /// <param name="applicationName">By it a claimer ends the sessions of a dead node; a pooler may have changed
-    /// it.</param>
-    /// <param name="schema">Where the tables are, quoted; null: not known yet, the search path stays.</param>
-    /// <param name="own">Of this use of the database; they win.</param>
+    /// <param name="applicationName">
+    /// Identifies a dead node's sessions in a takeover. It is set again because a pooler may have changed it.
+    /// </param>
+    /// <param name="schema">The quoted schema name, or null to leave the search path unchanged.</param>
+    /// <param name="own">Settings for this kind of connection. They override the defaults.</param>
     public SessionSettings(string applicationName, string? schema, ReadOnlySpan<(string Name, string Value)> own)
     {
         var all = new Dictionary<string, string> { ["application_name"] = applicationName };
@@ -62,8 +63,8 @@ internal sealed class SessionSettings
         _values = [.. all.Values];
     }
 
-    /// <summary>In a session that has just begun.</summary>
-    /// <exception cref="NoWritesException">The server takes no writes.</exception>
+    /// <summary>Applies the settings to a newly opened session.</summary>
+    /// <exception cref="NoWritesException">The server is not writable.</exception>
     public async Task ApplyAsync(NpgsqlConnection connection)
     {
         await using var batch = new NpgsqlBatch(connection)

@@ -3,8 +3,8 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// What a batch writes into the spool and counts of its senders, gathered so that each row is written once: changes
-/// of marks are combined in their order, and what a user sends in several units is added up.
+/// Collects a batch's spool changes and per-sender recipient counts, so that each row is written once. Changes of marks
+/// are combined in order, and the recipients of one user are summed over all units.
 /// </summary>
 internal sealed class SpoolBatch(CommitColumns columns)
 {
@@ -79,8 +79,8 @@ internal sealed class SpoolBatch(CommitColumns columns)
     }
 
     /// <summary>
-    /// Every unit has to fit with those before it: what may be there before the batch is the least that any of them
-    /// leaves.
+    /// Counts recipients against the sender's limits. Every unit must fit together with the earlier ones, so the count
+    /// allowed before the batch is the minimum over all units.
     /// </summary>
     public string? Count(StoreOperation.CountSent sent)
     {

@@ -1,8 +1,8 @@
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Rows of the spool: counted now and then, since every node writes there, and kept between two counts by what this
-/// node commits.
+/// Estimates the number of spool rows. All nodes write to the spool, so it is counted periodically, and adjusted in
+/// between by this node's own commits.
 /// </summary>
 internal sealed class SpoolCount
 {
@@ -16,7 +16,7 @@ internal sealed class SpoolCount
 
     public long Value => Math.Max(0, Volatile.Read(ref _count));
 
-    /// <summary>Before a commit that changes it.</summary>
+    /// <summary>Call before a commit that changes the spool.</summary>
     public void Begin()
     {
         lock (_gate)
@@ -26,7 +26,7 @@ internal sealed class SpoolCount
         }
     }
 
-    /// <param name="by">0: the commit did not happen.</param>
+    /// <param name="by">The change in the number of rows, or 0 if the commit failed.</param>
     public void End(long by)
     {
         lock (_gate)
@@ -36,7 +36,9 @@ internal sealed class SpoolCount
         }
     }
 
-    /// <summary>Before a count, for <see cref="Counted"/>: null while a commit is under way.</summary>
+    /// <summary>
+    /// Call before counting, and pass the result to <see cref="Counted"/>. Null if a commit is running.
+    /// </summary>
     public long? Mark()
     {
         lock (_gate)
@@ -46,8 +48,8 @@ internal sealed class SpoolCount
     }
 
     /// <summary>
-    /// A count that a commit of this node came between may have it or not: it is only taken when none is undisturbed
-    /// for long.
+    /// Stores a new count. A count that overlapped a local commit may or may not include it, so it is used only after
+    /// several such counts in a row.
     /// </summary>
     public void Counted(long count, long? mark)
     {

@@ -4,11 +4,12 @@ using NpgsqlTypes;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>Queries in one line, for what is not done per message.</summary>
+/// <summary>Helpers for one-line queries. They are not meant for the per-message path.</summary>
 internal static class Sql
 {
-    /// <param name="values">Of $1, $2, …: text, numbers, octets, arrays; null with its type by <see
-    /// cref="Null"/>.</param>
+    /// <param name="values">
+    /// The values of $1, $2, …: text, numbers, bytes or arrays. Use <see cref="Null"/> for a typed null.
+    /// </param>
     public static NpgsqlCommand Of(NpgsqlConnection connection, string sql, params ReadOnlySpan<object?> values)
     {
 #pragma warning disable CA2100 // a constant of this program
@@ -32,7 +33,7 @@ internal static class Sql
         return await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>The first column of the first row; default when there is none or it is null.</summary>
+    /// <summary>Returns the first column of the first row, or the default if there is no row or it is NULL.</summary>
     public static async ValueTask<T?> ScalarAsync<T>(
         NpgsqlConnection connection, string sql, CancellationToken cancellationToken, params object?[] values)
     {

@@ -3,7 +3,8 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Troubles of domains elsewhere: statements of one commit that are not prepared, because they are rare.
+/// SQL that records and clears delivery failures of remote domains. These statements are rare, so they are not
+/// prepared.
 /// </summary>
 internal static class TroubleSql
 {

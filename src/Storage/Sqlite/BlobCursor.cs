@@ -3,14 +3,17 @@ using SQLitePCL;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// Reads parts of one column's blobs straight into the caller's memory, where a SELECT first makes a copy of the whole
-/// value (https://sqlite.org/c3ref/blob_open.html). Holds a read transaction until it is disposed of.
+/// Reads parts of the blobs in one column directly into the caller's buffer, whereas a SELECT would first copy the
+/// whole value (https://sqlite.org/c3ref/blob_open.html). It holds a read transaction until it is disposed.
 /// </summary>
 internal sealed class BlobCursor(sqlite3 database, string table, string column) : IDisposable
 {
     private sqlite3_blob? _blob;
 
-    /// <summary>Octets read; fewer than there is room for only at the blob's end. -1: there is no such row.</summary>
+    /// <summary>
+    /// Returns the number of bytes read, or -1 if the row does not exist. The buffer is filled unless the blob ends
+    /// first.
+    /// </summary>
     public int Read(long row, int offset, Span<byte> destination)
     {
         var result = _blob is null
@@ -18,7 +21,7 @@ internal sealed class BlobCursor(sqlite3 database, string table, string column) 
             : raw.sqlite3_blob_reopen(_blob, row);
         if (result != raw.SQLITE_OK)
         {
-            // A handle that failed to move cannot be used again.
+            // A blob handle cannot be used again after a failed reopen.
             var fault = result == raw.SQLITE_ERROR ? null : SqliteFault.Of(database);
             Dispose();
             return fault is null ? -1 : throw fault;

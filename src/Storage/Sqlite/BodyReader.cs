@@ -3,11 +3,10 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>Reads pieces of bodies on a reader's connection. Never makes more of a body than what is asked
-/// for.</summary>
+/// <summary>Reads ranges of message bodies on a reader connection, without loading more than is requested.</summary>
 internal static class BodyReader
 {
-    // By the mailbox: its rows lie together. The index of bodies would do as well, but has them on a page each.
+    // The unary + forces the lookup by mailbox, whose rows are adjacent. The body index would need a page per row.
     private const string HeadOfMessage =
         "SELECT b.octets, b.chunks, b.head FROM message m CROSS JOIN body b ON b.id = m.body "
         + "WHERE m.mailbox = ? AND m.number = ? AND +m.body = ?";
@@ -15,7 +14,7 @@ internal static class BodyReader
     private const string HeadOfBody = "SELECT octets, chunks, head FROM body WHERE id = ?";
     private const string SizesOfBody = "SELECT octets, chunks, length(head) FROM body WHERE id = ?";
 
-    /// <summary>From the begin of the body; -1 when the message is not in its mailbox.</summary>
+    /// <summary>Reads from the start of the body. Returns -1 if the message is not in its mailbox.</summary>
     public static int ReadMessage(Database database, long mailbox, long number, long body, Span<byte> destination)
     {
         var statement = database.Get(HeadOfMessage);
@@ -25,12 +24,11 @@ internal static class BodyReader
         return ReadHead(database, statement, body, destination, -1);
     }
 
-    /// <summary>How many of the first messages were there and fitted, each whole.</summary>
+    /// <summary>Reads whole messages until one is missing or does not fit. Returns how many were read.</summary>
     public static int ReadAhead(
         Database database, long mailbox, ReadOnlySpan<MessageEntry> entries, Span<byte> destination)
     {
-        // One transaction: each takes a lock in the file, and after a commit of the writer it begins with an empty
-        // cache.
+        // One transaction for all reads, because each takes a file lock and, after a commit, starts with a cold cache.
         database.Get("BEGIN").Run();
         try
         {
@@ -57,7 +55,7 @@ internal static class BodyReader
         }
     }
 
-    /// <summary>How many of the first ones were there.</summary>
+    /// <summary>Returns how many bodies were read before the first missing one.</summary>
     public static int ReadBeginnings(Database database, ReadOnlySpan<BodyBeginning> beginnings, Span<byte> destination)
     {
         using var heads = database.Blobs("body", "head");
@@ -80,8 +78,9 @@ internal static class BodyReader
         return count;
     }
 
-    /// <exception cref="StoreUnavailableException">The body is not there: its message is gone for longer than
-    /// it is kept.</exception>
+    /// <exception cref="StoreUnavailableException">
+    /// The body no longer exists, because its message was removed too long ago.
+    /// </exception>
     public static int Read(Database database, long body, long offset, Span<byte> destination)
     {
         if (offset == 0)
@@ -105,8 +104,8 @@ internal static class BodyReader
         return ReadPieces(database, body, offset, octets, headOctets, destination);
     }
 
-    /// <param name="offset">From the first octet of the first chunk.</param>
-    /// <exception cref="StoreUnavailableException">Not so much is staged.</exception>
+    /// <param name="offset">The offset from the start of the first chunk.</param>
+    /// <exception cref="StoreUnavailableException">Fewer bytes are staged than were requested.</exception>
     public static int ReadStaged(Database database, long body, long offset, Span<byte> destination) =>
         ReadPieces(database, body, offset, offset + destination.Length, headOctets: 0, destination);
 

@@ -3,15 +3,14 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// Copies the write-ahead log into the database beside the writer, which then copies the little that was added
-/// meanwhile,
-/// so that the log starts anew in the same blocks of the disk: overwriting syncs faster than growing.
+/// Copies the write-ahead log into the database on a background thread. The writer then copies the small remainder, so
+/// that the log restarts in the same disk blocks. Overwriting a file syncs faster than growing it.
 /// </summary>
 internal sealed class Checkpointer : IDisposable
 {
     /// <summary>
-    /// When writing pauses, a log of this size is copied too: every read searches the log first, and that takes longer
-    /// the more it holds (https://sqlite.org/wal.html, "Performance Considerations").
+    /// When writes pause, a log of at least this size is checkpointed too. Every read searches the log first, and a
+    /// longer log makes that slower (https://sqlite.org/wal.html, "Performance Considerations").
     /// </summary>
     private const long PauseFromOctets = 1024 * 1024;
 
@@ -50,7 +49,7 @@ internal sealed class Checkpointer : IDisposable
 
     private void Run()
     {
-        // A copy that fails or gets nowhere is tried again after the next write, not every second.
+        // A checkpoint that fails or makes no progress is retried after the next write, not every second.
         var tried = 0L;
         while (true)
         {
@@ -87,8 +86,7 @@ internal sealed class Checkpointer : IDisposable
         {
             _ = _database.CopyLog();
 
-            // While that took its time the writer went on; the second round leaves the writer next to nothing
-            // to copy and sync.
+            // The writer kept writing during the first pass. A second pass leaves it almost nothing to copy and sync.
             var (log, copied) = _database.CopyLog();
             _wal.Copied(log, copied);
         }

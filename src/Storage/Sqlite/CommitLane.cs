@@ -2,18 +2,19 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>What stands in the lane: a unit of the actors, or other work of the writer in its turn.</summary>
+/// <summary>An entry in the commit queue: either a commit unit from the actors or other work for the writer.</summary>
 internal readonly record struct LaneEntry(CommitUnit? Unit, WriterWork? Work, long Weight);
 
 /// <summary>
-/// The one queue of the one writer: places in order of arrival, bounded in octets and entries. Adding never blocks.
+/// The commit queue of the single SQLite writer. Entries keep their arrival order, and are limited in bytes and in
+/// number. Adding never blocks.
 /// </summary>
 internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metrics) : ICommitter
 {
-    // Octets that a directory change stands for.
+    // The number of bytes that a directory change counts for against the queue limit.
     private const int WorkWeight = 1024;
 
-    // A monitor, not a Lock: the writer waits on it.
+    // This is a monitor and not a Lock, because the writer waits on it.
     private readonly object _gate = new();
     private readonly Queue<LaneEntry> _arrived = [];
     private long _octets;
@@ -42,10 +43,10 @@ internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metr
 
     public void Completed(CommitUnit unit) => Wake();
 
-    /// <summary>False when the lane is full or closed.</summary>
+    /// <summary>Returns false if the queue is full or closed.</summary>
     public bool TryEnqueue(WriterWork work) => TryAdd(new LaneEntry(null, work, WorkWeight), wake: true);
 
-    /// <summary>Has the writer look round although nothing arrived.</summary>
+    /// <summary>Wakes the writer even though nothing was queued.</summary>
     public void Wake()
     {
         lock (_gate)
@@ -54,8 +55,10 @@ internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metr
         }
     }
 
-    /// <summary>Waits until something arrived or was completed, or the time is over; moves what arrived.
-    /// False: closed and empty.</summary>
+    /// <summary>
+    /// Waits until an entry arrives or is completed, or until the timeout, then moves the new entries to the caller's
+    /// queue. Returns false once the queue is closed and empty.
+    /// </summary>
     public bool Take(Queue<LaneEntry> into, TimeSpan patience)
     {
         lock (_gate)
@@ -77,7 +80,9 @@ internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metr
         }
     }
 
-    /// <summary>Lets entries come for this time, or until their octets are worth a commit of their own.</summary>
+    /// <summary>
+    /// Waits for more entries for the given time, or until enough bytes are queued to justify a commit.
+    /// </summary>
     public void Gather(TimeSpan time)
     {
         lock (_gate)
@@ -88,7 +93,7 @@ internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metr
         }
     }
 
-    /// <summary>Gives back the room of entries that have ended.</summary>
+    /// <summary>Frees the queue capacity of finished entries.</summary>
     public void Release(long octets, int entries)
     {
         lock (_gate)
@@ -98,7 +103,7 @@ internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metr
         }
     }
 
-    /// <summary>Nothing more is taken; the writer ends what is there.</summary>
+    /// <summary>Stops accepting entries. The writer finishes those that are queued.</summary>
     public void Close()
     {
         lock (_gate)
@@ -112,7 +117,7 @@ internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metr
     {
         lock (_gate)
         {
-            // A single entry larger than the bound would never find room: it is taken when the lane is empty.
+            // An entry that is larger than the limit would never fit, so it is accepted when the queue is empty.
             var full = _entries >= options.LaneUnitsMax
                 || (_entries > 0 && _octets + entry.Weight > options.LaneOctetsMax);
             if (_closed || full)

@@ -1,9 +1,8 @@
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// Counters of mailboxes that the writer touched lately. Nobody else writes them (the data directory is locked),
-/// so what
-/// is remembered is what is stored; after a rollback everything is forgotten.
+/// Caches the counters of recently written mailboxes. The data directory is locked and nothing else writes them, so the
+/// cache always matches the database. It is cleared after a rollback.
 /// </summary>
 internal sealed class CounterBook(Database database, int tombstonesPerMailbox)
 {
@@ -26,13 +25,13 @@ internal sealed class CounterBook(Database database, int tombstonesPerMailbox)
         "UPDATE mailbox SET last_number = ?, modseq = ?, tombstones = ?, tombstone_floor = ?, is_warned = ? "
             + "WHERE id = ?");
 
-    // The newest tombstone of the older half; ties go under the floor together.
+    // Finds the newest tombstone of the older half. Tombstones with the same MODSEQ are deleted together.
     private readonly Statement _tombstoneCut = database.Get(
         "SELECT modseq FROM tombstone WHERE mailbox = ? ORDER BY modseq LIMIT 1 OFFSET ?");
 
     private readonly Statement _tombstoneTrim = database.Get("DELETE FROM tombstone WHERE mailbox = ? AND modseq <= ?");
 
-    /// <summary>Null when there is no such mailbox.</summary>
+    /// <summary>Returns null if the mailbox does not exist.</summary>
     public MailboxCounters? Find(long mailbox)
     {
         if (_mailboxes.TryGetValue(mailbox, out var known))
@@ -85,10 +84,10 @@ internal sealed class CounterBook(Database database, int tombstonesPerMailbox)
         }
     }
 
-    /// <summary>A new transaction: what was written in the one before is of no interest.</summary>
+    /// <summary>Starts a new transaction by forgetting which mailboxes the previous one wrote.</summary>
     public void Begin() => _written.Clear();
 
-    /// <summary>The transaction is committed.</summary>
+    /// <summary>Updates the usage cache. Call it after the transaction is committed.</summary>
     public void Publish(UsageBook usage)
     {
         foreach (var (mailbox, octets) in _written)

@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>The folder of one node's store, held by one process at a time.</summary>
+/// <summary>The directory of one node's store. Only one process at a time can hold it.</summary>
 internal sealed class DataDirectory : IDisposable
 {
     private const string LockName = "mailcluster.lock";
-    // Apart from the lock, which on Unix shuts out readers too.
+    // The process id has its own file, because on Unix the lock also keeps readers out of the lock file.
     private const string PidName = "mailcluster.pid";
     public const string DatabaseName = "mailcluster.db";
 
@@ -27,7 +27,7 @@ internal sealed class DataDirectory : IDisposable
 
     public string WalPath => DatabasePath + "-wal";
 
-    /// <exception cref="StoreOpenException">It cannot be made, written or locked.</exception>
+    /// <exception cref="StoreOpenException">The directory cannot be created, written or locked.</exception>
     public static DataDirectory Hold(string path)
     {
         try
@@ -50,8 +50,8 @@ internal sealed class DataDirectory : IDisposable
         }
     }
 
-    // The lock goes with the process, whatever ends it; its file stays, or a third could lock another file of
-    // that name.
+    // The lock is released however the process exits. The lock file is never deleted, because two processes could then
+    // lock different files of the same name.
     public void Dispose()
     {
         File.Delete(_pidPath);
@@ -76,7 +76,7 @@ internal sealed class DataDirectory : IDisposable
         FileStream held;
         try
         {
-            // No sharing is an exclusive flock on Unix.
+            // On Unix, FileShare.None takes an exclusive flock.
             held = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }
         catch (IOException) when (File.Exists(path))

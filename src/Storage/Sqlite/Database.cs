@@ -2,7 +2,7 @@ using SQLitePCL;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>One connection, owned by one thread at a time, with the statements prepared on it.</summary>
+/// <summary>An SQLite connection with its prepared statements. Only one thread at a time may use it.</summary>
 internal sealed class Database : IDisposable
 {
     private readonly Dictionary<string, Statement> _statements = [];
@@ -19,11 +19,11 @@ internal sealed class Database : IDisposable
 
     public int Changes => raw.sqlite3_changes(_handle);
 
-    /// <exception cref="SqliteFault">It cannot be opened.</exception>
+    /// <exception cref="SqliteFault">The database cannot be opened.</exception>
     public static Database Open(
         string path, bool create, int cacheKibibytes, TimeSpan busyPatience, bool isReadOnly = false)
     {
-        // No mutex: a connection belongs to one thread. No URI: a path is a path.
+        // NOMUTEX is safe because one thread owns the connection. URI parsing stays off, so a path is taken literally.
         var mode = (isReadOnly ? raw.SQLITE_OPEN_READONLY : raw.SQLITE_OPEN_READWRITE) | raw.SQLITE_OPEN_NOMUTEX
             | (create ? raw.SQLITE_OPEN_CREATE : 0);
         if (raw.sqlite3_open_v2(path, out var handle, mode, null) != raw.SQLITE_OK)
@@ -55,15 +55,17 @@ internal sealed class Database : IDisposable
         }
     }
 
-    /// <summary>Prepared at first use and kept: <paramref name="sql"/> has to be a constant.</summary>
+    /// <summary>
+    /// Prepares a statement on first use and caches it, so <paramref name="sql"/> must be a constant.
+    /// </summary>
     public Statement Get(string sql) =>
         _statements.TryGetValue(sql, out var statement) ? statement : _statements[sql] = new(_handle, sql);
 
-    /// <summary>The same for a statement that is written for both engines.</summary>
+    /// <summary>Prepares and caches a statement that is written for both engines, translating it for SQLite.</summary>
     public Statement GetShared(string sql) => _statements.TryGetValue(sql, out var statement)
         ? statement : _statements[sql] = new(_handle, SqliteQueries.Translate(sql));
 
-    /// <summary>The first column of the first row; 0 when there is none.</summary>
+    /// <summary>Returns the first column of the first row, or 0 if there is no row.</summary>
     public long Scalar(string sql)
     {
         var statement = Get(sql);
@@ -82,7 +84,7 @@ internal sealed class Database : IDisposable
 
     public void Rollback()
     {
-        // A full disk or a failed write may have rolled it back already.
+        // SQLite may already have rolled back after a full disk or a failed write.
         if (InTransaction)
         {
             Get("ROLLBACK").Run();
@@ -90,8 +92,8 @@ internal sealed class Database : IDisposable
     }
 
     /// <summary>
-    /// Several reads in one transaction: each transaction takes a lock in the file, and after a commit of the writer it
-    /// begins with an empty cache.
+    /// Runs several reads in one transaction. Each transaction takes a file lock and, after a commit by the writer,
+    /// starts with an empty page cache.
     /// </summary>
     public T ReadTogether<T>(Func<T> read)
     {
@@ -109,14 +111,13 @@ internal sealed class Database : IDisposable
     /// <inheritdoc cref="BlobCursor"/>
     public BlobCursor Blobs(string table, string column) => new(_handle, table, column);
 
-    /// <summary>Copies of the log what no reader needs there; waits for nobody.</summary>
-    /// <returns>Frames in the log and frames of them copied to the database; equal when the log can start
-    /// anew.</returns>
+    /// <summary>Runs a passive checkpoint, which copies what it can without waiting for readers or writers.</summary>
+    /// <returns>The frames in the log and the frames copied. If they are equal, the log can restart.</returns>
     public (int Log, int Copied) CopyLog() => Checkpoint(raw.SQLITE_CHECKPOINT_PASSIVE);
 
     /// <summary>
-    /// Cuts the log's file to nothing when all of it is copied and nobody reads in it; otherwise it stays as it is.
-    /// Never waits: who waits for a reader here keeps everybody else from writing.
+    /// Truncates the log file if it is fully checkpointed and has no readers. It never waits, because waiting for a
+    /// reader here would block all writes.
     /// </summary>
     public void CutLog()
     {
@@ -132,14 +133,15 @@ internal sealed class Database : IDisposable
     }
 
     /// <summary>
-    /// Writes all that is committed at this moment over <paramref name="copy"/>, in steps. Others read and write here
-    /// meanwhile; only the log cannot begin anew.
+    /// Copies a snapshot of the database over <paramref name="copy"/>, in steps. Other connections can read and write
+    /// meanwhile, but the write-ahead log cannot restart.
     /// </summary>
-    /// <param name="stepped">After each step, with the pages copied and all pages; what it throws ends the
-    /// copy.</param>
+    /// <param name="stepped">
+    /// Called after each step with the copied and the total pages. An exception from it aborts the copy.
+    /// </param>
     public void CopyTo(Database copy, int pagesPerStep, Action<long, long> stepped)
     {
-        // What is read first fixes the moment: without it each commit of another connection would begin the copy anew.
+        // The first read pins a snapshot. Without it, every commit on another connection would restart the copy.
         Execute("BEGIN");
         try
         {
@@ -156,7 +158,7 @@ internal sealed class Database : IDisposable
                 result = raw.sqlite3_backup_step(backup, pagesPerStep);
                 if (result is not (raw.SQLITE_OK or raw.SQLITE_DONE))
                 {
-                    // The copy's connection hears of it when the backup is finished, and not before.
+                    // The destination connection gets the error only when the backup is finished.
                     _ = raw.sqlite3_backup_finish(backup);
                     throw new SqliteFault(result, raw.sqlite3_errstr(result).utf8_to_string());
                 }
@@ -177,7 +179,7 @@ internal sealed class Database : IDisposable
         }
     }
 
-    /// <summary>Pages that this connection has written since the last call.</summary>
+    /// <summary>Returns the number of pages that this connection has written since the last call.</summary>
     public int TakePagesWritten()
     {
         const int cacheWrite = 9;

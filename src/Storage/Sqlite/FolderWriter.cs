@@ -3,7 +3,10 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>What IMAP changes beside adding and removing messages, as rows. Null: written; otherwise why not.</summary>
+/// <summary>
+/// Writes the IMAP changes other than adding and removing messages. Each method returns null on success, or the reason
+/// for the refusal.
+/// </summary>
 internal sealed class FolderWriter(Database database, CounterBook counters, RemovedKeeping removed, TimeProvider time)
 {
     private readonly Statement _setFlags = database.Get(
@@ -102,7 +105,9 @@ internal sealed class FolderWriter(Database database, CounterBook counters, Remo
         return database.Changes == 1 ? null : "a folder that is not there";
     }
 
-    /// <summary>Its messages can be brought back as others can. Nobody asks for its tombstones again.</summary>
+    /// <summary>
+    /// Deletes a folder. Its messages can be restored like other removed messages. Its tombstones are never read again.
+    /// </summary>
     public string? Delete(StoreOperation.DeleteFolder delete)
     {
         var mailbox = counters.Find(delete.Mailbox.Value);
@@ -126,7 +131,7 @@ internal sealed class FolderWriter(Database database, CounterBook counters, Remo
             Run(MailboxSql.DeleteMessages, mailbox.Mailbox, (long)folder.Folder);
         }
 
-        // Its last number and MODSEQ live on in the mailbox's own row (I4).
+        // The folder's last message number and MODSEQ are preserved in the mailbox's row (I4).
         counters.Dirty(mailbox);
         Run("DELETE FROM folder WHERE mailbox = ?1 AND id = ?2", mailbox.Mailbox, (long)folder.Folder);
         mailbox.Remove(folder);

@@ -1,8 +1,8 @@
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// Pages that the database gave up and fills again before its file grows. Looked at when the log is copied and after a
-/// sweep, on connections that are at work anyway: what was written since is less than a log.
+/// Tracks the free pages that the database reuses before its file grows. The value is refreshed after each checkpoint
+/// and each sweep, on connections that are busy anyway, so it lags by less than one write-ahead log.
 /// </summary>
 internal sealed class FreeList
 {

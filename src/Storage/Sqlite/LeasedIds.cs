@@ -2,12 +2,12 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>Gives the ids of <see cref="IdBlocks"/>, and has the writer take each further block.</summary>
+/// <summary>Allocates ids from <see cref="IdBlocks"/> and asks the writer to reserve further blocks.</summary>
 internal sealed class LeasedIds(string kind, long first, Func<WriterWork, bool> enqueue)
 {
     private readonly IdBlocks _blocks = new(kind, first);
 
-    /// <summary>Takes a block; durable with the transaction that the caller holds.</summary>
+    /// <summary>Reserves a block. The reservation is durable when the caller's transaction commits.</summary>
     public static long Lease(Database database, string kind)
     {
         var lease = database.GetShared(IdBlocks.Take);
@@ -19,7 +19,7 @@ internal sealed class LeasedIds(string kind, long first, Func<WriterWork, bool> 
         return first;
     }
 
-    /// <exception cref="StoreUnavailableException">No block could be had for half a million ids.</exception>
+    /// <exception cref="StoreUnavailableException">The ids ran out because no new block could be reserved.</exception>
     public long Next()
     {
         var id = _blocks.Next(out var mustAsk);

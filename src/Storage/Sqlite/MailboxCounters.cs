@@ -1,13 +1,13 @@
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>The counters of one mailbox while the writer works on it; the rows are written once per batch.</summary>
+/// <summary>The writer's cached counters of one mailbox. They are written back once per batch.</summary>
 internal sealed class MailboxCounters(long mailbox)
 {
     private readonly Dictionary<int, FolderCounters> _folders = new(1);
 
     public long Mailbox { get; } = mailbox;
 
-    /// <summary>The highest number given, over all folders and those that are gone (I4).</summary>
+    /// <summary>The highest message number ever issued in the mailbox, including deleted folders (I4).</summary>
     public long LastNumber { get; set; }
 
     public long ModSeq { get; set; }
@@ -18,14 +18,14 @@ internal sealed class MailboxCounters(long mailbox)
 
     public bool IsWarned { get; set; }
 
-    /// <summary>The mailbox's own row has to be written.</summary>
+    /// <summary>True if the mailbox's row must be written back.</summary>
     public bool IsDirty { get; set; }
 
     public void Add(FolderCounters folder) => _folders.Add(folder.Folder, folder);
 
     public void Remove(FolderCounters folder) => _folders.Remove(folder.Folder);
 
-    /// <summary>Of all messages.</summary>
+    /// <summary>Returns the total size of the messages in all folders.</summary>
     public long Octets()
     {
         var octets = 0L;
@@ -52,10 +52,10 @@ internal sealed class FolderCounters(MailboxCounters mailbox, int folder)
 
     public long LastNumber { get; set; }
 
-    /// <summary>The sum over the folder's messages.</summary>
+    /// <summary>The total size of the folder's messages.</summary>
     public long Octets { get; set; }
 
-    /// <summary>Unix milliseconds; no message is older.</summary>
+    /// <summary>A lower bound for the dates of the folder's messages, in Unix milliseconds.</summary>
     public long Oldest { get; set; }
 
     public bool IsDirty { get; set; }

@@ -6,32 +6,32 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// The folders of one mailbox and the last writes to their messages. A read may see a commit before the writer tells of
-/// it, so following a write that is already in <see cref="Folders"/> changes nothing.
+/// Caches the folders of one mailbox and the latest writes to their messages. A read can see a commit before the writer
+/// reports it, so applying a write that <see cref="Folders"/> already includes has no effect.
 /// </summary>
 internal sealed class MailboxJournal
 {
-    /// <summary>Folders and subscriptions; a mailbox with more is read each time.</summary>
+    /// <summary>The maximum number of folders and subscriptions. A mailbox with more is not cached.</summary>
     private const int NamesMost = 128;
 
-    /// <summary>A view that is further behind is brought up to date by a read.</summary>
+    /// <summary>The number of writes kept. A view that is further behind is refreshed from the database.</summary>
     private const int WritesMost = 16;
 
-    /// <summary>Messages that one write may name.</summary>
+    /// <summary>The maximum number of messages in one cached write.</summary>
     private const int NumbersMost = 64;
 
     private readonly Queue<(FolderId Folder, ModSeq ModSeq, IFolderWrite Write)> _writes = new();
 
-    /// <summary>For each folder the MODSEQ after which the journal has all writes.</summary>
+    /// <summary>For each folder, the MODSEQ after which the journal has every write.</summary>
     private readonly Dictionary<FolderId, long> _completeAfter = [];
 
-    /// <summary>Null: not read yet.</summary>
+    /// <summary>Null until the folders have been read.</summary>
     public MailboxFolders? Folders { get; private set; }
 
-    /// <summary>Null: not read yet.</summary>
+    /// <summary>Null until the keywords have been read.</summary>
     public ImmutableArray<string>? Keywords { get; set; }
 
-    /// <summary>The list was too long to remember. The journal then stays empty and only records this.</summary>
+    /// <summary>True if the folder list was too long to cache. The journal then stays empty.</summary>
     public bool HasManyFolders { get; private set; }
 
     public void Begin(MailboxFolders? read)
@@ -47,7 +47,7 @@ internal sealed class MailboxJournal
         }
     }
 
-    /// <summary>False: the journal is out of date from here on.</summary>
+    /// <summary>Applies a committed write. Returns false if it cannot, which makes the journal stale.</summary>
     public bool TryFollow(IFolderWrite write) => write switch
     {
         StoreOperation.InsertMessage added => TryAdd(added, added.Folder, added.ModSeq, added.Uid.Value + 1),
@@ -57,7 +57,7 @@ internal sealed class MailboxJournal
         _ => false,
     };
 
-    /// <summary>Null: only the database knows.</summary>
+    /// <summary>Returns the changes since the view was read, or null if the database must be queried.</summary>
     public FolderDelta? ChangesSince(FolderView view)
     {
         var since = view.HighestModSeq.Value;
@@ -86,7 +86,7 @@ internal sealed class MailboxJournal
         return new(folder.HighestModSeq, folder.UidNext, keywords, [.. changed.Values], [.. removed]);
     }
 
-    /// <summary>Does to messages in memory what the writer has done to their rows.</summary>
+    /// <summary>Applies a write to the messages in memory, as the writer did to their rows.</summary>
     private static void Replay(
         IFolderWrite write, FolderView view, Dictionary<MessageNumber, FolderMessage> changed, List<Uid> removed)
     {
@@ -164,7 +164,7 @@ internal sealed class MailboxJournal
         return true;
     }
 
-    /// <summary>-1: there is no such folder, or they are not read yet.</summary>
+    /// <summary>Returns the folder's index, or -1 if it does not exist or the folders are not loaded.</summary>
     private int PlaceOf(FolderId id)
     {
         for (var place = 0; place < Folders?.Folders.Length; place++)

@@ -3,7 +3,7 @@ using System.Reflection;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>Numbered SQL scripts, each applied once, in order, all that are due in one transaction.</summary>
+/// <summary>Applies the pending SQL migrations in order, in one transaction.</summary>
 internal static class Migrator
 {
     public static int NewestVersion => Scripts()[^1].Version;
@@ -55,7 +55,7 @@ internal static class Migrator
         }
     }
 
-    // A file that another program made must not get our tables.
+    // Our tables must not be added to another program's database.
     public static void RefuseForeign(Database database)
     {
         if (database.Scalar("SELECT count(*) FROM sqlite_master") > 0

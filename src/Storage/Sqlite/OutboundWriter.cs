@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>The writes of what is noted for hosts elsewhere, inside a transaction that the caller holds.</summary>
+/// <summary>Writes the state of outbound delivery inside the caller's transaction.</summary>
 internal sealed class OutboundWriter(Database database)
 {
     private readonly Statement _mark = database.Get("UPDATE spool SET marks = (marks & ~?) | ? WHERE id = ?");

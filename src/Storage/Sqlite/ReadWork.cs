@@ -4,7 +4,9 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>One read, run on a reader thread; its continuation goes to the pool, but for a ContinuedRead.</summary>
+/// <summary>
+/// A read that runs on a reader thread. Except for ContinuedRead, the caller continues on the thread pool.
+/// </summary>
 internal abstract class ReadWork
 {
     public abstract void Run(Database database);
@@ -15,7 +17,7 @@ internal abstract class ReadWork
         why is SqliteFault ? new StoreUnavailableException(why.Message, why) : why;
 }
 
-/// <summary>A read with an answer of its own, for what is not done per message.</summary>
+/// <summary>A read that allocates a task for its result. It is not meant for the per-message path.</summary>
 internal sealed class ReadWork<TResult>(Func<Database, TResult> read, CancellationToken cancellationToken) : ReadWork
 {
     private readonly TaskCompletionSource<TResult> _completion =
@@ -51,7 +53,7 @@ internal sealed class ContinuedRead<TResult>(
         fault => _completion.TrySetException(fault), Translate(why), preferLocal: false);
 }
 
-/// <summary>A piece of a body. Pooled: reading a message in pieces allocates nothing.</summary>
+/// <summary>Reads a range of a body. Instances are pooled, so reading a message in pieces allocates nothing.</summary>
 internal sealed class BodyRead(BodyReadPool pool) : ReadWork, IValueTaskSource<int>
 {
     private ManualResetValueTaskSourceCore<int> _core = new() { RunContinuationsAsynchronously = true };
@@ -65,7 +67,7 @@ internal sealed class BodyRead(BodyReadPool pool) : ReadWork, IValueTaskSource<i
 
     public short Version => _core.Version;
 
-    /// <param name="mailbox">0: the body alone, whatever message refers to it.</param>
+    /// <param name="mailbox">0 reads the body without checking that a message refers to it.</param>
     public void Set(
         long mailbox, long number, long body, long offset, Memory<byte> destination,
             CancellationToken cancellationToken)
@@ -78,7 +80,7 @@ internal sealed class BodyRead(BodyReadPool pool) : ReadWork, IValueTaskSource<i
         _cancellationToken = cancellationToken;
     }
 
-    /// <param name="ahead">Messages to read whole.</param>
+    /// <param name="ahead">The messages to read in full.</param>
     public void Set(
         long mailbox, ReadOnlyMemory<MessageEntry> ahead, Memory<byte> destination, CancellationToken cancellationToken)
     {
@@ -127,7 +129,7 @@ internal sealed class BodyRead(BodyReadPool pool) : ReadWork, IValueTaskSource<i
         _core.OnCompleted(continuation, state, token, flags);
 }
 
-/// <summary>Requests that are free; more than the bound are left to the collector.</summary>
+/// <summary>A pool of body read requests. Those beyond its limit are left to the garbage collector.</summary>
 internal sealed class BodyReadPool
 {
     private const int FreeMax = 1024;

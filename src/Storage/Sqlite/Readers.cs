@@ -3,7 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>A few threads with a connection each: a read may wait for the disk, and the thread pool must not.</summary>
+/// <summary>
+/// Runs reads on a few dedicated threads with one connection each. A read can block on the disk, which a thread pool
+/// thread must not do.
+/// </summary>
 internal sealed class Readers : IDisposable
 {
     private const int QueuedPerWake = 3;
@@ -17,7 +20,7 @@ internal sealed class Readers : IDisposable
     private readonly Stack<AutoResetEvent> _idle = [];
     private bool _closed;
 
-    /// <summary>The reader that runs a caller's code just now, for <see cref="AskAndContinue"/>; null: none.</summary>
+    /// <summary>The reader thread that is running a caller's code for <see cref="AskAndContinue"/>, if any.</summary>
     private Thread? _lent;
 
     public Readers(Func<Database> open, SqliteStoreOptions options, ILogger log, StorageMetrics metrics)
@@ -35,7 +38,7 @@ internal sealed class Readers : IDisposable
         }
     }
 
-    /// <summary>Never blocks; at the bound the read fails at once.</summary>
+    /// <summary>Queues a read without blocking. If the queue is full, the read fails at once.</summary>
     public void Post(ReadWork work)
     {
         if (!TryQueue(work, out var wake))
@@ -43,7 +46,7 @@ internal sealed class Readers : IDisposable
             work.Fail(new StoreUnavailableException(_closed ? "The store is closed." : "Too many reads are waiting."));
         }
 
-        // Outside the lock, which it would ask for at once.
+        // The reader is woken outside the lock, because it needs the lock immediately.
         _ = wake?.Set();
     }
 
@@ -55,8 +58,8 @@ internal sealed class Readers : IDisposable
     }
 
     /// <summary>
-    /// While nobody else reads, the caller continues on the reader's thread. A download then reads and sends in turns
-    /// without waking a thread. The caller must not block.
+    /// Runs a read and, if no other read is waiting, continues the caller on the reader's thread. A download can then
+    /// alternate between reading and sending without waking another thread. The caller must not block.
     /// </summary>
     public Task<TResult> AskAndContinue<TResult>(Func<Database, TResult> read, CancellationToken cancellationToken)
     {
@@ -65,7 +68,7 @@ internal sealed class Readers : IDisposable
         return work.Completion;
     }
 
-    /// <summary>What waits is read before the threads end.</summary>
+    /// <summary>Finishes the queued reads, then stops the threads.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -83,7 +86,7 @@ internal sealed class Readers : IDisposable
         }
     }
 
-    /// <summary>On a reader's thread, after its read.</summary>
+    /// <summary>Runs or schedules the caller's continuation. Called on a reader thread after its read.</summary>
     private void Continue(Action continuation)
     {
         if (!TryLend())
@@ -105,7 +108,10 @@ internal sealed class Readers : IDisposable
         }
     }
 
-    /// <summary>Only while no read waits and another reader is idle, so that no read waits for a caller.</summary>
+    /// <summary>
+    /// Lends this thread to a caller only if no read is queued and another reader is idle, so that no read waits for
+    /// the caller's code.
+    /// </summary>
     private bool TryLend()
     {
         lock (_gate)
@@ -132,9 +138,9 @@ internal sealed class Readers : IDisposable
 
             _queue.Enqueue(work);
 
-            // Waking a thread costs as much as the read: a reader that is awake, or about to be, takes a few in turn.
-            // More than a few may mean that it waits for the disk. Who read last has the most in its cache.
-            // A reader that is lent counts as awake only for the caller that it runs.
+            // Waking a thread costs as much as a read, so a reader that is awake handles a few reads in a row. A longer
+            // queue may mean that it is blocked on the disk. The most recent reader is woken first because its cache is
+            // warmest. A lent reader counts as awake only for the caller that it is running.
             var away = _lent is null || _lent == Thread.CurrentThread ? 0 : 1;
             if (_idle.Count + away == _threads.Count || _queue.Count > QueuedPerWake)
             {
@@ -147,7 +153,7 @@ internal sealed class Readers : IDisposable
 
     private void Run(Database database)
     {
-        // Not disposed of: who took it off the idle ones may set it after the end.
+        // Not disposed, because a thread that popped it from the idle stack may set it after this one has exited.
         var wake = new AutoResetEvent(false);
         using (database)
         {
@@ -188,7 +194,7 @@ internal sealed class Readers : IDisposable
                     return null;
                 }
 
-                // Whoever wakes it takes it off.
+                // The thread that wakes this reader pops it from the stack.
                 _idle.Push(wake);
             }
 

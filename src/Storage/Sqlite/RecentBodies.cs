@@ -4,15 +4,16 @@ using MailCluster.Shared;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// Small bodies that are likely to be read again soon: handing a read to a reader thread costs more than the read. They
-/// lie in a ring, where the newest overwrites the oldest. Bodies never change, so none is ever out of date.
+/// Caches small bodies that are likely to be read again soon, because handing a read to a reader thread costs more than
+/// the read itself. In the ring buffer, the newest body overwrites the oldest. Bodies are immutable, so an entry is
+/// never stale.
 /// </summary>
 internal sealed class RecentBodies
 {
     private const int RingOctets = 8 * 1024 * 1024;
     private const int BodyOctetsMost = 32 * 1024;
 
-    /// <summary>Room that even the shortest takes, which bounds the number of entries.</summary>
+    /// <summary>The minimum space that a body takes in the ring, which limits the number of entries.</summary>
     private const int BodyOctetsLeast = 512;
 
     private readonly Lock _gate = new();
@@ -20,10 +21,10 @@ internal sealed class RecentBodies
     private readonly Queue<(BodyId Body, long Position)> _oldestFirst = new();
     private byte[]? _ring;
 
-    /// <summary>Octets of the ring that were used so far, over all rounds.</summary>
+    /// <summary>The total number of bytes written to the ring so far. It does not wrap around.</summary>
     private long _position;
 
-    /// <summary>Keeps mail for other hosts, which is read right away to be signed and sent.</summary>
+    /// <summary>Caches outbound mail, which is read again right away to be signed and sent.</summary>
     public void Committed(CommitUnit unit)
     {
         if (unit.Operations is [StoreOperation.InsertBody body, ..]
@@ -33,8 +34,8 @@ internal sealed class RecentBodies
         }
     }
 
-    /// <param name="beginning">From the body's first octet on.</param>
-    /// <param name="isWhole">It is known that the body ends there.</param>
+    /// <param name="beginning">The first bytes of the body.</param>
+    /// <param name="isWhole">True if these bytes are known to be the whole body.</param>
     public void Keep(BodyId body, ReadOnlySpan<byte> beginning, bool isWhole)
     {
         if (beginning.Length > BodyOctetsMost)
@@ -44,7 +45,7 @@ internal sealed class RecentBodies
 
         lock (_gate)
         {
-            // With a margin, so that no body wraps around.
+            // The ring has extra space at its end, so that no body wraps around.
             _ring ??= GC.AllocateUninitializedArray<byte>(RingOctets + BodyOctetsMost);
             var end = _position + Math.Max(beginning.Length, BodyOctetsLeast);
             while (_oldestFirst.TryPeek(out var oldest) && oldest.Position < end - RingOctets)
@@ -60,7 +61,7 @@ internal sealed class RecentBodies
         }
     }
 
-    /// <summary>As <see cref="IBodyStore.ReadAsync"/>. False: the database has to be asked.</summary>
+    /// <summary>Like <see cref="IBodyStore.ReadAsync"/>. Returns false on a cache miss.</summary>
     public bool TryRead(BodyId body, long offset, Span<byte> destination, out int count)
     {
         lock (_gate)

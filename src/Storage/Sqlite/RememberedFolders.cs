@@ -6,13 +6,15 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// Answers the two questions that IMAP asks most without a read: which folders a mailbox has, and what has changed in
-/// one. The answers are exact, because the one writer tells of each commit before anybody else hears of it.
+/// Answers the two most frequent IMAP queries from memory: which folders a mailbox has, and what has changed in a
+/// folder. The cache is never stale, because the single writer updates it before it reports a commit to anyone else.
 /// </summary>
-/// <param name="stored">Is asked for whatever is not remembered.</param>
+/// <param name="stored">The store that is queried on a cache miss.</param>
 internal sealed class RememberedFolders(IFolderStore stored) : IFolderStore
 {
-    /// <summary>Some 2 KB each. With one more, all are forgotten.</summary>
+    /// <summary>
+    /// The cache size; each mailbox takes about 2 KB. When it is exceeded, the whole cache is cleared.
+    /// </summary>
     private const int MailboxesMost = 4096;
 
     private readonly Lock _gate = new();
@@ -36,7 +38,7 @@ internal sealed class RememberedFolders(IFolderStore stored) : IFolderStore
                     _journals.Clear();
                 }
 
-                // Before the read: a commit that comes during it takes the journal out again.
+                // The journal is added before the read, so that a commit during the read removes it again.
                 _journals[mailbox] = journal = new();
             }
 
@@ -55,7 +57,7 @@ internal sealed class RememberedFolders(IFolderStore stored) : IFolderStore
         return folders;
     }
 
-    /// <summary>A short list of folders is read whole and remembered. A long one is searched in the database.</summary>
+    /// <summary>A short folder list is read in full and cached. A long one is searched in the database.</summary>
     ValueTask<MailboxFolders?> IFolderStore.FindAsync(
         MailboxId mailbox, string name, CancellationToken cancellationToken)
     {
@@ -105,7 +107,7 @@ internal sealed class RememberedFolders(IFolderStore stored) : IFolderStore
         MailboxId mailbox, FolderId folder, ModSeq since, CancellationToken cancellationToken) =>
         stored.FindRemovedAsync(mailbox, folder, since, cancellationToken);
 
-    /// <summary>By the writer, for each unit that it has written.</summary>
+    /// <summary>Called by the writer for each committed unit.</summary>
     public void Committed(CommitUnit unit)
     {
         lock (_gate)
@@ -121,7 +123,7 @@ internal sealed class RememberedFolders(IFolderStore stored) : IFolderStore
         }
     }
 
-    /// <summary>By the writer, when mailboxes may have changed in another way than by a unit.</summary>
+    /// <summary>Clears the cache. The writer calls it when mailboxes may have changed outside a commit unit.</summary>
     public void Forget()
     {
         lock (_gate)

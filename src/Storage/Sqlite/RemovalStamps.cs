@@ -3,9 +3,9 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// Tells a reader that what it has read ahead may be gone. Counters by mailbox, many mailboxes to one: a change that
-/// was none costs a reader one more look at the row. Written by the writer's thread only, after the commit and before
-/// anyone hears of it.
+/// Lets a reader detect that messages it has read ahead may have been removed. Many mailboxes share each counter; a
+/// false alarm only costs one more row lookup. Only the writer thread updates the counters, after a commit and before
+/// it reports that commit.
 /// </summary>
 internal sealed class RemovalStamps
 {
@@ -19,7 +19,7 @@ internal sealed class RemovalStamps
 
     public void Committed(CommitUnit unit)
     {
-        // A removal is a unit of its own, with its operation first.
+        // A removal always has its own commit unit, in which it is the first operation.
         if (unit.Operations is [StoreOperation.DeleteMessages delete, ..])
         {
             ref var removals = ref _removals[delete.Mailbox.Value & (Stripes - 1)];
@@ -27,6 +27,6 @@ internal sealed class RemovalStamps
         }
     }
 
-    /// <summary>After a change of the directory, which may have removed mailboxes.</summary>
+    /// <summary>Called after a directory change, which may have removed mailboxes.</summary>
     public void CommittedDirectory() => Volatile.Write(ref _wholesale, _wholesale + 1);
 }

@@ -1,14 +1,14 @@
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>Deletes removed messages that are due, or that exceed what a mailbox may keep.</summary>
+/// <summary>Permanently deletes removed messages that have expired or exceed their mailbox's allowance.</summary>
 internal static class RemovedRows
 {
     private const int MessagesPerBatch = 256;
 
-    /// <summary>Dropped at once when a mailbox has too much; the next removal goes on.</summary>
+    /// <summary>The most messages that one trim deletes. The next removal continues the work.</summary>
     private const int TrimmedMax = 1000;
 
-    /// <summary>True when there may be more.</summary>
+    /// <summary>Deletes one batch of expired messages. Returns true if there may be more.</summary>
     public static bool DropDueMessages(Database database, long before)
     {
         var rows = database.Get("SELECT mailbox, number FROM message WHERE removed <= ? ORDER BY removed LIMIT ?");
@@ -24,8 +24,8 @@ internal static class RemovedRows
     }
 
     /// <summary>
-    /// Counts what was removed just now. When that is too much it is counted anew, since some may have gone, and the
-    /// oldest are dropped down to three quarters of it.
+    /// Adds newly removed bytes to the mailbox's total. If the total exceeds the limit, it is recounted, since some
+    /// messages may have expired. If it is still too high, the oldest are deleted down to three quarters of the limit.
     /// </summary>
     public static void Count(Database database, long mailbox, long octets, long most)
     {
@@ -78,10 +78,10 @@ internal static class RemovedRows
     }
 
     /// <summary>
-    /// The body is due from when it lost its message, unless it lost another reference since: the sweeper looks for
-    /// others.
+    /// Deletes one removed message. Its body counts as unreferenced since the removal, unless it lost another reference
+    /// later. The sweeper checks for remaining references.
     /// </summary>
-    /// <returns>Its octets; 0: it is gone already.</returns>
+    /// <returns>The size of the message, or 0 if it was already deleted.</returns>
     private static long Drop(Database database, long mailbox, long number)
     {
         var drop = database.Get(

@@ -3,7 +3,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>The writes of the spool's rows, inside a transaction that the caller holds.</summary>
+/// <summary>Writes spool rows inside the caller's transaction.</summary>
 internal sealed class SpoolWriter(Database database)
 {
     private readonly Statement _insert = database.Get(
@@ -13,7 +13,7 @@ internal sealed class SpoolWriter(Database database)
         + "VALUES (?1, coalesce(?17, (SELECT tenant FROM mailbox WHERE id = ?2)), ?3, ?18 IS NULL, ?4, ?5, ?6, ?7, ?8, "
         + "?2, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?18, ?19, ?20, ?21, ?22, ?23, ?24)");
 
-    // Two statements cost less than one with RETURNING, for which SQLite makes a temporary table each time.
+    // Two statements are cheaper than one with RETURNING, for which SQLite creates a temporary table each time.
     private readonly Statement _findBody = database.Get("SELECT body FROM spool WHERE id = ?");
     private readonly Statement _take = database.Get("DELETE FROM spool WHERE id = ?");
 
@@ -50,7 +50,7 @@ internal sealed class SpoolWriter(Database database)
         _insert.Run();
     }
 
-    /// <summary>The body of the row that went; null: there was none.</summary>
+    /// <summary>Deletes a spool row and returns its body id, or null if the row does not exist.</summary>
     public long? Take(SpoolId id)
     {
         _findBody.Bind(1, id.Value);

@@ -6,29 +6,28 @@ using SQLitePCL;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// An embedded store as one file: written while a node serves from it, and put into a place that has no store.
+/// Backs up the embedded store to a single file while a node is running, and restores such a file into a data directory
+/// that has no store.
 /// </summary>
 public static class SqliteBackup
 {
-    /// <summary>8 MiB: some milliseconds of a disk.</summary>
+    /// <summary>8 MiB per step, which a disk writes in a few milliseconds.</summary>
     private const int PagesPerStep = 1024;
 
-    /// <summary>
-    /// 64 MiB. What has piled up unwritten when the end is synced would hold up the syncs of the node as well.
-    /// </summary>
+    /// <summary>Syncs every 64 MiB. One large sync at the end would also delay the syncs of the running node.</summary>
     private const int StepsPerSync = 8;
 
-    /// <summary>Where the versions of the file format stand (https://sqlite.org/fileformat2.html).</summary>
+    /// <summary>The offset of the file format versions in the header (https://sqlite.org/fileformat2.html).</summary>
     private const int FormatVersions = 18;
 
     /// <summary>
-    /// All that is committed at this moment. The name appears with the last octet on the disk: until then, and after
-    /// whatever went wrong, there is at most a file called <c>.partial</c>.
+    /// Writes a snapshot of everything that is committed. The file gets its name only when it is completely on disk.
+    /// Until then, and after any failure, there is at most a <c>.partial</c> file.
     /// </summary>
-    /// <param name="isReplacing">False: a file of that name is left alone.</param>
-    /// <param name="copied">After each step, with the octets copied and all octets.</param>
-    /// <returns>Octets of the file.</returns>
-    /// <exception cref="StoreOpenException">With what an administrator has to know.</exception>
+    /// <param name="isReplacing">If false, an existing file of that name is an error.</param>
+    /// <param name="copied">Called after each step with the copied and the total bytes.</param>
+    /// <returns>The size of the file in bytes.</returns>
+    /// <exception cref="StoreOpenException">The backup failed. The message is for the administrator.</exception>
     public static long Write(
         string dataDirectory, string file, bool isReplacing, Action<long, long> copied,
         CancellationToken cancellationToken)
@@ -70,11 +69,11 @@ public static class SqliteBackup
     }
 
     /// <summary>
-    /// Makes the store of a data directory that has none. Mail and ids that were given after the backup are gone, so it
-    /// gives new ones from here on, as after <see cref="SqliteMailStore.AcceptRestore"/> (I4).
+    /// Restores a backup into a data directory that has no store. Mail that arrived after the backup is lost. Its ids
+    /// must not be reused, so the counters are advanced as in <see cref="SqliteMailStore.AcceptRestore"/> (I4).
     /// </summary>
     /// <returns>The number of mailboxes.</returns>
-    /// <exception cref="StoreOpenException">With what an administrator has to know; no store was made.</exception>
+    /// <exception cref="StoreOpenException">No store was created. The message is for the administrator.</exception>
     public static long Restore(
         string file, string dataDirectory, TimeProvider time, Action<long, long> copied,
         CancellationToken cancellationToken)
@@ -109,7 +108,9 @@ public static class SqliteBackup
         }
     }
 
-    /// <summary>Its schema is that of this program, every page is sound, and no id is given again.</summary>
+    /// <summary>
+    /// Checks the copy's integrity, migrates its schema, and advances its counters so no id is reused.
+    /// </summary>
     private static long Adopt(string path, DataDirectory directory, TimeProvider time)
     {
         var options = new SqliteStoreOptions { DataDirectory = directory.Root };
@@ -141,7 +142,7 @@ public static class SqliteBackup
         RefuseSmallDisk(to, source.Scalar("PRAGMA page_count") * pageOctets);
         using var copy = Database.Open(to, create: true, 64, patience);
 
-        // Half a copy is thrown away, so nothing has to be undone; who reads it while it is written waits.
+        // An incomplete copy is deleted, so it needs no journal. Readers are locked out while it is written.
         copy.Execute("PRAGMA journal_mode=OFF");
         copy.Execute("PRAGMA synchronous=OFF");
         var steps = 0;
@@ -157,7 +158,7 @@ public static class SqliteBackup
         });
     }
 
-    /// <summary>A backup that fills the disk that mail is on stops the mail.</summary>
+    /// <summary>Checks the free space first, because a backup that fills the mail disk would stop delivery.</summary>
     private static void RefuseSmallDisk(string file, long octets)
     {
         var free = new DriveInfo(Path.GetDirectoryName(file)!).AvailableFreeSpace;
@@ -169,7 +170,7 @@ public static class SqliteBackup
         }
     }
 
-    /// <summary>One file that needs no log beside it, all of it on the disk.</summary>
+    /// <summary>Marks the copy as a database without a write-ahead log, and syncs it to disk.</summary>
     private static void Finish(FileStream held)
     {
         held.Position = FormatVersions;
@@ -177,7 +178,9 @@ public static class SqliteBackup
         held.Flush(flushToDisk: true);
     }
 
-    /// <summary>For its owner alone, as what it holds is; two backups to one name do not mix.</summary>
+    /// <summary>
+    /// Creates the file so that only its owner can read it, and locks it against a concurrent backup.
+    /// </summary>
     private static FileStream Hold(string path)
     {
         var options = new FileStreamOptions
@@ -232,7 +235,7 @@ public static class SqliteBackup
         }
         catch (Exception kept) when (kept is IOException or UnauthorizedAccessException)
         {
-            // Its name says what it is, and the next run writes over it.
+            // A leftover file is recognizable by its name, and the next run overwrites it.
         }
     }
 

@@ -73,7 +73,7 @@ internal sealed class SqliteBodyStore(Readers readers, LeasedIds ids, RemovalSta
         var count = BodyReader.ReadBeginnings(database, beginnings, destination);
         if (count == 1 && beginnings is [var one])
         {
-            // A client that opens one message asks for its header and its parts one after the other.
+            // The bytes are cached, because a client that opens a message fetches its header and parts one by one.
             recent.Keep(one.Body, destination.Slice(one.Gap, one.Octets), isWhole: false);
         }
 

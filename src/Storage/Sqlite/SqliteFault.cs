@@ -3,15 +3,16 @@ using SQLitePCL;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>A result code that is not success. <see cref="Code"/> is the primary code, its cause in the upper
-/// bits of the extended one.</summary>
+/// <summary>
+/// An SQLite error. <see cref="Code"/> is the primary result code; the upper bits of the extended code give the cause.
+/// </summary>
 internal sealed class SqliteFault(int extendedCode, string message) : Exception(message)
 {
     public int Code => ExtendedCode & 0xFF;
 
     public int ExtendedCode { get; } = extendedCode;
 
-    /// <summary>A row contradicts another: the fault of who wrote it, not of the store.</summary>
+    /// <summary>True if the error was caused by the data that was written, not by the database.</summary>
     public bool IsOfWriter => Code is raw.SQLITE_CONSTRAINT or raw.SQLITE_MISMATCH or raw.SQLITE_TOOBIG;
 
     public bool IsOutOfSpace => Code == raw.SQLITE_FULL;

@@ -4,10 +4,10 @@ using MailCluster.Storage.History;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>The history of an embedded store: whether a node may go on with it, and how it is told to.</summary>
+/// <summary>Detects that the embedded store was rolled back, and accepts a restore on request.</summary>
 internal static class SqliteHistory
 {
-    /// <summary>A lone node has no name in its store.</summary>
+    /// <summary>A single node has no name in its store.</summary>
     public const string Node = "";
 
     public static StoreHistory Read(Database database, string place)
@@ -31,7 +31,7 @@ internal static class SqliteHistory
         database.Execute("BEGIN IMMEDIATE");
         try
         {
-            // Values of one mailbox differ, so that a folder that takes another's name is not taken for it.
+            // Each folder of a mailbox gets a different UIDVALIDITY, so a renamed folder is not mistaken for another.
             database.Execute(string.Create(
                 CultureInfo.InvariantCulture,
                 $"""

@@ -3,16 +3,16 @@ using SQLitePCL;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// The SQLite that comes with the program. That of a system is not used: distributions keep the version they began
-/// with, and with it a defect that damages databases.
+/// Loads the SQLite library that is shipped with the program. The system's library is not used, because distributions
+/// keep old versions that have a bug that corrupts databases.
 /// </summary>
 internal static class SqliteLibrary
 {
     private static readonly Lock Gate = new();
     private static bool _loaded;
 
-    /// <summary>Once per process; later calls cost nothing.</summary>
-    /// <exception cref="StoreOpenException">The library is not there, or another was put in its place.</exception>
+    /// <summary>Loads the library once per process. Later calls do nothing.</summary>
+    /// <exception cref="StoreOpenException">The library is missing, or was replaced by an unsafe version.</exception>
     public static void Load()
     {
         lock (Gate)
@@ -42,15 +42,16 @@ internal static class SqliteLibrary
                         + "Restore the library that is shipped with MailCluster.");
             }
 
-            // Nobody reads its memory statistics, which take a lock for each allocation (SQLITE_CONFIG_MEMSTATUS).
+            // The memory statistics are unused and take a lock for each allocation (SQLITE_CONFIG_MEMSTATUS).
             _ = raw.sqlite3_config(raw.SQLITE_CONFIG_MEMSTATUS, 0);
             _loaded = true;
         }
     }
 
     /// <summary>
-    /// In others a write that begins the log anew during a checkpoint may have the next checkpoint leave out what it
-    /// wrote. Mended in 3.51.3, and in 3.50.7 and 3.44.6 of older lines (https://sqlite.org/wal.html).
+    /// True if the version has the fix for the WAL-reset bug: a write that restarts the log during a checkpoint can be
+    /// skipped by the next checkpoint. It was fixed in 3.51.3, and backported to 3.50.7 and 3.44.6
+    /// (https://sqlite.org/wal.html).
     /// </summary>
     /// <param name="version">As in SQLITE_VERSION_NUMBER: 3051003 is 3.51.3.</param>
     internal static bool ResetsLogSafely(int version) =>

@@ -7,8 +7,9 @@ using SQLitePCL;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>The embedded store of a lone node: one SQLite database in a data directory that this process alone
-/// holds.</summary>
+/// <summary>
+/// The embedded store of a single node: one SQLite database in a data directory that this process has locked.
+/// </summary>
 public sealed class SqliteMailStore : IMailStore
 {
     private readonly DataDirectory _directory;
@@ -126,11 +127,12 @@ public sealed class SqliteMailStore : IMailStore
 
     internal Sweeper Sweeper => _sweeper;
 
-    /// <exception cref="StoreOpenException">With what an administrator has to know; nothing was left half
-    /// written.</exception>
+    /// <exception cref="StoreOpenException">
+    /// The store cannot be opened, and nothing was left half written. The message is for the administrator.
+    /// </exception>
     public static Task<SqliteMailStore> OpenAsync(
         SqliteStoreOptions options, TimeProvider time, ILoggerFactory loggers, IMeterFactory meters) =>
-        // Opening waits for the disk and may recover a log; the pool is not for that.
+        // Opening blocks on the disk and may replay the write-ahead log, so it runs on its own thread.
         Task.Factory.StartNew(
             () => Open(options, time, loggers.CreateLogger("MailCluster.Storage"), meters),
             CancellationToken.None,
@@ -138,10 +140,11 @@ public sealed class SqliteMailStore : IMailStore
             TaskScheduler.Default);
 
     /// <summary>
-    /// With the node stopped: what is given from now on was never given before, whatever the database has lost.
+    /// Accepts a restore by advancing all counters past any value that the lost commits may have used. The node must be
+    /// stopped.
     /// </summary>
     /// <returns>The number of mailboxes.</returns>
-    /// <exception cref="StoreOpenException">The node runs, or the database cannot be opened.</exception>
+    /// <exception cref="StoreOpenException">The node is running, or the database cannot be opened.</exception>
     public static long AcceptRestore(string dataDirectory, TimeProvider time)
     {
         SqliteLibrary.Load();
@@ -178,11 +181,11 @@ public sealed class SqliteMailStore : IMailStore
         await _keeper.DisposeAsync().ConfigureAwait(false);
         _checkpointer.Dispose();
 
-        // On the pool: this may be a reader's thread, on which the last download has ended.
+        // Runs on the thread pool, because the current thread may be a reader on which the last download ended.
         await Task.Run(_readers.Dispose).ConfigureAwait(false);
         _wal.Dispose();
 
-        // The last connection to close copies the log and removes it.
+        // Closing the last connection checkpoints the write-ahead log and deletes it.
         _database.Dispose();
         _metrics.Dispose();
         _directory.Dispose();

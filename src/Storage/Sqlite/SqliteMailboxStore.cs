@@ -41,7 +41,7 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
     /// <param name="inboxMax">Null for a full load.</param>
     private static MailboxImage? Load(Database database, MailboxId mailbox, int? inboxMax)
     {
-        // One snapshot: a commit between two of the queries would show a message without its counter.
+        // All queries use one snapshot. A commit between two of them would show a message without its counter.
         database.Get("BEGIN").Run();
         try
         {
@@ -170,11 +170,11 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
         return numbers?.DrainToImmutable() ?? [];
     }
 
-    /// <summary>Null if INBOX has more than <paramref name="inboxMax"/> messages.</summary>
+    /// <summary>Returns null if INBOX has more than <paramref name="inboxMax"/> messages.</summary>
     private static ImmutableArray<MessageEntry>? Inbox(
         Database database, MailboxId mailbox, int inboxMax, out ForeignUniqueIds? foreign)
     {
-        // Counted first: the array is made once and in its final size, whatever the mailbox holds.
+        // The messages are counted first, so that the array is allocated once at its final size.
         var count = database.GetShared(MailboxSql.CountInbox);
         count.Bind(1, mailbox.Value);
         var messages = count.Step() ? count.Long(0) : 0;

@@ -7,7 +7,7 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>Everything is done when a method returns: the thread is the store's own.</summary>
+/// <summary>Runs shared SQL on SQLite. Every method completes synchronously, on one of the store's threads.</summary>
 internal sealed partial class SqliteQueries(Database database) : ISqlSession
 {
     public ValueTask<int> RunAsync(string sql, params object?[] values)
@@ -100,7 +100,7 @@ internal sealed partial class SqliteQueries(Database database) : ISqlSession
 [JsonSerializable(typeof(string[]))]
 internal sealed partial class SqlArrayJson : JsonSerializerContext;
 
-/// <summary>The row at which the statement stands.</summary>
+/// <summary>The current row of a statement.</summary>
 internal sealed class SqliteRow(Statement statement) : ISqlRow
 {
     public bool IsNull(int column) => statement.IsNull(column);
@@ -143,7 +143,9 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane) : ISqlEn
         return result;
     }
 
-    /// <summary>What was asked of <see cref="SqliteQueries"/> is done, or has failed, when the task is there.</summary>
+    /// <summary>
+    /// Returns the result of a task from <see cref="SqliteQueries"/>, which is always already complete.
+    /// </summary>
     public static T Completed<T>(ValueTask<T> task)
     {
         if (!task.IsCompletedSuccessfully)
@@ -156,7 +158,7 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane) : ISqlEn
         return task.IsCompletedSuccessfully ? task.Result : default!;
     }
 
-    // Work that is in the queue cannot be cancelled.
+    // Once the work is queued, it cannot be cancelled.
     private Task<T> EnqueueAsync<T>(
         Func<ISqlSession, ValueTask<T>> write, bool touchesMailboxes, CancellationToken cancellationToken)
     {

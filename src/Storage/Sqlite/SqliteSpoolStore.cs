@@ -66,7 +66,7 @@ internal sealed class SqliteSpoolStore(Readers readers, LeasedIds ids, Writer wr
             },
             cancellationToken));
 
-    /// <summary>Of one message, at most a thousand.</summary>
+    /// <summary>Lists the spool rows of one message, at most 1,000.</summary>
     public ValueTask<ImmutableArray<SpoolRow>> ListOfAsync(BodyId message, CancellationToken cancellationToken) =>
         new(readers.Ask(
             database =>
@@ -92,7 +92,7 @@ internal sealed class SqliteSpoolStore(Readers readers, LeasedIds ids, Writer wr
 
     private static SpoolMailboxes Mailboxes(Database database, MailboxId? from, long now, int limit)
     {
-        // The first row of each mailbox in the index is the one that is due first: one seek tells of all its rows.
+        // A mailbox's first row in the index is the one that is due first, so one seek per mailbox is enough.
         var seek = database.Get(
             "SELECT shard, mailbox, next_attempt FROM spool WHERE local = 1 AND (shard, mailbox) >= (?, ?) "
             + "ORDER BY shard, mailbox, next_attempt LIMIT 1");

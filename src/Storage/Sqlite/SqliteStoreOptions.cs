@@ -5,54 +5,58 @@ namespace MailCluster.Storage.Sqlite;
 /// <summary>Settings of the embedded store.</summary>
 public sealed record SqliteStoreOptions
 {
-    /// <summary>Made with mode 0700 when it is not there.</summary>
+    /// <summary>The directory is created with mode 0700 if it does not exist.</summary>
     public required string DataDirectory { get; init; }
 
-    /// <summary>Threads that read. Two, because one that waits for the disk must not hold up what is in
-    /// memory.</summary>
+    /// <summary>
+    /// The number of reader threads. With two, a read that waits for the disk does not block cached reads.
+    /// </summary>
     public int ReaderThreads { get; init; } = 2;
 
-    /// <summary>Reads that may wait; beyond it they fail as unavailable. More than a node has connections.</summary>
+    /// <summary>
+    /// The maximum number of queued reads; further reads fail as unavailable. It exceeds the number of connections that
+    /// a node has.
+    /// </summary>
     public int ReadsWaitingMax { get; init; } = 65_536;
 
-    /// <summary>Octets that may wait in the lane. 64 MiB are seconds of a slow disk.</summary>
+    /// <summary>The maximum number of bytes in the commit queue. A slow disk writes 64 MiB in seconds.</summary>
     public long LaneOctetsMax { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>Units and directory changes that may wait in the lane.</summary>
+    /// <summary>The maximum number of commit units and directory changes in the commit queue.</summary>
     public int LaneUnitsMax { get; init; } = 16_384;
 
-    /// <summary>Octets of one transaction: bounds how long the first of a batch waits for the last.</summary>
+    /// <summary>The maximum bytes per transaction, which limits how long the first unit waits for the last.</summary>
     public long BatchOctetsMax { get; init; } = 8L * 1024 * 1024;
 
     public int BatchUnitsMax { get; init; } = 1_024;
 
     /// <summary>
-    /// Page cache of the writer, KiB. Small: what it does not hold the system's own cache does, measured without loss,
-    /// and a large message must not add more than 4 MiB to the process.
+    /// The writer's page cache in KiB. It is small because a large message must not add more than 4 MiB to the process.
+    /// The operating system caches the rest, and measurements showed no slowdown.
     /// </summary>
     public int WriterCacheKibibytes { get; init; } = 1024;
 
-    /// <summary>Page cache of each reader, KiB.</summary>
+    /// <summary>The page cache of each reader, in KiB.</summary>
     public int ReaderCacheKibibytes { get; init; } = 512;
 
-    /// <summary>Octets of write-ahead log from which it is copied into the database while writing goes on.</summary>
+    /// <summary>The size of the write-ahead log, in bytes, at which a background checkpoint starts.</summary>
     public long CheckpointFromOctets { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>Octets of write-ahead log above which it is cut back, when nobody reads in it.</summary>
+    /// <summary>The size in bytes above which the write-ahead log file is truncated once it has no readers.</summary>
     public long WalOctetsMax { get; init; } = 256L * 1024 * 1024;
 
-    /// <summary>How long a write waits for another program that writes to the database at the moment.</summary>
+    /// <summary>How long a write waits while another program is writing to the database.</summary>
     public TimeSpan BusyPatience { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a body without reference is kept: a session may still be sending it.</summary>
+    /// <summary>How long an unreferenced body is kept, because a session may still be sending it.</summary>
     public TimeSpan UnreferencedFor { get; init; } = TimeSpan.FromHours(24);
 
-    /// <summary>How long chunks of a message that never came to its end are kept.</summary>
+    /// <summary>How long the chunks of an incompletely received message are kept.</summary>
     public TimeSpan StagedFor { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// How long it is remembered which messages were imported: an import that is begun again within this time brings
-    /// none twice. Default 90 days; it takes about 50 octets per message.
+    /// How long the store remembers which messages were imported. An import that is repeated within this time creates
+    /// no duplicates. Each record takes about 50 bytes.
     /// </summary>
     public TimeSpan ImportMarksFor { get; init; } = TimeSpan.FromDays(90);
 
@@ -60,6 +64,8 @@ public sealed record SqliteStoreOptions
 
     public TimeSpan SweepInterval { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Tombstones kept per mailbox; up to twice as many before the older half goes under the floor.</summary>
+    /// <summary>
+    /// Tombstones (records of expunged UIDs) kept per mailbox. At twice this number, the older half is deleted.
+    /// </summary>
     public int TombstonesPerMailbox { get; init; } = 10_000;
 }

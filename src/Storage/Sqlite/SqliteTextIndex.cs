@@ -6,10 +6,12 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>FTS5 (Migrations/Sqlite/0016_text_index.sql).</summary>
+/// <summary>Text search with an FTS5 index (Migrations/Sqlite/0016_text_index.sql).</summary>
 internal sealed class SqliteTextIndex(ISqlEngine engine) : ITextIndex
 {
-    /// <summary>After a write: several times what it leaves to merge. The sweeper does the rest.</summary>
+    /// <summary>
+    /// The most merge steps after a write, several times what one write needs. The sweeper does the rest.
+    /// </summary>
     private const int MergesMost = 16;
 
     private const string Enter =
@@ -21,8 +23,8 @@ internal sealed class SqliteTextIndex(ISqlEngine engine) : ITextIndex
         new(engine, "id", "SELECT rowid FROM text_index WHERE text_index MATCH $4", " AND ", " OR ");
 
     /// <summary>
-    /// Each write leaves a b-tree of its own, and removed rows stay in theirs, until they are merged. This merges some
-    /// 32 pages (FTS5 §6.7, which also says how the work is noticed).
+    /// Merges about 32 pages of the index. Each write creates a separate b-tree, and deleted rows stay in theirs until
+    /// the trees are merged. FTS5 §6.7 describes the command and how to detect that it did any work.
     /// </summary>
     /// <returns>True when there may be more.</returns>
     public static async ValueTask<bool> MergeAsync(ISqlSession session)
@@ -43,7 +45,7 @@ internal sealed class SqliteTextIndex(ISqlEngine engine) : ITextIndex
     public async Task<bool> AddAsync(
         MailboxId mailbox, IReadOnlyList<IndexedText> texts, CancellationToken cancellationToken)
     {
-        // Not on the writer's thread, which deliveries wait for.
+        // The tokens are built here so as not to delay the writer thread, which deliveries wait for.
         (long, string)[] rows = [.. texts.Select(text => (text.Body.Value, TokensOf(mailbox, text)))];
         var isWanted = await engine.WriteAsync(session => AddAsync(session, mailbox, rows), cancellationToken)
             .ConfigureAwait(false);
@@ -71,7 +73,7 @@ internal sealed class SqliteTextIndex(ISqlEngine engine) : ITextIndex
                 .ConfigureAwait(false));
         }
 
-        // With no other statement in between, which could make FTS5 write a b-tree for each of them.
+        // The inserts run back to back. Another statement in between could make FTS5 write a b-tree for each row.
         foreach (var (id, tokens) in entered)
         {
             _ = await session.RunAsync("INSERT INTO text_index (rowid, terms) VALUES ($1, $2)", id, tokens)

@@ -3,9 +3,8 @@ using SQLitePCL;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// A prepared statement that is run many times by the one thread that owns its connection. Parameters count from
-/// 1, columns from 0.
-/// A statement that is not run to its end keeps a read transaction open: <see cref="Reset"/> ends it.
+/// A reusable prepared statement, used only by the thread that owns its connection. Parameters count from 1 and columns
+/// from 0. A statement that is not run to completion keeps a read transaction open until <see cref="Reset"/> is called.
 /// </summary>
 internal sealed class Statement : IDisposable
 {
@@ -45,7 +44,7 @@ internal sealed class Statement : IDisposable
 
     public void BindNull(int parameter) => Check(raw.sqlite3_bind_null(_handle, parameter));
 
-    /// <summary>True: a row is there to be read.</summary>
+    /// <summary>Advances to the next row. Returns false if there is none.</summary>
     public bool Step()
     {
         var result = raw.sqlite3_step(_handle);
@@ -64,7 +63,7 @@ internal sealed class Statement : IDisposable
         throw fault;
     }
 
-    /// <summary>Runs to the end, giving up any rows.</summary>
+    /// <summary>Runs the statement to completion and discards any rows.</summary>
     public void Run()
     {
         while (Step())
@@ -80,10 +79,10 @@ internal sealed class Statement : IDisposable
 
     public bool IsNull(int column) => raw.sqlite3_column_type(_handle, column) == raw.SQLITE_NULL;
 
-    /// <summary>Valid until the next step or reset.</summary>
+    /// <summary>The returned span is valid until the next step or reset.</summary>
     public ReadOnlySpan<byte> Blob(int column) => raw.sqlite3_column_blob(_handle, column);
 
-    // The code of the last failed step comes again here; it was thrown then.
+    // The result is ignored: it only repeats the error of the last step, which has already been thrown.
     public void Reset() => _ = raw.sqlite3_reset(_handle);
 
     public void Dispose() => _handle.Dispose();

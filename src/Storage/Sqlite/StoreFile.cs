@@ -2,7 +2,7 @@ using SQLitePCL;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>How every connection to a store's file is opened, and what is said when that fails.</summary>
+/// <summary>Opens connections to the store's file with the required settings, and explains failures.</summary>
 internal static class StoreFile
 {
     public static Database Open(string path, SqliteStoreOptions options, int cacheKibibytes, bool create = false)
@@ -11,7 +11,7 @@ internal static class StoreFile
         var database = Database.Open(path, create, cacheKibibytes, options.BusyPatience);
         try
         {
-            // What has to stand before the first page is written; on a file that exists it would write to it.
+            // These must be set before the first page is written. On an existing file they would cause a write.
             if (isNew)
             {
                 database.Execute("PRAGMA page_size=8192");
@@ -27,7 +27,7 @@ internal static class StoreFile
             database.Execute("PRAGMA synchronous=FULL");
             database.Execute("PRAGMA wal_autocheckpoint=0");
 
-            // What was deleted is not to be read in the file; the library's own default is to leave it there.
+            // Deleted data must not remain readable in the file. By default SQLite leaves it there.
             database.Execute("PRAGMA secure_delete=ON");
             return database;
         }

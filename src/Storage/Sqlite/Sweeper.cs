@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// Deletes bodies that nothing has referred to for a day and chunks of messages that never came to their end, in small
-/// transactions of the writer, so that mail never waits long; gives freed pages back to the file system.
+/// Deletes bodies that have been unreferenced for a day, and the chunks of incompletely received messages. It uses
+/// small transactions so that mail never waits long, and returns freed pages to the file system.
 /// </summary>
 internal sealed class Sweeper : IAsyncDisposable
 {
@@ -47,7 +47,7 @@ internal sealed class Sweeper : IAsyncDisposable
         _loop = RunAsync();
     }
 
-    /// <summary>All that is due now. The number of bodies that went.</summary>
+    /// <summary>Deletes everything that is due. Returns the number of deleted bodies.</summary>
     public async Task<int> SweepAsync(CancellationToken cancellationToken)
     {
         var bodies = 0;
@@ -112,8 +112,7 @@ internal sealed class Sweeper : IAsyncDisposable
     private bool Vacuum(Database database)
     {
         _freeList.Read(database);
-        // What is freed by deletes is soon used by inserts: only a quarter of the file or more is worth
-        // moving pages for.
+        // Inserts soon reuse free pages, so vacuuming pays off only when at least a quarter of the file is free.
         var free = database.Scalar("PRAGMA freelist_count");
         if (free < VacuumPages || free * 4 < database.Scalar("PRAGMA page_count"))
         {
@@ -171,7 +170,7 @@ internal sealed class Sweeper : IAsyncDisposable
         {
             Run(database, ForgetTexts, body);
 
-            // The reference is looked for in the transaction that deletes: none can come between.
+            // References are checked in the deleting transaction, so no new one can appear in between.
             var reference = database.Get(
                 "SELECT 1 FROM message WHERE body = ?1 UNION ALL SELECT 1 FROM spool WHERE body = ?1 LIMIT 1");
             reference.Bind(1, body);
@@ -185,7 +184,7 @@ internal sealed class Sweeper : IAsyncDisposable
 
             if (!DropChunks(database, body))
             {
-                // A large body goes in several transactions; its row goes with the last.
+                // A large body is deleted over several transactions. The last one deletes its row.
                 break;
             }
 
@@ -196,7 +195,7 @@ internal sealed class Sweeper : IAsyncDisposable
 
         if (erased.Count > 0)
         {
-            // From here on only the trace knows of them.
+            // From now on the message trace is the only record of these bodies.
             _ = SqliteSqlEngine.Completed(TraceStore.WriteAsync(
                 new SqliteQueries(database), TracePacking.Erased([.. erased], _time.GetUtcNow())));
         }
@@ -222,7 +221,7 @@ internal sealed class Sweeper : IAsyncDisposable
         return (due.Count, gone);
     }
 
-    /// <summary>True when there may be more.</summary>
+    /// <summary>Deletes one batch of expired import records. Returns true if there may be more.</summary>
     private bool SweepImportMarks(Database database)
     {
         var drop = database.Get(
@@ -234,7 +233,9 @@ internal sealed class Sweeper : IAsyncDisposable
         return database.Changes == MarksPerBatch;
     }
 
-    /// <summary>True when there may be more.</summary>
+    /// <summary>
+    /// Deletes one batch of old sending counts and domain failures. Returns true if there may be more.
+    /// </summary>
     private bool SweepOutbound(Database database)
     {
         var now = _time.GetUtcNow();
@@ -266,7 +267,7 @@ internal sealed class Sweeper : IAsyncDisposable
         return due;
     }
 
-    /// <summary>True when none is left.</summary>
+    /// <summary>Deletes one batch of the body's chunks. Returns true if none are left.</summary>
     private static bool DropChunks(Database database, long body)
     {
         var drop = database.Get(

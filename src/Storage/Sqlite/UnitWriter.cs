@@ -5,7 +5,7 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>Turns the operations of a unit into rows, inside a transaction that the caller holds.</summary>
+/// <summary>Writes the operations of a commit unit as rows, inside the caller's transaction.</summary>
 internal sealed class UnitWriter(
     Database database, CounterBook counters, RemovedKeeping removed, TimeProvider time)
 {
@@ -38,7 +38,7 @@ internal sealed class UnitWriter(
     private readonly Statement _recordImport = database.Get(
         "INSERT OR IGNORE INTO import_mark (mailbox, source, since) VALUES (?, ?, ?)");
 
-    // Cheaper than RETURNING in the two below, for which SQLite makes a temporary table each time.
+    // A separate SELECT is cheaper than RETURNING in the next two statements, which needs a temporary table.
     private readonly Statement _findMessage = database.Get(
         "SELECT uid, body, octets FROM message WHERE mailbox = ? AND number = ? AND folder = ?");
 
@@ -59,12 +59,14 @@ internal sealed class UnitWriter(
     private readonly Statement _unreferenced = database.Get(
         "INSERT OR REPLACE INTO unreferenced (body, since) VALUES (?, ?)");
 
-    /// <summary>Rows that the transaction has added to the spool, less those that it took; set by who begins
-    /// one.</summary>
+    /// <summary>
+    /// The net number of spool rows that the transaction has added. The caller resets it at the start.
+    /// </summary>
     public long SpoolChange { get; set; }
 
-    /// <summary>Null when all is written; otherwise why the unit is refused, and the transaction has to be
-    /// undone.</summary>
+    /// <summary>
+    /// Returns null on success. Otherwise returns why the unit is refused, and the caller must roll back.
+    /// </summary>
     public string? Write(CommitUnit unit)
     {
         var operations = unit.Operations;
@@ -170,7 +172,7 @@ internal sealed class UnitWriter(
         }
         else
         {
-            // Only a full chunk may be followed: readers find an offset's chunk by division.
+            // Only the last chunk may be partial, because readers find the chunk for an offset by division.
             _stageMore.Bind(1, chunk.Octets.Length);
             _stageMore.Bind(2, now);
             _stageMore.Bind(3, chunk.Body.Value);
@@ -189,7 +191,7 @@ internal sealed class UnitWriter(
         return null;
     }
 
-    // Discarding what was never staged, or twice, is no fault.
+    // It is not an error to discard a body that was never staged, or to discard it twice.
     private string? Discard(long body)
     {
         _unstage.Bind(1, body);
@@ -308,7 +310,7 @@ internal sealed class UnitWriter(
             _insertTombstone.Bind(3, folder.Folder);
             _insertTombstone.Bind(4, uid);
             _insertTombstone.Run();
-            // The sweeper also takes a body that others still have out of this mailbox's index.
+            // An indexed body is marked even if shared, so the sweeper removes it from this mailbox's index.
             if (!isKept && (!IsThere(_findReference, body) || IsThere(_findIndexed, body)))
             {
                 Unreferenced(body);
@@ -328,7 +330,7 @@ internal sealed class UnitWriter(
         return null;
     }
 
-    /// <summary>Null: it is not there.</summary>
+    /// <summary>Deletes or hides one message. Returns null if it does not exist.</summary>
     private (long Uid, long Body)? TakeOut(long mailbox, FolderCounters folder, MessageNumber number, bool isKept)
     {
         _findMessage.Bind(1, mailbox);
@@ -355,7 +357,9 @@ internal sealed class UnitWriter(
         return found;
     }
 
-    /// <param name="rearmBelow">Null: it is warned from now on.</param>
+    /// <param name="rearmBelow">
+    /// Null marks the mailbox as warned about its quota. Otherwise the mark is cleared if the usage is below this size.
+    /// </param>
     private string? Warn(MailboxId mailbox, long? rearmBelow)
     {
         if (counters.Find(mailbox.Value) is not { } found)
@@ -373,7 +377,7 @@ internal sealed class UnitWriter(
         return null;
     }
 
-    // Of a mailbox that was removed there is nothing to note.
+    // The operation is ignored if the mailbox has been removed.
     private string? Raise(StoreOperation.RaiseOldest raise)
     {
         if (counters.Find(raise.Mailbox.Value)?.Find(raise.Folder.Value) is { } folder

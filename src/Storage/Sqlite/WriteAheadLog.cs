@@ -1,9 +1,11 @@
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>How full the log is: the writer counts pages in, whoever copies them out says what is left.</summary>
+/// <summary>
+/// Tracks the size of the write-ahead log. The writer adds pages, and checkpoints report what remains.
+/// </summary>
 internal sealed class WriteAheadLog(string path, long checkpointFromOctets) : IDisposable
 {
-    // A page of 8192 octets and its frame header.
+    // A frame is a page of 8192 bytes plus its header.
     private const long FrameOctets = 8192 + 24;
 
     private readonly AutoResetEvent _due = new(false);
@@ -11,17 +13,17 @@ internal sealed class WriteAheadLog(string path, long checkpointFromOctets) : ID
     private long _uncopied;
 
     /// <summary>
-    /// Held by who copies: SQLite turns a second one away, and a copy that was turned away leaves the log as it was.
+    /// Held during a checkpoint. SQLite rejects a concurrent checkpoint, which then leaves the log unchanged.
     /// </summary>
     public Lock Copying { get; } = new();
 
-    /// <summary>Octets from the log's begin to its last frame.</summary>
+    /// <summary>The number of bytes from the start of the log to its last frame.</summary>
     public long Octets => Volatile.Read(ref _frames) * FrameOctets;
 
-    /// <summary>Octets that its file takes: never less than was once in it, until it is cut back.</summary>
+    /// <summary>The size of the log file, which shrinks only when it is truncated.</summary>
     public long FileOctets => new FileInfo(path) is { Exists: true } file ? file.Length : 0;
 
-    /// <summary>Octets not yet copied into the database.</summary>
+    /// <summary>The number of bytes that are not yet checkpointed.</summary>
     public long UncopiedOctets => Volatile.Read(ref _uncopied) * FrameOctets;
 
     public void Written(int pages)
@@ -33,15 +35,17 @@ internal sealed class WriteAheadLog(string path, long checkpointFromOctets) : ID
         }
     }
 
-    /// <summary>Waits until there is enough to copy, or <see cref="StopWaiting"/>, or that long.</summary>
+    /// <summary>Waits until a checkpoint is due, <see cref="StopWaiting"/> is called, or the timeout expires.</summary>
     public void WaitUntilDue(TimeSpan longest) => _ = _due.WaitOne(longest);
 
     public void StopWaiting() => _ = _due.Set();
 
-    /// <summary>Frames may have been added since; they are few and counted again by the next checkpoint.</summary>
+    /// <summary>
+    /// Records a checkpoint's result. The few frames added since then are counted by the next checkpoint.
+    /// </summary>
     public void Copied(int log, int copied)
     {
-        // A log that is copied whole starts anew with the next write.
+        // A fully checkpointed log restarts with the next write.
         Volatile.Write(ref _frames, log == copied ? 0 : log);
         Volatile.Write(ref _uncopied, log - copied);
     }

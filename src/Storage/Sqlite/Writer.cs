@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>What the writer needs beside its connection.</summary>
+/// <summary>The dependencies of the writer, apart from its connection.</summary>
 internal sealed record WriterContext(
     SqliteStoreOptions Options,
     CommitLane Lane,
@@ -18,9 +18,9 @@ internal sealed record WriterContext(
     FreeList FreeList);
 
 /// <summary>
-/// The one thread that writes. It takes what is complete at the head of the lane, commits it as one transaction
-/// with one
-/// sync, and ends it; what arrives meanwhile is the next batch, begun as <see cref="CommitPace"/> says.
+/// The single SQLite writer thread. It commits the complete units at the head of the queue as one transaction with one
+/// sync, then reports their outcomes. Units that arrive meanwhile form the next batch, which starts when
+/// <see cref="CommitPace"/> allows.
 /// </summary>
 internal sealed class Writer
 {
@@ -63,21 +63,20 @@ internal sealed class Writer
 
     public string? Fault => Volatile.Read(ref _fault);
 
-    /// <summary>Committed rows of the spool: counted at the start, kept by what is written.</summary>
+    /// <summary>The number of committed spool rows. It is counted at startup and adjusted by each commit.</summary>
     public long Spooled => Volatile.Read(ref _spooled);
 
-    /// <summary>Commits that are known to be in, of this and earlier starts. From any thread.</summary>
+    /// <summary>The number of commits known to be durable, including earlier runs. Thread-safe.</summary>
     public long Position => Volatile.Read(ref _position);
 
     public void Start() => _thread.Start();
 
-    /// <summary>After the lane was closed: what is complete is committed, the rest fails.</summary>
+    /// <summary>Waits until complete units are committed and the rest have failed. Close the queue first.</summary>
     public void Join() => _thread.Join();
 
     /// <summary>
-    /// The log is copied but for a little: the writer copies that between two batches, because only a log
-    /// that is copied
-    /// whole can start anew, and while writes go on nobody else ever sees it whole.
+    /// Asks the writer to finish a checkpoint between two batches. The log can restart only when it is fully copied,
+    /// and under continuous writes no other thread can catch up with it.
     /// </summary>
     public void CopyRest()
     {
@@ -115,13 +114,13 @@ internal sealed class Writer
         FailWhatIsLeft();
     }
 
-    // Closed, and what is left waits for contributors that will not come.
+    // True if the queue is closed and its first unit waits for contributors that will never finish.
     private bool IsClosing() => _context.Lane.IsClosed && _waiting.Count > 0 && !HeadIsReady();
 
     private bool HeadIsReady() =>
         _waiting.TryPeek(out var head) && (head.Unit is not { } unit || unit.IsComplete);
 
-    /// <summary>False when nothing at the head is ready.</summary>
+    /// <summary>Commits the entries at the head of the queue. Returns false if none is ready.</summary>
     private bool CommitHead()
     {
         if (!HeadIsReady())
@@ -172,7 +171,7 @@ internal sealed class Writer
         var started = _context.Time.GetTimestamp();
         try
         {
-            // Members are hardly ever at fault: only when one is, each gets its own savepoint and the others stay.
+            // Invalid units are rare. Only if there is one is the batch rewritten with a savepoint per unit.
             if (!TryWriteAll())
             {
                 WriteEach();
@@ -203,12 +202,12 @@ internal sealed class Writer
         EndBatch();
     }
 
-    /// <summary>The batch is committed, but for the units that were refused.</summary>
+    /// <summary>Reports the outcomes of a committed batch, some of whose units may have been refused.</summary>
     private void EndBatch()
     {
         foreach (var (unit, reason) in _refused)
         {
-            // A user at his limit is nobody's fault.
+            // A user who reaches the sending limit is not an error worth logging.
             if (reason != OutboundSql.OverLimit)
             {
                 StorageLog.UnitRefused(_context.Log, reason);
@@ -218,7 +217,7 @@ internal sealed class Writer
             _batch.Remove(unit);
         }
 
-        // Before any unit ends: who is refused looks again, and has to find what the others have written.
+        // The caches are updated first, because a refused caller reads again and must see the other units' writes.
         foreach (var unit in _batch)
         {
             _context.Removals.Committed(unit);
@@ -279,7 +278,7 @@ internal sealed class Writer
         Commit();
     }
 
-    /// <summary>Null, or why the unit is refused. A fault of the store goes on to the caller.</summary>
+    /// <summary>Returns null, or why the unit is refused. Database failures are thrown to the caller.</summary>
     private string? WriteOne(CommitUnit unit, bool flush)
     {
         try
@@ -294,7 +293,7 @@ internal sealed class Writer
         }
         catch (Exception thrown) when (thrown is not SqliteFault { IsOfWriter: false })
         {
-            // A unit that nobody should have made: it must not stop the mail of all others.
+            // An invalid unit is refused, so that it does not stop all other mail.
             return thrown.Message;
         }
     }
@@ -355,7 +354,7 @@ internal sealed class Writer
 
     private void CopyRestIfAsked()
     {
-        // Copying alone cannot keep up: writing waits here, and the lane behind it turns away what is too much.
+        // If checkpoints fall behind, the writer blocks here, and the commit queue rejects the excess.
         var late = _context.Wal.UncopiedOctets > _context.Options.WalOctetsMax * 3 / 4;
         if (!late && !Volatile.Read(ref _copyRest))
         {
@@ -368,7 +367,7 @@ internal sealed class Writer
         }
         else if (!_context.Wal.Copying.TryEnter())
         {
-            // After the next batch, then.
+            // A background checkpoint is running. The writer tries again after the next batch.
             return;
         }
 
@@ -379,7 +378,7 @@ internal sealed class Writer
             _context.Wal.Copied(log, copied);
             if (log == copied && _context.Wal.FileOctets > _context.Options.WalOctetsMax)
             {
-                // It grew because somebody read in it for long, or copying was late.
+                // The file grew because of a long-running reader or a late checkpoint.
                 _database.CutLog();
             }
         }
@@ -393,7 +392,7 @@ internal sealed class Writer
         }
     }
 
-    // While failing nobody may send mail that would show that writes work again.
+    // Tries an empty commit. While writes fail, there may be no mail to show that they work again.
     private void Probe()
     {
         try
@@ -414,8 +413,7 @@ internal sealed class Writer
     {
         _context.Folders.Forget();
 
-        // On a disk that is nearly full small mail goes through and large mail does not: that must not
-        // fill the log as well.
+        // On a nearly full disk, small messages succeed and large ones fail. The log is rate-limited for that case.
         if (_fault is null && (_faultLogged == 0 || _context.Time.GetElapsedTime(_faultLogged) > FaultLogInterval))
         {
             _faultLogged = _context.Time.GetTimestamp();
@@ -427,7 +425,7 @@ internal sealed class Writer
             : fault.Message);
     }
 
-    /// <summary>A commit is in.</summary>
+    /// <summary>Records a successful commit and clears any failure.</summary>
     private void Working()
     {
         Volatile.Write(ref _position, _position + 1);
@@ -450,7 +448,7 @@ internal sealed class Writer
         }
         catch (Exception thrown)
         {
-            // A participant's defect must not stop the mail of all others.
+            // A bug in one commit callback must not stop all other mail.
             StorageLog.ParticipantThrew(_context.Log, thrown);
         }
     }

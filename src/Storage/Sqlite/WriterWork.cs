@@ -2,11 +2,13 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>A write that is not a unit of the actors: a directory change, a sweep. Its own transaction, in the
-/// order of the lane.</summary>
+/// <summary>
+/// A write other than a commit unit, such as a directory change or a sweep. It runs in its own transaction, in queue
+/// order.
+/// </summary>
 internal abstract class WriterWork
 {
-    /// <summary>True when rows of mailboxes may change that the writer remembers.</summary>
+    /// <summary>True if the work may change mailbox rows that the writer has cached.</summary>
     public virtual bool TouchesMailboxes => false;
 
     public abstract void Run(Database database);
@@ -16,7 +18,7 @@ internal abstract class WriterWork
     public abstract void Failed(Exception why);
 }
 
-/// <summary>Work with an answer, completed when it is durable.</summary>
+/// <summary>Writer work with a result. Its task completes when the transaction is durable.</summary>
 internal sealed class WriterWork<TResult>(Func<Database, TResult> run, bool touchesMailboxes) : WriterWork
 {
     private readonly TaskCompletionSource<TResult> _completion =

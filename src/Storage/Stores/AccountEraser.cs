@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// Erases removed accounts with their mailboxes, in short transactions, so that other mail is committed in between.
-/// The first transaction marks the account as <see cref="Erasing"/>. From then on it cannot be restored and is due,
-/// so the sweeper of any node finishes an erasure that was interrupted.
+/// Erases removed accounts and their mailboxes in short transactions, so that other mail is committed in between. The
+/// first transaction marks the account as <see cref="Erasing"/>. It can then no longer be restored, and the sweeper of
+/// any node finishes the job if it is interrupted.
 /// </summary>
 internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time)
 {
@@ -17,7 +17,7 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time)
 
     private const string FindDue = "SELECT id FROM account WHERE removed <= $1 ORDER BY removed LIMIT 1";
 
-    // A body is due from the last time that it lost a reference. The sweeper checks whether any are left.
+    // A body counts as unreferenced since it last lost a reference. The sweeper checks whether any remain.
     private const string KeepLatest =
         "ON CONFLICT (body) DO UPDATE SET since = "
         + "CASE WHEN unreferenced.since > excluded.since THEN unreferenced.since ELSE excluded.since END";
@@ -74,11 +74,11 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time)
             "UPDATE account SET removed = $3 WHERE id = $1 AND removed <= $2", account, before, Erasing)
             .ConfigureAwait(false) == 0)
         {
-            // It was restored meanwhile, or another node has finished it.
+            // The account was restored in the meantime, or another node has finished erasing it.
             return false;
         }
 
-        // Waits for a commit to this mailbox that is under way, and holds later ones back.
+        // Waits for a running commit to this mailbox, and blocks later ones.
         _ = await session.NumbersAsync("SELECT id FROM folder WHERE mailbox = $1 ORDER BY id FOR UPDATE", account)
             .ConfigureAwait(false);
         var room = BatchRows;
@@ -97,7 +97,7 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time)
         return false;
     }
 
-    /// <summary>Leaves the bodies to the sweeper: they may be shared, or a session may be sending one.</summary>
+    /// <summary>Deletes messages but leaves their bodies to the sweeper, as they may be shared or being sent.</summary>
     private async ValueTask<int> DeleteMessagesAsync(ISqlSession session, long mailbox, int limit)
     {
         var bodies = await session.NumbersAsync(s_deleteMessages, mailbox, limit).ConfigureAwait(false);

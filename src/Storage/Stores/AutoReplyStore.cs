@@ -7,7 +7,8 @@ namespace MailCluster.Storage.Stores;
 internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
 {
     /// <summary>
-    /// Senders remembered of a mailbox: when there are more, whoever was answered first may be again.
+    /// The number of answered senders remembered per mailbox. Beyond it the oldest are forgotten and may get another
+    /// reply.
     /// </summary>
     private const int SendersMost = 1000;
 
@@ -16,7 +17,7 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
         + "WHERE id = $1 ON CONFLICT (mailbox) DO UPDATE SET subject = excluded.subject, text = excluded.text, "
         + "starts = excluded.starts, ends = excluded.ends";
 
-    // Before the sender is noted, so that two nodes at work on one mailbox lock its rows in the same order.
+    // Runs before the sender is recorded, so that two nodes lock the rows of a mailbox in the same order.
     private const string Forget =
         "DELETE FROM auto_replied WHERE mailbox = $1 AND (at < $2 OR at < coalesce((SELECT r.at FROM auto_replied r "
         + "WHERE r.mailbox = $1 ORDER BY r.at DESC LIMIT 1 OFFSET $3), $2))";

@@ -9,7 +9,8 @@ internal readonly record struct NewAccount(
     string LocalPart, ScramKeys? Keys = null, string? ForeignHash = null, bool Suspended = false);
 
 /// <summary>
-/// Adds domains, accounts and aliases inside a change of the directory. The caller has checked that the names are free.
+/// Adds domains, accounts and aliases inside a directory transaction. The caller must have checked that the names are
+/// free.
 /// </summary>
 internal static class DirectoryInserts
 {
@@ -114,7 +115,7 @@ internal static class DirectoryInserts
     private static async ValueTask InsertMailboxesAsync(
         ISqlSession session, TenantId tenant, long[] ids, DateTimeOffset now)
     {
-        // The time in seconds, as RFC 9051 §2.3.1.1 suggests, or one more than the last value.
+        // UIDVALIDITY is the time in seconds, as RFC 9051 §2.3.1.1 suggests, but always above the last value.
         var uidValidity = (await session.NumberAsync(
             "UPDATE id_block SET next = CASE WHEN next > $1 THEN next ELSE $1 END + 1 WHERE kind = 'uidvalidity' "
             + "RETURNING next - 1",

@@ -59,7 +59,9 @@ internal static class DirectoryReads
             session, AliasesStart + "l.folded > $2 ORDER BY l.folded LIMIT $3" + AliasesEnd, Folded.Domain(domain),
             Folded.LocalPart(after), limit);
 
-    /// <summary>Returns those of the folded local parts that a user or an alias of the domain has.</summary>
+    /// <summary>
+    /// Returns those of the case-folded local parts that a user or an alias in the domain already has.
+    /// </summary>
     public static async ValueTask<HashSet<string>> TakenNamesAsync(
         this ISqlSession session, DomainId domain, string[] folded) =>
     [

@@ -3,13 +3,14 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// How names compare: domains by <see cref="DomainName.Fold"/>, local parts and tenants by invariant lower case.
+/// Case-folds names for comparison: domains with <see cref="DomainName.Fold"/>, local parts and tenants with invariant
+/// lower case.
 /// </summary>
 internal static class Folded
 {
     public static string Domain(string domain) => DomainName.Fold(domain);
 
-    // Invariant lower case is the contract of the directory; upper case would fold more together.
+    // The directory is defined to use invariant lower case. Upper case would make more names compare equal.
 #pragma warning disable CA1308 // the rule asks for upper case
     public static string LocalPart(string localPart) => localPart.ToLowerInvariant();
 

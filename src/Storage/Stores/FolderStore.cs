@@ -7,7 +7,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// Folders for both engines. Counters are read before rows: a change that comes in between is read twice, never missed.
+/// Reads folders on both engines. Counters are read before messages, so a concurrent change may be seen twice but is
+/// never missed.
 /// </summary>
 internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
 {
@@ -27,9 +28,9 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
     private const string Folders = $"SELECT {FolderColumns} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 ";
 
     /// <summary>
-    /// Folder $2 and the first folder below it, each with its number of subscriptions. Names compare as bytes, and "0"
-    /// follows the separator "/". The row comparisons force the index of names: with "mailbox = $1", PostgreSQL scans
-    /// all of the mailbox's folders if most mailboxes have only one.
+    /// Selects folder $2 and its first subfolder, each with its number of subscriptions. Names compare as bytes, and
+    /// "0" follows the separator "/". The row comparisons force the use of the name index. With "mailbox = $1",
+    /// PostgreSQL scans all of the mailbox's folders if most mailboxes have only one.
     /// </summary>
     internal const string FindFolder =
         $"{FirstFrom}$2{WithName} f.name = $2 UNION ALL {FirstFrom}$2 || '/'{WithName} f.name < $2 || '0'";
@@ -116,7 +117,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         {
             var head = await HeadAsync(session, mailbox, since.Folder).ConfigureAwait(false);
 
-            // The floor is the mailbox's: a folder that has not changed misses no removal below it.
+            // The tombstone floor is per mailbox. An unchanged folder has not lost any removal below it.
             if (head.IsEmpty || head[0].Validity != since.UidValidity
                 || (head[0].Floor > since.HighestModSeq.Value && head[0].Highest != since.HighestModSeq))
             {
@@ -184,7 +185,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         return messages;
     }
 
-    /// <summary>Read behind the messages: each keyword is named before the first message has it.</summary>
+    /// <summary>Call it after reading the messages. A keyword gets its name before any message uses it.</summary>
     private static async ValueTask<ImmutableArray<string>> KeywordsAsync(ISqlSession session, MailboxId mailbox) =>
         await session.ListAsync(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value).ConfigureAwait(false);
 

@@ -3,20 +3,22 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>Says which caches a change makes stale. The default value names none.</summary>
-/// <param name="Domain">The domain whose directory entries changed. Empty: all domains. Null: none.</param>
+/// <param name="Domain">
+/// The domain whose directory entries changed. Empty means all domains, and null means none.
+/// </param>
 /// <param name="Limits">Whether quotas or retention may have changed.</param>
 internal readonly record struct ChangeNotice(string? Domain, bool Limits = false)
 {
     public static readonly ChangeNotice Everything = new("", Limits: true);
 }
 
-/// <summary>A database, SQLite or PostgreSQL, as the stores that are written once for both see it.</summary>
+/// <summary>Abstracts SQLite and PostgreSQL for the stores that are written once for both.</summary>
 internal interface ISqlEngine
 {
     /// <summary>Raised on every node after a change whose notice names a domain.</summary>
     event Action<string> DirectoryChanged;
 
-    /// <summary>Raised on every node after a change whose notice names the limits.</summary>
+    /// <summary>Raised on every node after a change that may affect quotas or retention.</summary>
     event Action LimitsChanged;
 
     /// <exception cref="StoreUnavailableException">The database cannot be read.</exception>
@@ -30,7 +32,7 @@ internal interface ISqlEngine
     /// Runs one transaction that changes the directory. These run one at a time in the whole cluster, so what such a
     /// transaction has read is still true when it writes. Only they may add or delete mailboxes.
     /// </summary>
-    /// <param name="notice">Tells from the result which caches all nodes must drop.</param>
+    /// <param name="notice">Derives from the result which caches all nodes must drop.</param>
     /// <exception cref="StoreUnavailableException">Nothing was written, or the outcome is unknown.</exception>
     Task<T> ChangeAsync<T>(
         Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken);
@@ -38,13 +40,13 @@ internal interface ISqlEngine
 
 internal static class SqlEngineExtensions
 {
-    /// <summary>Changes the directory, and sends the notice if the change was done.</summary>
+    /// <summary>Changes the directory and, on success, sends the notice to all nodes.</summary>
     public static Task<DirectoryChange> ChangeAsync(
         this ISqlEngine engine, ChangeNotice notice, Func<ISqlSession, ValueTask<DirectoryChange>> change,
         CancellationToken cancellationToken) =>
         engine.ChangeAsync(change, result => result == DirectoryChange.Done ? notice : default, cancellationToken);
 
-    /// <summary>Changes the directory, and makes all nodes drop all their caches if the change was done.</summary>
+    /// <summary>Changes the directory and, on success, makes all nodes drop all their caches.</summary>
     public static Task<DirectoryChange> ChangeAsync(
         this ISqlEngine engine, Func<ISqlSession, ValueTask<DirectoryChange>> change,
         CancellationToken cancellationToken) =>

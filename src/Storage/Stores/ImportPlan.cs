@@ -3,26 +3,26 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>What has a name already.</summary>
+/// <summary>The kind of entry that already uses a name.</summary>
 internal enum TakenBy
 {
     User,
 
-    /// <summary>The postmaster that came with its domain, who has no password: it takes one.</summary>
+    /// <summary>The postmaster that was created with its domain and has no password. An import may set one.</summary>
     EmptyPostmaster,
 
     Alias,
 }
 
-/// <summary>A domain of an import with what is to be written into it.</summary>
+/// <summary>A domain in an import, with the users and aliases to add to it.</summary>
 internal sealed record PlannedDomain(string Name, int Line)
 {
-    /// <summary>Null: it is to be made.</summary>
+    /// <summary>The existing domain, or null if it must be created.</summary>
     public DomainRecord? Record { get; set; }
 
     public string? Tenant { get; set; }
 
-    /// <summary>The folded local parts of the import's users and aliases in this domain.</summary>
+    /// <summary>The case-folded local parts of the import's users and aliases in this domain.</summary>
     public HashSet<string> Names { get; } = [];
 
     public Dictionary<string, TakenBy> Users { get; } = [];
@@ -33,14 +33,14 @@ internal sealed record PlannedDomain(string Name, int Line)
 
     public List<ImportedAlias> NewAliases { get; } = [];
 
-    /// <summary>Notes a user who exists already. Only a postmaster without a password may be imported.</summary>
+    /// <summary>Records an existing user. Only a postmaster without a password may be imported again.</summary>
     public void AddExisting(string folded, bool hasNoPassword) =>
         Users[folded] = hasNoPassword && folded == ImportPlan.Postmaster ? TakenBy.EmptyPostmaster : TakenBy.User;
 }
 
 /// <summary>
-/// Judges an import before anything is written, the same for both engines: they tell what is there, inside the
-/// transaction that writes.
+/// Validates an import before anything is written. The caller supplies the existing entries, read inside the
+/// transaction that will write.
 /// </summary>
 internal sealed class ImportPlan
 {
@@ -65,17 +65,19 @@ internal sealed class ImportPlan
 
     public IReadOnlyCollection<PlannedDomain> Domains => _domains.Values;
 
-    /// <summary>Whose all domains are, once it is told which are there.</summary>
+    /// <summary>
+    /// The tenant that owns all imported domains. Valid once the existing domains have been looked up.
+    /// </summary>
     public string Tenant =>
         _import.Tenant
             ?? (_domains.Values.MinBy(domain => domain.Line) is { } first ? first.Tenant ?? first.Name : "");
 
-    /// <summary>Users that the tenant may still get.</summary>
+    /// <summary>How many more users the tenant may have.</summary>
     public long UsersLeft { get; set; } = long.MaxValue;
 
     public static string OtherForm(string domain) => DomainName.OtherForm(Folded.Domain(domain)) ?? domain;
 
-    /// <summary>Once what is there has been told.</summary>
+    /// <summary>Validates the import. Call it after the existing entries have been filled in.</summary>
     public ImportResult Judge()
     {
         if (_domains.Count == 0)
@@ -117,10 +119,10 @@ internal sealed class ImportPlan
             [.. _faults.OrderBy(fault => fault.Line)]);
     }
 
-    // Both forms of a name are one domain.
+    // The ASCII and Unicode forms of a name are the same domain.
     private static string Key(string domain) => DomainName.ToAscii(Folded.Domain(domain));
 
-    /// <returns>The line of each user of the import.</returns>
+    /// <returns>The source line of each imported user.</returns>
     private Dictionary<(PlannedDomain, string), int> JudgeUsers()
     {
         var lines = new Dictionary<(PlannedDomain, string), int>();
@@ -152,8 +154,8 @@ internal sealed class ImportPlan
     }
 
     /// <summary>
-    /// An alias goes before a user of its name: that is how other servers forward a user's mail. One that only names
-    /// itself is what some of them write for each user, and says nothing.
+    /// An alias takes precedence over a user of the same name, which is how other servers forward a user's mail. An
+    /// alias that points only to itself is ignored, because some servers write one for every user.
     /// </summary>
     private void JudgeAliases(Dictionary<(PlannedDomain, string), int> users)
     {

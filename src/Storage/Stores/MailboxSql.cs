@@ -4,12 +4,11 @@ using MailCluster.Shared;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// Statements of one mailbox ($1) that both engines understand. PostgreSQL runs some of the changes as a part of a
-/// larger statement.
+/// SQL for one mailbox ($1) that works on both engines. PostgreSQL embeds some of these changes in larger statements.
 /// </summary>
 internal static class MailboxSql
 {
-    /// <summary>No row when there is no such mailbox.</summary>
+    /// <summary>Selects the message count, size and date range. Returns no row if the mailbox does not exist.</summary>
     public const string Totals =
         "SELECT count(m.number), CAST(coalesce(sum(m.octets), 0) AS bigint), min(m.internal_date), "
         + "max(m.internal_date) FROM mailbox b LEFT JOIN message m ON m.mailbox = b.id WHERE b.id = $1 GROUP BY b.id";
@@ -21,13 +20,15 @@ internal static class MailboxSql
     public const string ListTakenNumbers =
         "SELECT number FROM foreign_unique_id WHERE mailbox = $1 AND number IS NOT NULL";
 
-    /// <summary>Only those that a new message could still get.</summary>
+    /// <summary>Lists only the taken numbers that a new message could still be given.</summary>
     public const string ListTakenNumbersAhead =
         ListTakenNumbers + " AND number > (SELECT max(last_number) FROM folder WHERE mailbox = $1)";
 
     public const string CountInbox = $"SELECT {VisibleFolder.Messages} {OfInbox}";
 
-    /// <summary>No rows if INBOX has more than $2 messages. Within a folder, numbers rise with the UIDs.</summary>
+    /// <summary>
+    /// Returns no rows if INBOX has more than $2 messages. Within a folder, numbers increase with UIDs.
+    /// </summary>
     public const string ListInbox =
         "SELECT number, body, octets, wire_octets, traits, foreign_unique_id FROM message "
         + "WHERE mailbox = $1 AND folder = 1 AND removed IS NULL "
@@ -36,7 +37,7 @@ internal static class MailboxSql
 
     public const string RenameFolder = "UPDATE folder SET name = $3 WHERE mailbox = $1 AND id = $2";
 
-    /// <summary>Marks all messages of folder $2 as removed at $3; they can be brought back (decision 31).</summary>
+    /// <summary>Marks all messages of folder $2 as removed at time $3. They can be restored (decision 31).</summary>
     public const string HideMessages =
         "UPDATE message SET mailbox = -mailbox, removed = $3 WHERE mailbox = $1 AND folder = $2 AND removed IS NULL";
 
@@ -46,7 +47,9 @@ internal static class MailboxSql
 
     public const string Unsubscribe = "DELETE FROM subscription WHERE mailbox = $1 AND name = $2";
 
-    /// <summary>Gives bit $2 the name $3. A bit that has a name changes only if that name is $4.</summary>
+    /// <summary>
+    /// Gives keyword bit $2 the name $3. A bit that already has a name is renamed only if that is $4.
+    /// </summary>
     public const string InsertKeyword =
         "INSERT INTO keyword (mailbox, id, name) VALUES ($1, $2, $3) "
         + "ON CONFLICT (mailbox, id) DO UPDATE SET name = $3 WHERE keyword.name = $4";

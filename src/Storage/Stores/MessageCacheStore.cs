@@ -4,7 +4,9 @@ using MailCluster.Shared;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>Statements of one length each, whatever they are asked for, so that each is prepared once.</summary>
+/// <summary>
+/// Caches data derived from messages. The statements have a fixed number of parameters, so each is prepared only once.
+/// </summary>
 internal sealed class MessageCacheStore(ISqlEngine engine) : IMessageCache
 {
     private const int RowsPerWrite = 16;
@@ -40,7 +42,7 @@ internal sealed class MessageCacheStore(ISqlEngine engine) : IMessageCache
         _ = await engine.WriteAsync(
             async session =>
             {
-                // In one order: nodes that write the same ones wait for each other, and never in a circle.
+                // Rows are written in a fixed order, so nodes that write the same rows cannot deadlock.
                 foreach (var some in texts.OrderBy(static text => (text.Body.Value, text.Kind)).Chunk(RowsPerWrite))
                 {
                     _ = await session.RunAsync(
@@ -54,7 +56,7 @@ internal sealed class MessageCacheStore(ISqlEngine engine) : IMessageCache
             },
             cancellationToken).ConfigureAwait(false);
 
-    /// <summary>The last one again and again, which changes nothing.</summary>
+    /// <summary>Pads the list by repeating its last value, which does not change the statement's result.</summary>
     private static IEnumerable<T> Padded<T>(IReadOnlyList<T> values, int length) =>
         values.Concat(Enumerable.Repeat(values[^1], length - values.Count));
 }

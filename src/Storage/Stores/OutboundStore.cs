@@ -44,7 +44,7 @@ internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore
         engine.ReadAsync(
             async session =>
             {
-                // Those accepted first are found without a look at the others; ids are nearly in that order.
+                // The queries find the oldest rows without scanning the others. Ids are roughly in that order.
                 object[] values = [domain, acceptedBefore.ToUnixTimeMilliseconds(), (long)without, (long)limit];
                 var rows = (without & SpoolMarks.DelayTold) != 0
                     ? await session.ListAsync(OutboundSql.ListUntold, SpoolColumns.Read, values).ConfigureAwait(false)

@@ -17,7 +17,7 @@ internal sealed record MailboxTable(string Name, string Key, string Owner = "mai
 
 /// <summary>A table whose rows belong to a domain, which its column "domain" names.</summary>
 /// <param name="Key">The text column that tells the domain's entries apart.</param>
-/// <param name="IsByName">The domain is named in ASCII form, not by its id.</param>
+/// <param name="IsByName">True if the column holds the domain's ASCII name instead of its id.</param>
 /// <param name="IsAddress">The key is a local part, so a row is not restored if a user has that name by then.</param>
 internal sealed record DomainTable(string Name, string Key, bool IsByName = false, bool IsAddress = false)
 {
@@ -34,7 +34,7 @@ internal static class OwnedTables
     /// <summary>Holds a mailbox's removed messages too, under the negative id.</summary>
     public static readonly MailboxTable Messages = new("message", "number");
 
-    /// <summary>These rows stay in place while their user is removed, and are deleted when it is erased.</summary>
+    /// <summary>These rows are kept while their user is removed, and are deleted when the user is erased.</summary>
     /// <remarks>They are erased in this order. A commit is refused once its folder is gone.</remarks>
     public static readonly IReadOnlyList<MailboxTable> OfMailbox =
     [
@@ -63,16 +63,16 @@ internal static class OwnedTables
         new("signing_key", "selector", IsByName: true),
     ];
 
-    /// <summary>Tables that have a column for a mailbox or a domain, but do not go with it.</summary>
+    /// <summary>Tables that have a mailbox or domain column, but whose rows are not deleted with their owner.</summary>
     public static readonly IReadOnlyList<string> Independent =
     [
-        // The account is what is removed, restored and erased; its row goes last.
+        // The account is the owner itself. Its row is deleted last.
         "account",
 
         // Queued mail is delivered or bounced by the spool.
         "spool",
 
-        // Past traffic stays in the sums of its tenant.
+        // Past traffic still counts in the totals of its tenant.
         "traffic",
 
         // These describe remote domains.

@@ -6,7 +6,7 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Stores;
 
-/// <param name="usage">Caches the sizes of mailboxes. Null if other nodes write to the database too.</param>
+/// <param name="usage">Caches the sizes of mailboxes. Null if other nodes also write to the database.</param>
 internal sealed class QuotaStore(ISqlEngine engine, UsageBook? usage = null) : IQuotaStore
 {
     private const string TenantColumns = "t.storage_octets, t.warning_percent, t.retention_days";
@@ -76,7 +76,7 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageBook? usage = null) : I
         engine.ReadAsync(
             session => RetentionReads.ListAsync(session, after, presetDays, now, limit), cancellationToken);
 
-    // A preset applies to nearly every mailbox, so there is nothing to skip.
+    // A configured default applies to nearly every mailbox, so a full scan is no slower.
     IAsyncEnumerable<ImmutableArray<RetentionCandidate>> IQuotaStore.FindRetentionAsync(
         int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
         presetDays > 0

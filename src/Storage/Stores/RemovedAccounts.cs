@@ -3,8 +3,8 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// Removes and restores accounts inside a change of the directory. A removed account has the negative ids of its
-/// domain and tenant, so no query finds it, while its mailbox and settings stay in place (decision 31).
+/// Removes and restores accounts inside a directory transaction. A removed account gets the negated ids of its domain
+/// and tenant, so normal queries do not find it. Its mailbox and settings stay in place (decision 31).
 /// </summary>
 internal static class RemovedAccounts
 {
@@ -64,7 +64,7 @@ internal static class RemovedAccounts
             return DirectoryChange.NotFound;
         }
 
-        // A domain that was added again came with a new postmaster, which gives way to the old one if it is unused.
+        // A domain that was added again has a new postmaster. If that one is unused, the old one replaces it.
         var isPostmaster = name == ImportPlan.Postmaster;
         if (isPostmaster && account.Domain != domain.Id.Value
             && await session.NumberAsync(FindUnusedPostmaster, domain.Id.Value, name).ConfigureAwait(false)
@@ -95,6 +95,6 @@ internal static class RemovedAccounts
     private static Hidden Read(ISqlRow row) =>
         new(row.Number(0), row.Number(1), row.Text(2), row.IsNull(3) ? null : row.Text(3));
 
-    /// <param name="Domain">The id that its domain had at the removal.</param>
+    /// <param name="Domain">The id that the account's domain had when the account was removed.</param>
     private sealed record Hidden(long Id, long Domain, string LocalPart, string? Forwarding);
 }

@@ -5,8 +5,8 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// Keeps the limits and the rows (<see cref="OwnedTables.OfDomain"/>) of a removed domain for as long as its users.
-/// They return with the first of those users who is restored.
+/// Keeps the limits and the rows (<see cref="OwnedTables.OfDomain"/>) of a removed domain for as long as its removed
+/// users are kept. They are restored together with the first of those users.
 /// </summary>
 internal static class RemovedDomains
 {
@@ -20,7 +20,7 @@ internal static class RemovedDomains
         + "retention_days = coalesce(domain.retention_days, r.retention_days) "
         + "FROM removed_domain r WHERE r.id = $1 AND domain.id = $2";
 
-    // The DNS may have only the new keys by now, and a signature that cannot be verified does harm.
+    // DNS may publish only the new keys by now, and a signature that cannot be verified harms delivery.
     private const string RetireKeys =
         "UPDATE signing_key SET is_active = 0 WHERE domain = $1 "
         + "AND EXISTS (SELECT 1 FROM signing_key WHERE domain = $2 AND is_active <> 0)";
@@ -33,7 +33,7 @@ internal static class RemovedDomains
         _ = await session.RunAsync(Keep, id, removed, name).ConfigureAwait(false);
         _ = await session.RunAsync("DELETE FROM domain WHERE id = $1", id).ConfigureAwait(false);
 
-        // Both forms of an internationalized name may exist as domains. They share the rows that go by name.
+        // Both forms of an internationalized name may exist as domains. They share the rows that are keyed by name.
         var sharesName = DomainName.OtherForm(folded) is { } other
             && await session.FindDomainAsync(other).ConfigureAwait(false) is not null;
         foreach (var table in OwnedTables.OfDomain.Where(table => !(table.IsByName && sharesName)))
@@ -45,7 +45,7 @@ internal static class RemovedDomains
     }
 
     /// <summary>
-    /// Gives what a removed domain had to the domain that has its name now. Whatever was set since takes precedence.
+    /// Moves a removed domain's limits and rows to the domain that now has its name. Newer settings take precedence.
     /// </summary>
     public static async ValueTask RestoreAsync(ISqlSession session, long removed, DomainRecord domain)
     {
@@ -71,7 +71,7 @@ internal static class RemovedDomains
         _ = await EraseAsync(session, removed).ConfigureAwait(false);
     }
 
-    /// <returns>False if it was restored or erased already.</returns>
+    /// <returns>False if the domain was already restored or erased.</returns>
     public static async ValueTask<bool> EraseAsync(ISqlSession session, long removed)
     {
         if (await FindNameAsync(session, removed).ConfigureAwait(false) is not { } name)

@@ -6,7 +6,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>Lists removed messages with all that a restore needs. They have the negative mailbox id.</summary>
+/// <summary>Lists removed messages with everything that a restore needs. They have the negated mailbox id.</summary>
 internal static class RemovedMessageReads
 {
     private const string List =

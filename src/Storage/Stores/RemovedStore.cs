@@ -7,7 +7,9 @@ namespace MailCluster.Storage.Stores;
 /// <summary>Removes, restores and erases users and domains, and lists removed messages (decision 31).</summary>
 internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, TimeProvider time) : IRemovedStore
 {
-    /// <summary>If removed users are not kept, a removal erases this many at once. The sweeper does the rest.</summary>
+    /// <summary>
+    /// If removed users are not kept, a removal erases up to this many immediately. The sweeper does the rest.
+    /// </summary>
     private const int ErasedAtOnceMax = 100;
 
     // If the domain belongs to another tenant by now, its former users cannot be restored and must not be shown (I9).
@@ -26,7 +28,9 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
 
     private const string ForgetFolders = "DELETE FROM removed_folder WHERE mailbox = $1 AND removed <= $2";
 
-    /// <summary>The database's clock dates a deleted folder, and a node's clock dates its messages.</summary>
+    /// <summary>
+    /// A deleted folder is dated by the database's clock and its messages by a node's, which may differ.
+    /// </summary>
     private static readonly TimeSpan s_clockTolerance = TimeSpan.FromHours(1);
 
     private readonly AccountEraser _eraser = new(engine, time);
@@ -101,7 +105,7 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
     }
 
     /// <summary>
-    /// Erases the users, domains and folder names whose time is over, and finishes erasures that were interrupted.
+    /// Erases the removed users, domains and folder names that have expired, and finishes interrupted erasures.
     /// </summary>
     public async Task SweepAsync(CancellationToken cancellationToken)
     {

@@ -22,7 +22,7 @@ internal static class RetentionReads
         + "SELECT min(retention_days) FROM domain WHERE retention_days > 0 UNION ALL "
         + "SELECT min(retention_days) FROM account WHERE retention_days > 0 AND removed IS NULL) levels";
 
-    /// <summary>Uses the index of folders, so that no batch reads past the older mail of other folders again.</summary>
+    /// <summary>Uses the folder index, so that each batch does not rescan the older mail of other folders.</summary>
     internal const string ListExpired = $"SELECT number{OfInbox}internal_date < $2 ORDER BY uid LIMIT $3";
 
     private const string OfInbox = " FROM message WHERE mailbox = $1 AND folder = 1 AND removed IS NULL AND ";
@@ -65,7 +65,9 @@ internal static class RetentionReads
             new MessageNumber(lastNumber ?? 0));
     }
 
-    /// <summary>Reads a mailbox, its retention in days and its oldest date. Null: nothing in it has expired.</summary>
+    /// <summary>
+    /// Reads a mailbox id, its retention in days and its oldest date. Returns null if nothing has expired.
+    /// </summary>
     public static RetentionCandidate? Candidate(ISqlRow row, DateTimeOffset now) =>
         row.Number(1) is > 0 and var days && now.AddDays(-days) is var before
         && row.Number(2) < before.ToUnixTimeMilliseconds()

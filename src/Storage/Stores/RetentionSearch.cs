@@ -8,7 +8,7 @@ namespace MailCluster.Storage.Stores;
 /// Finds the mailboxes that may hold expired messages, starting from the accounts, domains and tenants that set a
 /// retention. Its cost follows the number of those mailboxes, not the size of the installation.
 /// </summary>
-/// <param name="limit">Rows per read, and about the number of rows that are read for each page.</param>
+/// <param name="limit">The number of rows per read, and roughly the number that is examined for each page.</param>
 internal sealed class RetentionSearch(ISqlEngine engine, DateTimeOffset now, int limit)
 {
     // Each query lists at most $2 rows after the key $1.

@@ -7,8 +7,8 @@ using MailCluster.Shared.Accounts;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// App passwords as JSON in the row of their account: one read gives all that a login needs. Their salt and iterations
-/// are the row's.
+/// Stores app passwords as JSON in their account's row, so that a login needs only one read. They share the account's
+/// salt and iteration count.
 /// </summary>
 internal static class SavedAppPasswords
 {
@@ -20,7 +20,7 @@ internal static class SavedAppPasswords
             saved.LastUsed is { } used ? DateTimeOffset.FromUnixTimeMilliseconds(used) : null)),
     ];
 
-    /// <summary>Null for none, as the column has it.</summary>
+    /// <summary>Returns null for an empty list, which is how the column stores it.</summary>
     public static string? Write(ImmutableArray<AppPassword> passwords) => passwords.IsEmpty ? null
         : JsonSerializer.Serialize(
             [
@@ -30,11 +30,13 @@ internal static class SavedAppPasswords
             ],
             SavedAppPasswordsJson.Default.ListSavedAppPassword);
 
-    /// <summary>Keys of the account's own password must have what its app passwords have.</summary>
+    /// <summary>
+    /// True if the keys use the same salt and iteration count as the account's app passwords, as they must.
+    /// </summary>
     public static bool Fits(AccountRecord account, ScramKeys keys) =>
         account.AppPasswords.IsEmpty || HaveSameSalt(account.AppPasswords[0].Keys, keys);
 
-    /// <summary>Those of the account with one more, or why not.</summary>
+    /// <summary>Adds a password to the account's list, or returns why it cannot be added.</summary>
     public static DirectoryChange Add(AccountRecord account, AppPassword added, out ImmutableArray<AppPassword> all)
     {
         all = account.AppPasswords;
@@ -49,7 +51,7 @@ internal static class SavedAppPasswords
             return DirectoryChange.AlreadyExists;
         }
 
-        // The version rises with every password that is added, so no number comes again.
+        // The credential version increases with every added password, so a number is never reused.
         all = all.Add(added with { Number = checked((int)account.CredentialVersion) });
         return DirectoryChange.Done;
     }
@@ -60,7 +62,7 @@ internal static class SavedAppPasswords
         return left.Length == account.AppPasswords.Length ? DirectoryChange.NotFound : DirectoryChange.Done;
     }
 
-    /// <summary>Null: that password is gone.</summary>
+    /// <summary>Updates the time of last use. Returns null if that password no longer exists.</summary>
     public static string? WithUse(string json, int number, DateTimeOffset now)
     {
         var saved = Parse(json);

@@ -4,7 +4,7 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>Changes are the directory's: all nodes hear of them, and forget what they hold.</summary>
+/// <summary>Stores DKIM keys. A change counts as a directory change, so all nodes drop their caches.</summary>
 internal sealed class SigningKeyStore(ISqlEngine engine) : ISigningKeyStore
 {
     private const int KeysPerDomain = 16;
@@ -62,7 +62,7 @@ internal sealed class SigningKeyStore(ISqlEngine engine) : ISigningKeyStore
                 DateTimeOffset.FromUnixTimeMilliseconds(row.Number(4)), row.Number(5) != 0),
             domain, (long)KeysPerDomain);
 
-    // It is a part of a name in the DNS, which has no case (RFC 4343 §3).
+    // A selector is part of a DNS name, and those are case-insensitive (RFC 4343 §3).
     private static string Selector(string selector) => DomainName.Fold(selector);
 
     private Task<DirectoryChange> ChangeAsync(

@@ -1,6 +1,6 @@
 namespace MailCluster.Storage.Stores;
 
-/// <summary>Statements of tenants that both engines understand (<see cref="ISqlSession"/>).</summary>
+/// <summary>SQL for tenants that works on both engines (<see cref="ISqlSession"/>).</summary>
 internal static class TenantSql
 {
     public const string Find = Columns + "WHERE t.folded = $1";
@@ -25,13 +25,13 @@ internal static class TenantSql
     public const string UsedOctets =
         "SELECT CAST(sum(octets) AS bigint) FROM usage_total WHERE month = 0 AND scope = 0 - $1";
 
-    /// <summary>Users that a tenant may still get; the greatest number: as many as it likes.</summary>
+    /// <summary>Selects how many more users a tenant may have, or the largest bigint if it has no limit.</summary>
     public const string UsersLeft =
         "SELECT CASE WHEN t.users_max IS NULL THEN 9223372036854775807 ELSE t.users_max - "
         + "(SELECT CAST(coalesce(sum(users), 0) AS bigint) FROM usage_total WHERE month = 0 AND scope = -t.id) END "
         + "FROM tenant t WHERE t.id = $1";
 
-    /// <summary>The same by the tenant's folded name; no row: there is no such tenant yet.</summary>
+    /// <summary>Like UsersLeft, but by the tenant's case-folded name. Returns no row for an unknown tenant.</summary>
     public static readonly string UsersLeftOfName =
         UsersLeft.Replace("t.id = $1", "t.folded = $1", StringComparison.Ordinal);
 
@@ -41,7 +41,7 @@ internal static class TenantSql
         + "(SELECT count(*) FROM domain d WHERE d.tenant = t.id) "
         + "FROM tenant t ";
 
-    // Each query of usage takes the month ($1), a limit ($2) and the last name of the page before ($3).
+    // Each usage query takes the month ($1), a limit ($2) and the last name of the previous page ($3).
     public static readonly string UsageOfTenants =
         $"SELECT t.name, {Totals("-t.id")} FROM tenant t WHERE t.folded > $3 ORDER BY t.folded LIMIT $2";
 

@@ -6,7 +6,7 @@ using MailCluster.Shared;
 namespace MailCluster.Storage.Stores;
 
 /// <param name="awaitIndexWrites">
-/// A statement that waits for the writes to the index of tenant $1; null where the engine has only one writer.
+/// A statement that waits for running writes to the index of tenant $1. Null if the engine has a single writer.
 /// </param>
 internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = null) : ITenantStore
 {

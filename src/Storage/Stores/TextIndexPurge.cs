@@ -5,12 +5,12 @@ using MailCluster.Shared;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// Removes the index of tenants who have turned it off, in small writes. No progress is stored: the rows that are left
-/// show what is still to do, so any node can finish what another began.
+/// Deletes the full-text index of tenants who have turned it off, in small transactions. No progress is stored. The
+/// remaining rows show what is left to do, so any node can finish what another began.
 /// </summary>
 internal sealed class TextIndexPurge(ISqlEngine engine)
 {
-    /// <summary>Tenants, mailboxes or messages that one statement looks at.</summary>
+    /// <summary>The number of tenants, mailboxes or messages that one statement examines.</summary>
     internal const int PageRows = 1000;
 
     private const long TextsPerWrite = 256;
@@ -18,7 +18,7 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
     private const string TenantsWithoutIndex =
         "SELECT id, id FROM tenant WHERE search_index = 0 AND id > $1 ORDER BY id LIMIT $2";
 
-    // The second column is null where the mailbox has nothing in the index. min() is one look into the primary key.
+    // The second column is null if the mailbox has nothing in the index. min() costs one primary key lookup.
     private const string Mailboxes =
         "SELECT a.id, (SELECT min(body) FROM indexed_text WHERE mailbox = a.id) FROM account a "
         + "WHERE a.tenant = $3 AND a.id > $1 ORDER BY a.id LIMIT $2";
@@ -29,7 +29,7 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
         "DELETE FROM indexed_text WHERE mailbox = $1 "
         + "AND body IN (SELECT body FROM indexed_text WHERE mailbox = $1 ORDER BY body LIMIT $2)";
 
-    // Signatures are what nodes that are not updated yet keep in place of the index.
+    // Nodes of older versions store search signatures in the message cache instead of using the index.
     private const string IsSignature = "kind IN (6, 9, 12)";
 
     // The second column is null where the message has no signature.
@@ -44,13 +44,13 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
     /// <summary>The tenants that the last complete sweep has purged.</summary>
     private ImmutableHashSet<long> _swept = [];
 
-    /// <summary>Also for the tenant's removed users.</summary>
+    /// <summary>Purges the index of a tenant, including that of its removed users.</summary>
     public Task RunAsync(TenantId tenant, CancellationToken cancellationToken) =>
         PurgeAsync(tenant.Value, withSignatures: true, cancellationToken);
 
     /// <summary>
-    /// Finishes the purges that were interrupted. With nothing to do it writes nothing: it reads the list of tenants,
-    /// and the list of mailboxes of those without an index.
+    /// Finishes interrupted purges. If there is nothing to do, it writes nothing and only reads the list of tenants
+    /// without an index and their mailboxes.
     /// </summary>
     public async Task SweepAsync(CancellationToken cancellationToken)
     {
@@ -59,7 +59,7 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
         {
             foreach (var (tenant, _) in tenants)
             {
-                // Finding signatures takes a look at every message, so a node does it once for each tenant.
+                // Finding signatures means reading every message row, so a node does it only once per tenant.
                 await PurgeAsync(tenant, !_swept.Contains(tenant), cancellationToken).ConfigureAwait(false);
                 swept.Add(tenant);
             }
@@ -70,7 +70,7 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
 
     private async Task PurgeAsync(long tenant, bool withSignatures, CancellationToken stop)
     {
-        // Removed users stand under the tenant's negative number, and removed messages under the mailbox's.
+        // Removed users are stored under the negated tenant id, and removed messages under the negated mailbox id.
         foreach (var number in (long[])[tenant, -tenant])
         {
             await foreach (var mailboxes in PagesAsync(Mailboxes, [number], stop).ConfigureAwait(false))
@@ -93,7 +93,10 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
         }
     }
 
-    /// <summary>True: rows are left. Deleting none does not tell: another node may have taken the same.</summary>
+    /// <summary>
+    /// Returns true if rows are left. Deleting no rows does not prove the opposite, because another node may have
+    /// deleted the same ones.
+    /// </summary>
     private static async ValueTask<bool> ForgetSomeTextsAsync(ISqlSession session, long mailbox)
     {
         _ = await session.RunAsync(ForgetTexts, mailbox, TextsPerWrite).ConfigureAwait(false);
@@ -116,7 +119,7 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
     /// <param name="sql">
     /// Lists at most $2 keys after the key $1, each with a second column that is null where there is nothing to remove.
     /// </param>
-    /// <param name="values">From $3 on.</param>
+    /// <param name="values">The parameters from $3 on.</param>
     private async IAsyncEnumerable<ImmutableArray<(long Key, bool HasRows)>> PagesAsync(
         string sql, object[] values, [EnumeratorCancellation] CancellationToken stop)
     {

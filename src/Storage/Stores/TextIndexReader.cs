@@ -5,24 +5,25 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>Asks the full-text index of either engine.</summary>
+/// <summary>Queries the full-text index of either engine.</summary>
 /// <param name="candidates">A query for the keys of the rows of indexed_text that match the expression $4.</param>
-/// <param name="key">The column of these keys.</param>
-/// <param name="and">The operators of the expression.</param>
+/// <param name="key">The column that holds these keys.</param>
+/// <param name="and">The engine's AND operator; the next parameter is its OR operator.</param>
 internal sealed class TextIndexReader(ISqlEngine engine, string key, string candidates, string and, string or)
 {
     /// <summary>
-    /// The indexed bodies in a range, negative where they are ruled out. It is one statement so that both answers are
-    /// of the same moment: a body that is indexed between two would seem ruled out. It has no pages, as each page
-    /// would list all matches of the mailbox again. The result is at most eight octets for each of its messages.
+    /// Lists the indexed bodies in a range, negating the ids of those that cannot match. It is one statement so that
+    /// both facts come from one snapshot; otherwise a body indexed in between would appear not to match. It is not
+    /// paged, because each page would evaluate all matches in the mailbox again. The result takes at most eight bytes
+    /// per message.
     /// </summary>
     public string Statement { get; } =
         $"SELECT CASE WHEN {key} IN ({candidates}) THEN body ELSE -body END FROM indexed_text "
         + "WHERE mailbox = $1 AND body BETWEEN $2 AND $3 ORDER BY body";
 
     /// <summary>
-    /// What each token of a mailbox begins with; six hexadecimal digits of a term follow. So no search reads the lists
-    /// of another mailbox, and no tokenizer or locale changes a token.
+    /// Returns the prefix of a mailbox's tokens, which is followed by the term as six hexadecimal digits. This keeps a
+    /// search out of other mailboxes' entries, and no tokenizer or locale changes such a token.
     /// </summary>
     public static string PrefixOf(MailboxId mailbox) =>
         string.Create(CultureInfo.InvariantCulture, $"{mailbox.Value}x");

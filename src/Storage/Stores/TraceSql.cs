@@ -1,19 +1,19 @@
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// Statements of the message trace that both engines understand. SQLite numbers $1, $2, … in the order in which they
-/// first appear.
+/// SQL for the message trace that works on both engines. SQLite numbers $1, $2, … in the order in which they first
+/// appear.
 /// </summary>
 internal static class TraceSql
 {
-    /// <summary>Blocks that one transaction removes: some megabytes.</summary>
+    /// <summary>The number of blocks that one transaction deletes, a few megabytes in all.</summary>
     public const int BlocksPerTrim = 128;
 
     public const string WriteBlock =
         "INSERT INTO trace_block (id, events, keys, octets) VALUES ($1, $2, $3, $4) "
         + "ON CONFLICT (id) DO UPDATE SET events = excluded.events, keys = excluded.keys, octets = excluded.octets";
 
-    /// <summary>Month, mailbox, then the four counts to be added.</summary>
+    /// <summary>Adds traffic counts. $1 is the month, $2 to $5 are the counts, and $6 is the mailbox.</summary>
     public const string AddTraffic =
         "INSERT INTO traffic (month, tenant, domain, mailbox, received, received_octets, fetched, fetched_octets) "
         + "SELECT $1, a.tenant, a.domain, a.id, $2, $3, $4, $5 FROM account a WHERE a.id = $6 "
@@ -27,7 +27,9 @@ internal static class TraceSql
 
     public const string ReadBlock = "SELECT id, events, keys, octets FROM trace_block WHERE id = $1";
 
-    /// <summary>The newest block behind which there are events enough; none: 0.</summary>
+    /// <summary>
+    /// Finds the newest block at which the event count, summed from the newest, exceeds $1. 0 if none.
+    /// </summary>
     public const string FindSurplus =
         "SELECT coalesce(max(id), 0) FROM (SELECT id, sum(events) OVER (ORDER BY id DESC) AS total FROM trace_block) b "
         + "WHERE total > $1";
@@ -49,7 +51,7 @@ internal static class TraceSql
         "SELECT since FROM (SELECT since FROM unreferenced WHERE body = $1 UNION ALL "
         + "SELECT removed FROM message WHERE body = $1 AND removed IS NOT NULL) gone ORDER BY since DESC LIMIT 1";
 
-    /// <summary>Traffic is kept for two years: what was charged for can be looked up.</summary>
+    /// <summary>Traffic counts are kept for two years, so that past invoices can be checked.</summary>
     private const int MonthsKept = 24;
 
     /// <summary>The first month whose traffic is kept, such as 202412.</summary>

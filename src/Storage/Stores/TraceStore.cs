@@ -5,7 +5,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Storage.Stores;
 
-/// <param name="spooled">Rows of the spool that belong to a message.</param>
+/// <param name="spooled">Lists the spool rows of a message.</param>
 internal sealed class TraceStore(
     ISqlEngine engine, Func<BodyId, CancellationToken, ValueTask<ImmutableArray<SpoolRow>>> spooled) : ITraceStore
 {
@@ -93,7 +93,7 @@ internal sealed class TraceStore(
                 copies.IsEmpty && unreferenced is [var since] ? since : null);
     }
 
-    /// <summary>In a transaction of somebody else's.</summary>
+    /// <summary>Writes a block inside the caller's transaction.</summary>
     public static ValueTask<int> WriteAsync(ISqlSession session, TraceBlock block) => session.RunAsync(
         TraceSql.WriteBlock, block.Id, (long)block.Events, block.Keys.ToArray(), block.Octets.ToArray());
 

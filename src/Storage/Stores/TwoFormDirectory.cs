@@ -7,9 +7,9 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// A directory in which both forms of a domain's name are one domain (RFC 5890 §2.3.2.4), whichever it was added with.
-/// Versions up to 0.3.0 let both be added side by side: then each is found by its own form first, and what one of them
-/// does not have is looked for in the other.
+/// A directory that treats the ASCII and Unicode forms of a name as one domain (RFC 5890 §2.3.2.4), whichever form it
+/// was added with. Versions up to 0.3.0 allowed adding both. In that case a lookup tries the given form first, and then
+/// the other.
 /// </summary>
 internal sealed class TwoFormDirectory(IDirectoryStore store) : IDirectoryStore
 {
@@ -107,7 +107,7 @@ internal sealed class TwoFormDirectory(IDirectoryStore store) : IDirectoryStore
 
     private static string? OtherForm(string domain) => DomainName.OtherForm(DomainName.Fold(domain));
 
-    /// <summary>The form in which the domain is there; as it was given when there is none.</summary>
+    /// <summary>Returns the form in which the domain is stored, or the given form if it does not exist.</summary>
     private async ValueTask<string> NameOfAsync(string domain, CancellationToken cancellationToken) =>
         OtherForm(domain) is null ? domain
             : (await FindDomainAsync(domain, cancellationToken))?.Name ?? domain;

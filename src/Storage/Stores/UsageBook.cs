@@ -1,8 +1,8 @@
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// Octets of the mailboxes that were asked for lately, as committed, so that RCPT costs a read only now and then. The
-/// writer tells of every change after the commit and before anyone hears of it. At the bound a part of it is forgotten.
+/// Caches the committed sizes of recently queried mailboxes, so that RCPT rarely needs a read. The writer updates the
+/// cache after each commit, before it reports that commit. When the cache is full, a part of it is cleared.
 /// </summary>
 internal sealed class UsageBook
 {
@@ -19,7 +19,7 @@ internal sealed class UsageBook
         }
     }
 
-    /// <param name="version">When it is not known: from before the read, for <see cref="Put"/>.</param>
+    /// <param name="version">On a miss, pass this value to <see cref="Put"/> after reading the size.</param>
     public bool TryGet(long mailbox, out long octets, out long version)
     {
         var stripe = Of(mailbox);
@@ -30,7 +30,7 @@ internal sealed class UsageBook
         }
     }
 
-    /// <summary>Nothing when there was a change since: what was read may be older.</summary>
+    /// <summary>Caches a size, unless a commit since the given version may have made it stale.</summary>
     public void Put(long mailbox, long octets, long version)
     {
         var stripe = Of(mailbox);
@@ -63,7 +63,7 @@ internal sealed class UsageBook
         }
     }
 
-    /// <summary>After a change of the directory, which may have removed mailboxes.</summary>
+    /// <summary>Clears the cache after a directory change, which may have removed mailboxes.</summary>
     public void Clear()
     {
         foreach (var stripe in _stripes)

@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>Imports users and aliases inside one change of the directory: all of them, or none.</summary>
+/// <summary>Imports users and aliases in one directory transaction: all of them, or none.</summary>
 internal static class UserImport
 {
     private const string ListUsers =

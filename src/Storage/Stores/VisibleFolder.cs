@@ -6,7 +6,7 @@ namespace MailCluster.Storage.Stores;
 /// </summary>
 internal static class VisibleFolder
 {
-    /// <summary>The folder is "f".</summary>
+    /// <summary>The FROM clause. The folder table has the alias "f".</summary>
     public const string Tables = "folder f " + JoinCopy;
 
     public const string JoinCopy =

@@ -4,10 +4,13 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres.Cluster;
 
-/// <summary>The statements of one change, in its transaction.</summary>
+/// <summary>Runs the statements of one membership change inside its transaction.</summary>
 internal readonly struct ClusterChange(NpgsqlConnection connection, CancellationToken cancellationToken)
 {
-    /// <summary>Two statements, so that the second's snapshot is younger than the lock; one round trip.</summary>
+    /// <summary>
+    /// Takes the locks in one round trip. They are separate statements so that the second one's snapshot is taken after
+    /// the node lock is granted.
+    /// </summary>
     public async ValueTask BeginAsync(NodeId? locked)
     {
         await using var batch = new NpgsqlBatch(connection);

@@ -4,8 +4,8 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres.Cluster;
 
 /// <summary>
-/// LISTEN on a connection of its own. It only makes things faster: whoever is told looks regularly anyway, so a broken
-/// connection is dialled again and little said about it.
+/// Receives membership changes through LISTEN on a dedicated connection. This only reduces latency, because subscribers
+/// also poll. A broken connection is therefore reopened and logged only at debug level.
 /// </summary>
 internal sealed class ClusterFeed : IAsyncDisposable
 {
@@ -71,7 +71,7 @@ internal sealed class ClusterFeed : IAsyncDisposable
         connection.Notification += (_, _) => _changed();
         while (true)
         {
-            // Each time: it is also how a connection that is dead without a word is noticed.
+            // LISTEN is repeated in every round because it also detects a silently dead connection.
             using (var patience = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token))
             {
                 patience.CancelAfter(_silence);

@@ -1,8 +1,8 @@
 namespace MailCluster.Storage.Postgres.Cluster;
 
 /// <summary>
-/// The statements of membership. Every change takes the row of cluster_version first, so that changes come one after
-/// the other and none meets another half way; who waits for commits of a node does so before that.
+/// SQL for cluster membership. Every change first locks the cluster_version row, which serializes the changes. A change
+/// that must wait for a node's commits does so before it takes that lock.
 /// </summary>
 internal static class ClusterSql
 {
@@ -36,7 +36,7 @@ internal static class ClusterSql
         + "extract(epoch FROM lease_until - clock_timestamp())::float8, version, wire_version, unreached "
         + "FROM node ORDER BY id";
 
-    /// <summary>Nothing when the version is the one that the reader knows.</summary>
+    /// <summary>Returns no rows if the cluster version is still $1, the one that the caller already has.</summary>
     public const string ReadShards =
         "SELECT cell, number, owner, incarnation, epoch FROM shard "
         + "WHERE (SELECT version FROM cluster_version) <> $1 ORDER BY cell, number";
@@ -53,19 +53,21 @@ internal static class ClusterSql
     public const string IsDraining =
         "SELECT EXISTS (SELECT FROM node WHERE lower(name) = lower($1) AND state = 2 AND lease_until > clock_timestamp())";
 
-    /// <summary>A later incarnation has its place, it is down, or its lease has expired.</summary>
+    /// <summary>A node is dead if a later incarnation replaced it, it is marked down, or its lease expired.</summary>
     public const string IsDead =
         "SELECT EXISTS (SELECT FROM node WHERE id = $1 "
         + "AND (incarnation <> $2 OR state = 3 OR lease_until <= clock_timestamp()))";
 
-    /// <summary>Those that this user may end: the mail stores of all nodes log in alike.</summary>
+    /// <summary>
+    /// Terminates a node's sessions, where this role is allowed to. All nodes log in as the same role.
+    /// </summary>
     public const string EndBackends =
         "SELECT count(*) FROM (SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
         + "WHERE application_name = $1 AND datname = current_database() AND pg_has_role(usesysid, 'MEMBER')) ended";
 
     /// <summary>
-    /// Alone: whoever commits for the node holds it with others. Its last commit is waited for, and what commits
-    /// afterwards sees what this transaction did.
+    /// Takes a node's lock exclusively. The node's commits hold it in shared mode, so this waits for running commits,
+    /// and later commits see the changes of this transaction.
     /// </summary>
     public const string LockNode = $"SELECT pg_advisory_xact_lock({CommitSql.NodeLocks}, $1)";
 
@@ -73,11 +75,13 @@ internal static class ClusterSql
         "UPDATE node SET state = 3 WHERE id = $1 AND incarnation = $2 AND state <> 3 "
         + "AND lease_until <= clock_timestamp()";
 
-    /// <summary>Every shard of the dead one.</summary>
+    /// <summary>Frees every shard of a dead node.</summary>
     public const string FreeAll =
         "UPDATE shard SET owner = NULL, incarnation = NULL, epoch = epoch + 1 WHERE owner = $1 AND incarnation = $2";
 
-    /// <summary>Free ones of the groups ($3) in which nobody else has anything.</summary>
+    /// <summary>
+    /// Takes the unowned shards of the groups $3, skipping groups in which another node owns a shard.
+    /// </summary>
     public const string Take =
         "UPDATE shard s SET owner = $1, incarnation = $2, epoch = s.epoch + 1 "
         + "WHERE s.cell = 0 AND s.number / 8 = ANY ($3) AND s.owner IS NULL AND NOT EXISTS (SELECT FROM shard o "
@@ -95,7 +99,7 @@ internal static class ClusterSql
         + "WHERE s.cell = m.cell AND s.number = m.number AND s.epoch = m.epoch AND s.owner = $1 AND s.incarnation = $2 "
         + "RETURNING s.cell, s.number, s.owner, s.incarnation, s.epoch";
 
-    /// <summary>Again after a lost answer too.</summary>
+    /// <summary>Marks this node up if no other live node is. Safe to retry after a lost reply.</summary>
     public const string Found =
         "UPDATE node SET state = 1 WHERE id = $1 AND incarnation = $2 AND state < 2 AND NOT EXISTS (SELECT FROM node "
         + "WHERE id <> $1 AND state IN (1, 2) AND lease_until > clock_timestamp())";

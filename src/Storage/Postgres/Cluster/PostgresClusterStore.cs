@@ -9,8 +9,9 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres.Cluster;
 
 /// <summary>
-/// Membership in PostgreSQL. All leases are on the server's clock_timestamp(). Renewals have a connection of their own,
-/// so that neither mail nor a claim stands before them; none of its connections is one that a claimer ends.
+/// Stores cluster membership in PostgreSQL. All leases use the server's clock_timestamp(). Renewals have a dedicated
+/// connection, so they never queue behind mail or a takeover. A node that takes over from a dead one does not terminate
+/// any of these connections.
 /// </summary>
 public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
 {
@@ -22,7 +23,9 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     private readonly ClusterFeed _feed;
     private Known _known = Known.Nothing;
 
-    /// <param name="lease">A renewal may take a fifth of it at the server, everything else two fifths.</param>
+    /// <param name="lease">
+    /// The lease time. The server timeout is a fifth of it for renewals, and two fifths for other statements.
+    /// </param>
     public PostgresClusterStore(PostgresDatabase database, TimeSpan lease, TimeProvider time, ILoggerFactory log)
     {
         _leases = Source(database, "lease", 1, lease / 5);
@@ -81,7 +84,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         }
         catch (Exception thrown)
         {
-            // Another server may answer next, which had never seen that version.
+            // After a failover the next server may never have seen the cached version.
             Volatile.Write(ref _known, Known.Nothing);
             if (PostgresErrors.IsOfDatabase(thrown))
             {
@@ -144,8 +147,8 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     }
 
     /// <remarks>
-    /// Waits for the commits of this node that are under way, as a claimer would: what commits for these shards
-    /// afterwards is refused, even if their residents did not leave in time.
+    /// Waits for this node's running commits, as a takeover does. Later commits for these shards are refused, even if
+    /// their actors did not stop in time.
     /// </remarks>
     public Task<ImmutableArray<ShardRow>> ReleaseAsync(
         NodePeer self, ImmutableArray<ShardEpoch> shards, CancellationToken cancellationToken)
@@ -191,7 +194,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     private static DatabaseSource Source(
         PostgresDatabase database, string use, int connections, TimeSpan patience)
     {
-        // The server gives up as well, so that nothing of a lost connection goes on for long.
+        // The server times out too, so that the work of a lost connection does not keep running.
         var milliseconds = ((long)patience.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
         return database.CreateSource(
             $"{ApplicationName}/{use}",
@@ -256,7 +259,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     private static Place ReadPeer(NpgsqlDataReader row) =>
         new(new NodeId(row.GetInt32(0)), new Incarnation(row.GetInt64(1)));
 
-    /// <summary>A node that is down for years is as dead as one that is for a day.</summary>
+    /// <summary>Clamps the remaining lease time to one day in either direction; more makes no difference.</summary>
     private static TimeSpan Left(double seconds) => TimeSpan.FromSeconds(Math.Clamp(seconds, -86_400, 86_400));
 
     private void RaiseChanged() => Changed?.Invoke();
@@ -282,7 +285,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         }
     }
 
-    /// <summary>False: it is not dead.</summary>
+    /// <summary>Terminates the node's database sessions. Returns false if the node is not dead.</summary>
     private async Task<bool> EndBackendsAsync(NodePeer dead, CancellationToken cancellationToken)
     {
         try
@@ -307,7 +310,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         }
     }
 
-    /// <summary>The change, or, when it changed nothing, whether what it wants is so already.</summary>
+    /// <summary>Runs the change. If it changed no row, returns whether the desired state already holds.</summary>
     private Task<bool> ChangeOrAskAsync(
         string change, string ask, object[] values, CancellationToken cancellationToken)
     {
@@ -322,8 +325,8 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
             cancellationToken);
     }
 
-    /// <param name="isChange">Otherwise nothing is kept and nobody told.</param>
-    /// <param name="locked">Its commits are waited for first.</param>
+    /// <param name="isChange">Says whether anything changed. If not, the transaction is rolled back silently.</param>
+    /// <param name="locked">A node whose running commits must finish first.</param>
     private async Task<T> ChangeAsync<T>(
         Func<ClusterChange, ValueTask<T>> change, Func<T, bool> isChange, CancellationToken cancellationToken,
         NodeId? locked = null)
