@@ -191,7 +191,8 @@ internal static class RemoteMail
         {
             tenants[name] = (await store.FindAsync(name, CancellationToken.None))?.Id
                 ?? throw new StoreOpenException(
-                    $"Outbound:Routes names the customer \"{name}\", who is not there. 'mailcluster tenant list' shows them.");
+                    $"Outbound:Routes refers to the tenant \"{name}\", which does not exist. Correct or remove that "
+                    + "route.");
         }
 
         return tenants;

@@ -186,10 +186,10 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
         screen = Read(typescript);
         output.WriteLine(screen);
         Assert.Equal(0, terminal.ExitCode);
-        Assert.Contains("Nothing was compared.", screen, StringComparison.Ordinal);
+        Assert.Contains("The mailboxes were not checked.", screen, StringComparison.Ordinal);
         Assert.DoesNotContain("Exception", screen, StringComparison.Ordinal);
         // Hidden while the table is drawn anew, and there again afterwards.
-        string[] ends = ["\e[?25l", "\e[?25h", "Nothing was compared."];
+        string[] ends = ["\e[?25l", "\e[?25h", "The mailboxes were not checked."];
         int[] places = [.. ends.Select(text => screen.LastIndexOf(text, StringComparison.Ordinal))];
         Assert.True(places[0] >= 0 && places[1] > places[0], "the cursor is back");
         Assert.True(places[2] > places[1], "nothing is drawn over the result");

@@ -127,7 +127,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
     }
 
     [Theory]
-    [InlineData("--duration", "soon", "is no duration")]
+    [InlineData("--duration", "soon", "is not a duration")]
     [InlineData("--chaos", "partition=1s/1s", "needs a cluster")]
     [InlineData("--rate", "0", "--rate takes a number above 0")]
     [InlineData("--token-file", "nowhere/token", "cannot be read")]

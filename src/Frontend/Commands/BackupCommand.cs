@@ -12,17 +12,23 @@ namespace MailCluster.Frontend.Commands;
 internal static class BackupCommand
 {
     private const string OfPostgres =
-        "Mail is in PostgreSQL (Store.Kind): it is backed up with pg_dump or pg_basebackup, and restored with "
-        + "pg_restore and \"mailcluster store accept-restore\". docs/deployment.md has the commands.";
+        "This command works only with SQLite, and Store.Kind is PostgreSql. Back up with pg_dump or pg_basebackup, and "
+        + "restore with pg_restore and \"mailcluster store accept-restore\". See docs/deployment.md.";
 
     public static Command MakeBackup(Terminal terminal)
     {
-        var file = new Argument<string>("file") { Description = "The file to write, on another disk if there is one" };
-        var replace = new Option<bool>("--replace") { Description = "A file of that name is replaced at the end" };
+        var file = new Argument<string>("file")
+        {
+            Description = "The backup file to write, preferably on another disk",
+        };
+        var replace = new Option<bool>("--replace")
+        {
+            Description = "Replaces an existing file once the backup is complete",
+        };
         var (config, data) = Places();
         var command = new Command(
             "backup",
-            "Writes all mail and users of the embedded store to one file, while the node serves")
+            "Backs up all mail and users of the SQLite store to one file; the node can keep running")
         {
             file, replace, config, data,
         };
@@ -33,7 +39,7 @@ internal static class BackupCommand
             var target = arguments.GetRequiredValue(file);
             var octets = Run(terminal, "Copying", copied => SqliteBackup.Write(
                 directory, target, arguments.GetValue(replace), copied, cancellationToken));
-            terminal.Line($"{Path.GetFullPath(target)} has all that was there at the start: {Number(octets)} octets.");
+            terminal.Line($"Backed up the store to {Path.GetFullPath(target)} ({Number(octets)} bytes).");
             return Task.CompletedTask;
         });
         return command;
@@ -41,11 +47,11 @@ internal static class BackupCommand
 
     public static Command MakeRestore(Terminal terminal)
     {
-        var file = new Argument<string>("file") { Description = "What \"mailcluster backup\" wrote" };
+        var file = new Argument<string>("file") { Description = "A file that \"mailcluster backup\" wrote" };
         var (config, data) = Places();
         var command = new Command(
             "restore",
-            "Makes the store of a data directory that has none from a backup; the node then starts on it")
+            "Restores a backup into a data directory that has no store yet")
         {
             file, config, data,
         };
@@ -63,7 +69,8 @@ internal static class BackupCommand
                 source, directory, TimeProvider.System, copied, cancellationToken));
             FollowOwner(directory);
             terminal.Line(
-                $"{Path.GetFullPath(directory)} has the store with {Number(mailboxes)} mailboxes. The node can start.");
+                $"Restored {Number(mailboxes)} mailboxes to {Path.GetFullPath(directory)}. You can now start the "
+                + "node.");
             return Task.CompletedTask;
         });
         return command;
@@ -85,13 +92,15 @@ internal static class BackupCommand
         if (chown?.ExitCode != 0)
         {
             throw new CommandException(
-                ExitCode.System, $"The store is in {directory}, but not its owner's: give it to the node's user.");
+                ExitCode.System,
+                    $"The store was restored to {directory}, but chown failed. Make the node's user the owner of its "
+                    + "files.");
         }
     }
 
     private static (Option<string?> Config, Option<string?> Data) Places() => (
-        new("--config") { Description = $"The configuration of the node. Default: {AdminTarget.ConfigVariable}." },
-        new("--data") { Description = "The data directory; wins over Node.DataDirectory." });
+        new("--config") { Description = $"The node's configuration file. Default: {AdminTarget.ConfigVariable}." },
+        new("--data") { Description = "The data directory; overrides Node.DataDirectory." });
 
     private static string DirectoryOf(string? config, string? data)
     {
@@ -125,7 +134,7 @@ internal static class BackupCommand
         }
         catch (OperationCanceledException)
         {
-            throw new CommandException(ExitCode.Refused, "Stopped; nothing was left half done.");
+            throw new CommandException(ExitCode.Refused, "Interrupted. No partial copy was left behind.");
         }
     }
 

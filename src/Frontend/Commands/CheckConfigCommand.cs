@@ -10,7 +10,10 @@ internal static class CheckConfigCommand
     public static Command Make(Terminal terminal)
     {
         var config = new Option<string?>(
-            "--config") { Description = "The file; without it the defaults and the environment are looked at." };
+            "--config")
+            {
+                Description = "The file to check. Without it, the defaults and the environment are checked.",
+            };
         var command = new Command("check-config", "Checks a configuration without starting anything") { config };
         command.SetExamples("check-config --config /etc/mailcluster/mailcluster.json");
         command.SetAction(arguments =>
@@ -37,7 +40,7 @@ internal static class CheckConfigCommand
 
             foreach (var (path, waits) in loaded.NotInForce)
             {
-                terminal.Line($"  not in force: {path} (waits for: {waits})");
+                terminal.Line($"  not in force: {path} (requires {waits})");
             }
 
             terminal.Line($"  defaults that are not in force yet: {string.Join(", ", loaded.DefaultsNotInForce)}");

@@ -65,7 +65,7 @@ internal static class CommandLine
         catch (Exception defect)
         {
             // Not the abort of a process that crashed: what the command had begun was ended in order.
-            await terminal.Error.WriteLineAsync($"A defect of this program, please report it: {defect}");
+            await terminal.Error.WriteLineAsync($"Internal error. Please report this bug: {defect}");
             return ExitCode.Defect;
         }
     }

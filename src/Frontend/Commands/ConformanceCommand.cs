@@ -11,15 +11,15 @@ internal static class ConformanceCommand
         var target = new TargetOptions();
         var only = new Option<string[]>("--only")
         {
-            Description = "The ids of the rows to play, such as OXSMTP-EV-07; without it, all.",
+            Description = "Runs only the checks with these ids, such as OXSMTP-EV-07. Default: all checks.",
             AllowMultipleArgumentsPerToken = true,
         };
-        var json = new Option<bool>("--json") { Description = "One JSON list" };
-        var markdown = new Option<bool>("--markdown") { Description = "A table in Markdown" };
+        var json = new Option<bool>("--json") { Description = "Prints the results as a JSON array" };
+        var markdown = new Option<bool>("--markdown") { Description = "Prints the results as a Markdown table" };
         var command = new Command(
             "conformance",
-            "Plays every requirement that shows from outside against a mail server, this one or another. It ends with "
-            + "0 when no row failed, 1 when one did, 69 when the server cannot be reached.") { only, json, markdown };
+            "Tests any mail server against the protocol requirements that a client can observe. Exits with 0 if no "
+            + "check fails, 1 if one does, and 69 if the server cannot be reached.") { only, json, markdown };
         target.AddTo(command);
         command.SetExamples("conformance --target 127.0.0.1:2525 --recipient ann@example.test");
         command.SetAction(async (arguments, cancellationToken) =>
@@ -28,7 +28,7 @@ internal static class ConformanceCommand
             var unknown = ids.Where(id => Row.All.All(row => row.Id != id)).ToArray();
             if (unknown.Length > 0)
             {
-                throw new CommandException(ExitCode.Usage, $"No such row: {string.Join(", ", unknown)}");
+                throw new CommandException(ExitCode.Usage, $"Unknown check id: {string.Join(", ", unknown)}");
             }
 
             var inspection = new Inspection(target.Read(arguments, terminal), time);

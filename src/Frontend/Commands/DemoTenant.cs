@@ -44,7 +44,7 @@ internal sealed class DemoTenant
         if (passwords.Length < Users.Length)
         {
             throw new CommandException(ExitCode.System,
-                $"{file} is not what was written there; remove it with the data directory, or restore it.");
+                $"{file} is damaged. Restore it, or delete the data directory to start the demo again.");
         }
 
         if (domains.IsEmpty || !known)
@@ -63,7 +63,8 @@ internal sealed class DemoTenant
     {
         terminal.Line("");
         terminal.Line(
-            $"The node serves. {Domain} has two users (kept in {Path.Combine(node.Options.Node.DataDirectory, "demo.txt")}):");
+            $"The node is running. {Domain} has two users (saved in "
+            + $"{Path.Combine(node.Options.Node.DataDirectory, "demo.txt")}):");
         terminal.Table(["User", "Password"],
             [.. Users.Select((user, index) => new[] { $"{user}@{Domain}", _passwords[index] })], "");
         if (SendLine(node) is { } send)

@@ -18,7 +18,7 @@ internal static class DocsCommand
         commands.SetAction(_ => terminal.Output.Write(CommandReference.Write(root())));
         var manual = new Command("man", "mailcluster.1, for man(1)");
         manual.SetAction(_ => terminal.Output.Write(ManualPage.Write(root())));
-        return new Command("docs", "Prints documentation that is made from the program")
+        return new Command("docs", "Prints the documentation that is generated from the program")
         {
             configuration, metrics, commands, manual,
         };

@@ -15,89 +15,103 @@ internal sealed class LoadCommand
 {
     private readonly Argument<string?> _scenario = new("scenario")
     {
-        Description = "A scenario, as scenarios/smoke.json", Arity = ArgumentArity.ZeroOrOne,
+        Description = "The scenario file, such as scenarios/smoke.json", Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Says in words what would be done" };
+    private readonly Option<bool> _dryRun = new("--dry-run")
+    {
+        Description = "Describes the scenario without running it",
+    };
 
     private readonly ScenarioChanges _changes = new();
 
     private readonly Option<string[]> _readyFile = new("--ready-file")
     {
-        Description = "What \"mailcluster serve --ready-file\" wrote, for each node: instead of the scenario's targets",
+        Description = "A file that \"mailcluster serve --ready-file\" wrote; repeat it for each node. Overrides the "
+            + "scenario's targets",
     };
 
     private readonly Option<string?> _tokenFile = new("--token-file")
     {
-        Description = "The nodes' admin token. Default: MAILCLUSTER_ADMIN_TOKEN (itself), then data/admin.token",
+        Description = "The file with the admin token. Default: the token in MAILCLUSTER_ADMIN_TOKEN, then "
+            + "data/admin.token",
     };
 
     private readonly Option<string[]> _cgroup = new("--cgroup")
     {
-        Description = "The control groups that the servers run in: their CPU and memory instead of /metrics; the check waits until they rest",
+        Description = "Reads the servers' CPU and memory use from these control groups instead of /metrics, and delays "
+            + "the final check until they are idle",
     };
 
     private readonly Option<string> _settling = new("--settling")
     {
-        Description = "How long nothing may come into mailboxes until what is missing is lost",
+        Description = "Counts missing messages as lost once no mail has arrived in the mailboxes for this long",
         DefaultValueFactory = _ => "30s",
     };
 
     private readonly Option<string?> _ledger = new("--ledger")
     {
-        Description = "The file that keeps what was acknowledged. Default: load-DATE-TIME.ledger here",
+        Description = "The file that records the acknowledged messages. Default: load-DATE-TIME.ledger in the working "
+            + "directory",
     };
 
     private readonly Option<string?> _check = new("--check")
     {
-        Description = "Runs nothing: compares the mailboxes with this ledger, also after the generator died",
+        Description = "Compares the mailboxes with this ledger instead of generating load; also works after the "
+            + "generator has crashed",
     };
 
     private readonly Option<string?> _pop3s = new("--pop3s")
     {
-        Description = "With --check: address:port of POP3 under TLS, instead of the ledger's",
+        Description = "With --check, connects to POP3 over TLS at this address:port instead of the one in the ledger",
     };
 
-    private readonly Option<string?> _pop3 = new("--pop3") { Description = "The same without TLS" };
+    private readonly Option<string?> _pop3 = new("--pop3") { Description = "Like --pop3s, but without TLS" };
 
     private readonly Option<bool> _json = new("--json")
     {
-        Description = "JSON lines: one for each second, one at the end",
+        Description = "Prints JSON lines: one per second, and one with the final result",
     };
 
     private readonly Option<string?> _report = new("--report")
     {
-        Description = "Writes an HTML page with charts, which needs nothing beside it",
+        Description = "Writes a self-contained HTML report with charts to this file",
     };
 
     private readonly Option<string?> _chaos = new("--chaos")
     {
-        Description = "Hurts the nodes of --ready-file: kill=20s,pause=30s/5s (at 30 s for 5 s)",
+        Description = "Injects faults into the nodes of --ready-file. For example, kill=20s,pause=30s/5s kills a node "
+            + "at 20 s, and pauses one at 30 s for 5 s",
     };
 
     private readonly Option<string?> _restart = new("--restart")
     {
-        Description = "A shell command that starts the node NODE (from 1 on) again, whose ready file is READY_FILE",
+        Description = "The shell command that restarts a killed node. It gets the node's number (from 1) in NODE and "
+            + "its ready file in READY_FILE",
     };
 
     private readonly Option<string?> _partition = new("--partition-command")
     {
-        Description = "A shell command that gets a ready file and \"cut\" or \"heal\", for --chaos partition=30s/5s",
+        Description = "The shell command for --chaos partition=30s/5s. Its arguments are a ready file and \"cut\" or "
+            + "\"heal\"",
     };
 
     private readonly Option<bool> _sink = new("--sink")
     {
-        Description = "Serves SMTP and POP3 that take everything and keep nothing, to measure the generator itself",
+        Description = "Runs SMTP and POP3 servers that accept and discard everything, to measure the load generator "
+            + "itself",
     };
 
     private readonly Option<string> _sinkSmtp = new("--sink-smtp")
     {
-        Description = "address:port of the sink's SMTP", DefaultValueFactory = _ => "127.0.0.1:3525",
+        Description = "The address:port on which the sink listens for "
+            + "SMTP", DefaultValueFactory = _ => "127.0.0.1:3525",
     };
 
     private readonly Option<string> _sinkPop3 = new("--sink-pop3")
     {
-        Description = "address:port of its POP3", DefaultValueFactory = _ => "127.0.0.1:3110",
+        Description = "The address:port on which the sink listens for "
+            + "POP3", DefaultValueFactory = _ => "127.0.0.1:3110",
     };
 
     private readonly Terminal _terminal;
@@ -113,7 +127,7 @@ internal sealed class LoadCommand
     {
         var load = new LoadCommand(terminal, time);
         var command = new Command(
-            "load", "Simulates clients, and checks that what was acknowledged is in the mailboxes exactly once")
+            "load", "Simulates clients, and checks that every acknowledged message is in its mailboxes exactly once")
         {
             load._scenario, load._dryRun, load._readyFile, load._tokenFile,
             load._ledger, load._check, load._pop3s, load._pop3, load._json, load._report, load._chaos, load._restart,
@@ -231,7 +245,7 @@ internal sealed class LoadCommand
         using var sink = new SinkServer(
             Endpoint(_sinkSmtp.Name, arguments.GetValue(_sinkSmtp))!,
             Endpoint(_sinkPop3.Name, arguments.GetValue(_sinkPop3))!, _time);
-        _terminal.Line($"The sink takes SMTP at {sink.Smtp} and POP3 at {sink.Pop3}. Ctrl-C stops it.");
+        _terminal.Line($"The sink is listening for SMTP on {sink.Smtp} and for POP3 on {sink.Pop3}. Ctrl-C stops it.");
         await _terminal.Output.FlushAsync(cancellationToken);
         await sink.RunAsync(cancellationToken);
         return ExitCode.Done;
@@ -242,7 +256,7 @@ internal sealed class LoadCommand
         var text = arguments.GetRequiredValue(_settling);
         return DurationText.TryParse(text, out var settling)
             ? settling
-            : throw new LoadFaultException($"{_settling.Name}: \"{text}\" is no duration: 30s, 5m.");
+            : throw new LoadFaultException($"{_settling.Name}: \"{text}\" is not a duration, such as 30s or 5m.");
     }
 
     private static Target TargetOf(string readyFile) => ReadyFile.Read(readyFile).Target;

@@ -73,7 +73,7 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
             terminal.Line(bottleneck);
         }
 
-        terminal.Line("Latency counts from the moment at which a client wanted to begin, whether or not it could.");
+        terminal.Line("Latency is measured from each client's scheduled start, even if it started late.");
         if (report is not null)
         {
             terminal.Line($"The report is in {report}.");
@@ -85,7 +85,9 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
         }
         else
         {
-            terminal.Line($"Nothing was compared. \"mailcluster load --check {result.LedgerPath}\" does it.");
+            terminal.Line(
+                "The mailboxes were not checked. To check them, run \"mailcluster load --check "
+                + $"{result.LedgerPath}\".");
         }
     }
 

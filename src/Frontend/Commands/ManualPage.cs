@@ -23,13 +23,13 @@ internal static class ManualPage
             .SH ENVIRONMENT
             .TP
             .B MAILCLUSTER_ADMIN_URL
-            The HTTP endpoint of the node that commands are for.
+            The HTTP endpoint of the node that commands connect to.
             .TP
             .B MAILCLUSTER_ADMIN_TOKEN
-            Its admin token.
+            The admin token of that node.
             .TP
             .B MailCluster__Section__Key
-            Any key of the configuration; wins over the file.
+            Sets any configuration key and overrides the file.
             .SH EXIT STATUS
             0: done. 1: refused, with the reason. 64: the command line is wrong. 66: a file cannot be read or is not what it
             should be. 69: no node answers. 71: the node cannot start. 77: the admin token is missing or wrong. 78: the

@@ -11,19 +11,19 @@ internal sealed class ScenarioChanges
 {
     private readonly Option<string?> _duration = new("--duration")
     {
-        Description = "Instead of the scenario's, as 20s or 2m; steps are shortened with it",
+        Description = "Overrides the scenario's duration, such as 20s or 2m; its steps are shortened accordingly",
     };
 
     private readonly Option<double> _rate = new("--rate")
     {
-        Description = "All rates of the scenario times this", DefaultValueFactory = _ => 1,
+        Description = "Multiplies all rates of the scenario by this factor", DefaultValueFactory = _ => 1,
     };
 
-    private readonly Option<int?> _seed = new("--seed") { Description = "Instead of the scenario's" };
+    private readonly Option<int?> _seed = new("--seed") { Description = "Overrides the scenario's random seed" };
 
     private readonly Option<string?> _sourceFirst = new("--source-first")
     {
-        Description = "Where the addresses begin that clients come from, instead of the scenario's",
+        Description = "Overrides the first of the scenario's client IP addresses",
     };
 
     public void AddTo(Command command)
@@ -42,14 +42,14 @@ internal sealed class ScenarioChanges
             {
                 Duration = DurationText.TryParse(text, out var duration)
                     ? duration
-                    : throw new LoadFaultException($"--duration: \"{text}\" is no duration: 20s, 2m, 1h."),
+                    : throw new LoadFaultException($"--duration: \"{text}\" is not a duration, such as 20s, 2m or 1h."),
             };
         }
 
         var rate = arguments.GetValue(_rate);
         if (rate is not (> 0 and <= 1_000_000))
         {
-            throw new LoadFaultException("--rate takes a number above 0, as 0.5 or 3.");
+            throw new LoadFaultException("--rate takes a number above 0, such as 0.5 or 3.");
         }
 
         return scenario with
@@ -61,7 +61,7 @@ internal sealed class ScenarioChanges
                     First = IPAddress.TryParse(first, out var address)
                         && address.AddressFamily == AddressFamily.InterNetwork
                         ? address
-                        : throw new LoadFaultException($"{_sourceFirst.Name}: \"{first}\" is no IPv4 address."),
+                        : throw new LoadFaultException($"{_sourceFirst.Name}: \"{first}\" is not an IPv4 address."),
                 },
             Clients = [.. scenario.Clients.Select(client => client with
             {

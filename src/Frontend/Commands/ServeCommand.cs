@@ -20,11 +20,13 @@ internal static class ServeCommand
     {
         var config =
             new Option<string?>("--config") { Description =
-            "The configuration (JSON with comments). Without it: the defaults, on loopback." };
-        var data = new Option<string?>("--data") { Description = "The data directory; wins over Node.DataDirectory." };
+            "The configuration file (JSON with comments). Without it, the node uses the defaults and listens on "
+            + "loopback." };
+        var data = new Option<string?>("--data") { Description = "The data directory; overrides Node.DataDirectory." };
         var users = new Option<int>("--seed-users")
         {
-            Description = "Makes user0001@example.test / pass0001 and so on, as many as are missing, before serving.",
+            Description = "Creates this many test users at startup, unless they exist: user0001@example.test with "
+                + "password pass0001, and so on.",
         };
         users.Validators.Add(result =>
         {
@@ -36,12 +38,16 @@ internal static class ServeCommand
         });
         var demo =
             new Option<bool>("--demo") { Description =
-            "On an empty store: makes example.test with alice and bob, and shows how to try them." };
+            "Creates example.test with the users alice and bob if the store is empty, and shows how to try them." };
         var readyFile = new Option<string?>(
-            "--ready-file") { Description = "Written (JSON: pid, listeners) once clients are served." };
+            "--ready-file")
+            {
+                Description = "Writes the process id and the listeners to this JSON file once the node is ready.",
+            };
         var offset = new Option<int>("--port-offset")
         {
-            Description = "Added to every port, for a second node beside the first. Commands find it with --url.",
+            Description = "Adds this number to every port, to run a second node on one machine. Use --url to direct "
+                + "other commands to that node.",
         };
         var command = new Command("serve", "Runs a node") { config, data, users, demo, readyFile, offset };
         command.SetExamples("serve --demo", "serve --config /etc/mailcluster/mailcluster.json");

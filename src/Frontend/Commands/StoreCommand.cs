@@ -12,7 +12,7 @@ internal static class StoreCommand
 {
     public static Command Make(Terminal terminal)
     {
-        var command = new Command("store", "The store itself, while no node runs on it");
+        var command = new Command("store", "Maintains the store while all nodes are stopped");
         command.Add(AcceptRestore(terminal));
         return command;
     }
@@ -21,13 +21,14 @@ internal static class StoreCommand
     {
         var config = new Option<string?>("--config")
         {
-            Description = $"The configuration of a node. Default: {AdminTarget.ConfigVariable}.",
+            Description = $"The node's configuration file. Default: {AdminTarget.ConfigVariable}.",
         };
-        var data = new Option<string?>("--data") { Description = "The data directory; wins over Node.DataDirectory." };
+        var data = new Option<string?>("--data") { Description = "The data directory; overrides Node.DataDirectory." };
         var command = new Command(
             "accept-restore",
-            "After a restore to an earlier point: gives every folder a new UIDVALIDITY and raises every mailbox's last "
-                + "number, so that no id is given twice; nodes then start again. Mail clients fetch their folders anew.")
+            "Lets nodes start again after the database was restored to an earlier state. It gives every folder a new "
+            + "UIDVALIDITY and raises every mailbox's message counter, so that no id is reused. Mail clients then "
+            + "download their folders again.")
         {
             config, data,
         };
@@ -45,7 +46,8 @@ internal static class StoreCommand
                     : SqliteMailStore.AcceptRestore(options.Node.DataDirectory, TimeProvider.System);
                 terminal.Line(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"The restore is accepted: {mailboxes} mailboxes give new ids from here on. Nodes can start."));
+                    $"The restore is accepted: {mailboxes} mailboxes will use new message ids. You can now start the "
+                    + $"nodes."));
             }
             catch (StoreOpenException refusal)
             {

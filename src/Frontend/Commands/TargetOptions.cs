@@ -13,102 +13,119 @@ internal sealed class TargetOptions
 
     private readonly Option<string> _target = new("--target")
     {
-        Description = "host:port of SMTP; a gateway, which takes mail for --recipient from strangers.", Required = true,
+        Description = "The host:port of the SMTP server. It must accept mail for --recipient without "
+            + "authentication.", Required = true,
     };
 
     private readonly Option<string?> _submission = new("--submission")
     {
-        Description = "host:port where users log in to send; without it, --target.",
+        Description = "The host:port of the submission server, where users authenticate. Default: --target.",
     };
 
-    private readonly Option<string?> _pop3 = new("--pop3") { Description = "host:port of POP3." };
+    private readonly Option<string?> _pop3 = new("--pop3") { Description = "The host:port of the POP3 server." };
 
-    private readonly Option<string?> _imap = new("--imap") { Description = "host:port of IMAP." };
+    private readonly Option<string?> _imap = new("--imap") { Description = "The host:port of the IMAP server." };
 
     private readonly Option<TlsUse> _tls = new("--tls")
     {
-        Description = "SMTP: starttls before what is secret, implicit from the beginning, or none. "
-            + "Certificates are not checked.",
+        Description = "The TLS mode for SMTP: starttls (before credentials are sent), implicit or none. Certificates "
+            + "are not verified.",
     };
 
-    private readonly Option<TlsUse> _pop3Tls = new("--pop3-tls") { Description = "The same for POP3." };
+    private readonly Option<TlsUse> _pop3Tls = new("--pop3-tls") { Description = "The TLS mode for POP3; see --tls." };
 
-    private readonly Option<TlsUse> _imapTls = new("--imap-tls") { Description = "The same for IMAP." };
+    private readonly Option<TlsUse> _imapTls = new("--imap-tls") { Description = "The TLS mode for IMAP; see --tls." };
 
     private readonly Option<string?> _recipient = new("--recipient")
     {
-        Description = "A mailbox that mail is taken for; test messages are delivered to it. For POP3 and IMAP, that of --user.",
+        Description = "The address that receives the test messages. For the POP3 and IMAP checks, it must be the "
+            + "mailbox of --user.",
     };
 
     private readonly Option<string> _sender = new("--sender")
     {
-        Description = "The reverse-path; without it the null one.", DefaultValueFactory = _ => Defaults.Sender,
+        Description = "The envelope sender. Default: the null sender.", DefaultValueFactory = _ => Defaults.Sender,
     };
 
     private readonly Option<string?> _user = new("--user") { Description = "The name to log in with." };
 
     private readonly Option<bool> _password = new("--password-stdin")
     {
-        Description = "Reads its password from the first line of standard input; a terminal is asked without it.",
+        Description = "Reads the password from the first line of standard input instead of prompting for it.",
     };
 
     private readonly Option<int> _recipients =
-        Number("--max-recipients", "Recipients of a message", Defaults.MaxRecipients);
+        Number("--max-recipients", "The server's limit on recipients per message", Defaults.MaxRecipients);
 
-    private readonly Option<int> _hops = Number("--max-hops", "Received fields", Defaults.MaxHops);
+    private readonly Option<int> _hops = Number("--max-hops",
+        "The server's limit on Received headers", Defaults.MaxHops);
 
     private readonly Option<int> _localHops =
-        Number("--max-local-hops", "Received fields of the server's own, 0: off", Defaults.MaxLocalHops);
+        Number("--max-local-hops",
+            "The server's limit on Received headers with its own name; 0 if it has none", Defaults.MaxLocalHops);
 
     private readonly Option<int> _header =
-        Size("--max-header-size", "Octets of a header section", Defaults.MaxHeaderSize);
+        Size("--max-header-size",
+            "The server's limit on the size of the header section, in bytes", Defaults.MaxHeaderSize);
 
     private readonly Option<long?> _message = new("--max-message-size")
     {
-        Description = "Octets of a message; without it, what SIZE announces.",
+        Description = "The server's limit on message size, in bytes. Default: the value that it announces with SIZE.",
         CustomParser = result => ParseSize(result, long.MaxValue),
     };
 
-    private readonly Option<int> _rate = Number("--rate-limit", "Messages per minute, 0: none", Defaults.RateLimit);
+    private readonly Option<int> _rate = Number("--rate-limit",
+        "The server's limit on messages per minute; 0 if it has none", Defaults.RateLimit);
 
-    private readonly Option<int> _connections = Number("--connections", "Connections in all", Defaults.Connections);
+    private readonly Option<int> _connections = Number("--connections",
+        "The server's limit on concurrent connections", Defaults.Connections);
 
     private readonly Option<int> _perSource =
-        Number("--connections-per-source", "Connections of one address", Defaults.ConnectionsPerSource);
+        Number("--connections-per-source",
+            "The server's limit on concurrent connections from one IP address", Defaults.ConnectionsPerSource);
 
-    private readonly Option<int> _errors = Number("--protocol-errors", "Protocol errors", Defaults.ProtocolErrors);
+    private readonly Option<int> _errors = Number("--protocol-errors",
+        "The server's limit on protocol errors per session", Defaults.ProtocolErrors);
 
-    private readonly Option<int> _logons = Number("--logon-failures", "Wrong logins, 0: any", Defaults.LogonFailures);
+    private readonly Option<int> _logons = Number("--logon-failures",
+        "The server's limit on failed logins per session; 0 if it has none", Defaults.LogonFailures);
 
     private readonly Option<double> _connectionTime =
-        Time("--connection-time", "Seconds that a session lasts at most", Defaults.ConnectionTime);
+        Time("--connection-time", "The server's maximum session duration, in seconds", Defaults.ConnectionTime);
 
     private readonly Option<double?> _idle = new("--idle")
     {
-        Description = "Seconds of silence that end a session; without it any up to --connection-time are right.",
+        Description = "The server's SMTP idle timeout, in seconds. Without this option, any timeout up to "
+            + "--connection-time passes.",
         CustomParser = result => ParseSeconds(result),
     };
 
     private readonly Option<double> _tarpit =
-        Time("--tarpit", "Seconds that an error is held back, 0: off", Defaults.Tarpit);
+        Time("--tarpit", "How long the server delays error replies, in seconds; 0 if it does not", Defaults.Tarpit);
 
     private readonly Option<int> _commandSize =
-        Size("--pop3-command-size", "Octets of a POP3 command with its CRLF", Defaults.Pop3CommandSize);
+        Size("--pop3-command-size",
+            "The server's limit on the length of a POP3 command, in bytes including CRLF", Defaults.Pop3CommandSize);
 
     private readonly Option<double> _pop3Idle =
-        Time("--pop3-idle", "Seconds of silence that end POP3 before the login", Defaults.Pop3Idle);
+        Time("--pop3-idle", "The server's POP3 idle timeout before login, in seconds", Defaults.Pop3Idle);
 
     private readonly Option<double> _pop3IdleLoggedOn =
-        Time("--pop3-idle-logged-on", "The same after the login", Defaults.Pop3IdleLoggedOn);
+        Time("--pop3-idle-logged-on",
+            "The server's POP3 idle timeout after login, in seconds", Defaults.Pop3IdleLoggedOn);
 
-    private readonly Option<bool> _slow = new("--slow") { Description = "Plays rows that wait for minutes too." };
+    private readonly Option<bool> _slow = new("--slow")
+    {
+        Description = "Also runs the checks that wait for several minutes.",
+    };
 
     private readonly Option<bool> _flood = new("--flood")
     {
-        Description = "Plays rows that take hundreds of messages, connections or megabytes too.",
+        Description = "Also runs the checks that use hundreds of messages, connections or megabytes.",
     };
 
-    private readonly Option<double> _timeout = Time("--timeout", "Seconds to wait for a reply", Defaults.Patience);
+    private readonly Option<double> _timeout = Time("--timeout",
+        "How long to wait for a reply, in seconds", Defaults.Patience);
 
     public void AddTo(Command command)
     {
@@ -179,7 +196,7 @@ internal sealed class TargetOptions
         {
             if (result.Tokens.Count == 1 && int.TryParse(result.Tokens[0].Value, out var number) && number < 0)
             {
-                result.AddError($"{name}: not below 0.");
+                result.AddError($"{name}: the value must not be negative.");
             }
         });
         return option;

@@ -24,7 +24,7 @@ internal static class UserSeeding
         var missing = await MissingAsync(directory, count, cancellationToken);
         if (missing.IsEmpty)
         {
-            terminal.Line($"{count} users were there already: nothing to do.");
+            terminal.Line($"All {count} users already exist: nothing to do.");
             return;
         }
 
@@ -36,7 +36,7 @@ internal static class UserSeeding
                     new RemainingTimeColumn())
                 .StartAsync(async progress =>
                 {
-                    var bar = progress.AddTask($"Making {missing.Length} users", maxValue: missing.Length);
+                    var bar = progress.AddTask($"Creating {missing.Length} users", maxValue: missing.Length);
                     await MakeAsync(directory, missing, iterations, made => bar.Value = made, cancellationToken);
                 });
         }
@@ -48,13 +48,13 @@ internal static class UserSeeding
                 if (made * 10L / missing.Length > tenths)
                 {
                     tenths = (int)(made * 10L / missing.Length);
-                    terminal.Line($"Making users: {made} of {missing.Length}");
+                    terminal.Line($"Creating users: {made} of {missing.Length}");
                 }
             }, cancellationToken);
         }
 
         terminal.Line(
-            $"{missing.Length} users were made: user0001@{DemoTenant.Domain} has the password pass0001, and so on.");
+            $"Created {missing.Length} users: user0001@{DemoTenant.Domain} has the password pass0001, and so on.");
     }
 
     private static async Task<ImmutableArray<(string LocalPart, string Password)>> MissingAsync(

@@ -294,7 +294,7 @@ internal sealed class ClientConnection : ITimed
 
     /// <summary>No further octet is sent.</summary>
     public void Abort() =>
-        _transport.Abort(new ConnectionAbortedException("The client did not take the last line in time."));
+        _transport.Abort(new ConnectionAbortedException("The client did not read the final reply in time."));
 
     /// <summary>Ends the session from any thread: the drain's time is over, or its user is disabled.</summary>
     public void TellToEnd(ConnectionEndReason why)

@@ -43,32 +43,33 @@ internal sealed class EdgeMetrics
             "mailcluster.edge.connections.ended", "{connection}", "Connections ended, by protocol and end reason.")
             .WithSeries(("protocol", Protocols), ("reason", Enum.GetValues<ConnectionEndReason>().Select(NameOf)));
         _duration = meter.CreateHistogram(
-            "mailcluster.edge.connection.duration", "s", "From accept to close, by protocol.",
+            "mailcluster.edge.connection.duration", "s", "Duration of connections from accept to close, by protocol.",
             advice: new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.01, 0.1, 1, 10, 60, 300, 1800] })
             .WithSeries(("protocol", Protocols));
         _commands = meter.CreateCounter<long>(
             "mailcluster.edge.replies", "{reply}",
-            "Replies said, by protocol and class (2, 3, 4, 5; ok, err; ok, no, bad).")
+            "Replies sent, by protocol and class (SMTP: 2, 3, 4, 5; POP3: ok, err; IMAP: ok, no, bad).")
             .WithSeries(("protocol", ["smtp"]), ("class", ["2", "3", "4", "5"]))
             .WithSeries(("protocol", ["pop3"]), ("class", ["ok", "err"]))
             .WithSeries(("protocol", ["imap"]), ("class", ["ok", "no", "bad"]));
         _protocolErrors = meter.CreateCounter<long>(
             "mailcluster.edge.protocol.errors", "{error}",
-            "Input that broke the protocol's grammar or order, by protocol.")
+            "Malformed or out-of-sequence client input, by protocol.")
             .WithSeries(("protocol", Protocols));
         _refusals = meter.CreateCounter<long>(
-            "mailcluster.smtp.refusals", "{reply}", "SMTP replies 4yz and 5yz, by the reason behind them.")
+            "mailcluster.smtp.refusals", "{reply}", "SMTP 4xx and 5xx replies, by reason.")
             .WithSeries(("reason", SmtpRefusals.Names));
         _received = meter.CreateCounter<long>(
             "mailcluster.smtp.messages", "{message}",
-            "Messages received to their end, by verdict (accepted, refused).")
+            "Messages received in full, by verdict (accepted, refused).")
             .WithSeries(("verdict", ["accepted", "refused"]));
         _receivedOctets =
-            meter.CreateCounter<long>("mailcluster.smtp.messages.octets", "By", "Octets of accepted messages.");
+            meter.CreateCounter<long>("mailcluster.smtp.messages.octets", "By", "Total size of accepted messages.");
         (_sent, _sentOctets, _fetched, _fetchedOctets) = Sent(meter);
         _logins = meter.CreateCounter<long>(
             "mailcluster.edge.logins", "{login}",
-            "Logins, by protocol, mechanism (with PASS of POP3) and verdict (accepted, refused, malformed, unavailable).")
+            "Login attempts, by protocol, mechanism (including POP3's PASS and IMAP's LOGIN command) and verdict "
+            + "(accepted, refused, malformed, unavailable).")
             .WithSeries(
                 ("protocol", Protocols), ("mechanism", SaslMechanisms.Names),
                 ("verdict", ["accepted", "refused", "malformed", "unavailable"]))
@@ -79,38 +80,39 @@ internal sealed class EdgeMetrics
             .WithSeries(("verdict", ["ok", "failed"]));
         _greetings = meter.CreateCounter<long>(
             "mailcluster.edge.connections.refused", "{connection}",
-            "Connections refused instead of greeted, by protocol and reason: codes are shared, reasons are not.")
+            "Connections refused at the greeting, by protocol and reason. Several reasons share one reply code.")
             .WithSeries(
                 ("protocol", Protocols),
                 ("reason", Enum.GetValues<ConnectionRefusal>().Select(ConnectionRefusals.NameOf)));
         _shed = meter.CreateCounter<long>(
             "mailcluster.edge.connections.shed", "{connection}",
-            "Connections turned away unseen because there was too much to do, by protocol, who (stranger, user) and why "
-                + "(turn, commit).")
+            "Connections rejected because of overload, by protocol, who (stranger: on a gateway listener; user: on any "
+            + "other) and why (turn: CPU overload; commit: slow store).")
             .WithSeries(("protocol", Protocols), ("who", Origins), ("why", ["turn", "commit"]));
         _waited = meter.CreateHistogram(
             "mailcluster.edge.turn.delay", "s",
-            "From the handshake of a connection until its first turn, of the one that came first of those that wait.",
+            "Time that the longest-waiting new connection waits between its TCP handshake and being served.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5],
             });
         _waiting = meter.CreateUpDownCounter<long>(
             "mailcluster.edge.connections.waiting", "{connection}",
-            "Connections that were accepted and wait for their first turn while turns are late, by who (stranger, user).")
+            "Accepted connections that are queued because the node is busy, by who (stranger: on a gateway listener; "
+            + "user: on any other).")
             .WithSeries(("who", Origins));
         _held = meter.CreateCounter<long>(
-            "mailcluster.smtp.tarpitted", "{reply}", "Errors held back by TarpitInterval or AuthTarpitInterval.");
+            "mailcluster.smtp.tarpitted", "{reply}", "Error replies delayed by TarpitInterval or AuthTarpitInterval.");
     }
 
     /// <summary>Messages and octets sent by POP3, then by IMAP.</summary>
     private static (Counter<long>, Counter<long>, Counter<long>, Counter<long>) Sent(Meter meter) => (
         meter.CreateCounter<long>("mailcluster.pop3.messages", "{message}", "Messages sent by RETR and TOP."),
         meter.CreateCounter<long>(
-            "mailcluster.pop3.messages.octets", "By", "Octets of messages sent by RETR and TOP."),
-        meter.CreateCounter<long>("mailcluster.imap.messages", "{message}", "Messages sent whole by FETCH."),
+            "mailcluster.pop3.messages.octets", "By", "Total size of messages sent by RETR and TOP."),
+        meter.CreateCounter<long>("mailcluster.imap.messages", "{message}", "Complete messages sent by FETCH."),
         meter.CreateCounter<long>(
-            "mailcluster.imap.messages.octets", "By", "Octets of messages sent whole by FETCH."));
+            "mailcluster.imap.messages.octets", "By", "Total size of complete messages sent by FETCH."));
 
     public void Opened(string protocol) => _open.Add(1, new KeyValuePair<string, object?>("protocol", protocol));
 

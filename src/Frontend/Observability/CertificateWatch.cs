@@ -30,7 +30,7 @@ internal sealed class CertificateWatch : IDisposable
         _log = log;
         meters.Create(PrometheusExporter.MeterName).CreateObservableGauge(
             "mailcluster.tls.certificate.expiry", Ends, "s",
-            "When a certificate that is in use ends, since the Unix epoch, by its file.");
+            "Expiry time of each certificate in use, in seconds since the Unix epoch, by file.");
         _timer = time.CreateTimer(_ => Say(), null, TimeSpan.Zero, LookInterval);
     }
 
@@ -55,8 +55,8 @@ internal sealed class CertificateWatch : IDisposable
 
     private static string Text(CertificateInUse one, DateTimeOffset now) => string.Create(
         CultureInfo.InvariantCulture,
-        $"the certificate {one.File} {(one.Until > now ? "ends" : "ended")} on {one.Until:yyyy-MM-dd HH:mm} UTC: "
-            + $"renew it in place, the node reads it again by itself");
+        $"the certificate {one.File} {(one.Until > now ? "expires" : "expired")} on {one.Until:yyyy-MM-dd HH:mm} UTC: "
+        + $"replace its files, and the node reloads them automatically");
 
     private void Say()
     {
@@ -70,7 +70,7 @@ internal sealed class CertificateWatch : IDisposable
         catch (Exception e)
         {
             // Whatever it is: on a thread of the clock it would be the end of the node.
-            ObservabilityLog.ResourceUnreadable(_log, "certificates' end", e.Message);
+            ObservabilityLog.ResourceUnreadable(_log, "certificate expiry dates", e.Message);
         }
     }
 

@@ -69,7 +69,7 @@ internal sealed class ControlGroup
     /// <exception cref="IOException">The group is gone or is not what it should be.</exception>
     public long ReadUsed()
     {
-        var used = _used.Read().Number() ?? throw new IOException("the use of memory is not a number");
+        var used = _used.Read().Number() ?? throw new IOException("the control group's memory usage is not a number");
         _statistics.Read();
         return Math.Max(used - _statistics.Number(_inactive) - _statistics.Number(_active), 0);
     }

@@ -49,7 +49,7 @@ internal sealed class FigureFile(string path)
             }
         }
 
-        throw new IOException($"{path} has no figure of {System.Text.Encoding.ASCII.GetString(name)}");
+        throw new IOException($"{path} has no value for {System.Text.Encoding.ASCII.GetString(name)}");
     }
 
     /// <summary>Above the range, which is how cgroup v1 says "none": the largest number.</summary>

@@ -24,16 +24,16 @@ internal sealed class NodeStatus(
             var reasons = new List<string>();
             if (_isDraining)
             {
-                reasons.Add("the node drains");
+                reasons.Add("the node is draining");
             }
             else if (!_isServing)
             {
-                reasons.Add("the node starts");
+                reasons.Add("the node is starting");
             }
 
             if (store.Fault is { } fault && cluster?.Outage is null)
             {
-                reasons.Add($"the store takes no writes: {fault}");
+                reasons.Add($"the store cannot be written to: {fault}");
             }
 
             if (cluster is not null)

@@ -28,8 +28,8 @@ internal static class ObservabilityEndpoints
             .WithMetadata(new HttpMethodMetadata([HttpMethods.Get])).ExcludeFromDescription();
 
         routes.MapGet("/health/live", () => Results.Json(new HealthReport("live", []), HealthJson.Default.HealthReport))
-            .WithTags("Health").WithName("live").WithSummary("Whether the process answers")
-            .WithDescription("200 as long as the process can answer; restart it when it does not.")
+            .WithTags("Health").WithName("live").WithSummary("Checks whether the process is alive")
+            .WithDescription("Returns 200 as long as the process can respond. Restart it if it does not.")
             .Produces<HealthReport>();
 
         routes.MapGet("/health/ready", (NodeStatus status) =>
@@ -37,14 +37,14 @@ internal static class ObservabilityEndpoints
                 var (isReady, report) = Readiness(status);
                 return Results.Json(report, HealthJson.Default.HealthReport, statusCode: isReady ? 200 : 503);
             })
-            .WithTags("Health").WithName("ready").WithSummary("Whether new connections should come to this node")
+            .WithTags("Health").WithName("ready").WithSummary("Checks whether the node is ready for new connections")
             .WithDescription(
-                "503 with the reasons while the node starts or drains and while the store takes no writes. 200 with status "
-                    + "\"degraded\" and the reason while disk or memory is short (new mail gets 452 4.3.1, POP3 is served), while "
-                    + "more comes than the node can do (new connections are turned away, open ones go on), and while the "
-                    + "database answers no node of the cluster. 200 with reasons says which settings of the database may "
-                    + "lose acknowledged mail, which certificate expires soon, and whether mail is waiting while "
-                    + "Outbound.Enabled is false.")
+                "Returns 503 with the reasons while the node is starting or draining, or while the store cannot be "
+                + "written to. Returns 200 with the status \"degraded\" in three cases: disk space or memory is low "
+                + "(new mail gets 452 4.3.1, but POP3 and IMAP are served); the node is overloaded (new connections "
+                + "are rejected, but open ones continue); or no node of the cluster can reach the database. With the "
+                + "status \"ready\", the reasons are warnings: database settings that can lose acknowledged mail, "
+                + "certificates that expire soon, or mail that is waiting while Outbound.Enabled is false.")
             .Produces<HealthReport>()
             .Produces<HealthReport>(StatusCodes.Status503ServiceUnavailable);
     }

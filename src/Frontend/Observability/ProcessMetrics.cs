@@ -16,7 +16,8 @@ internal static class ProcessMetrics
             "process.cpu", () => Environment.CpuUsage.TotalTime.TotalSeconds, "s", "User and system CPU time spent.");
         meter.CreateObservableGauge(
             "process.resident_memory", () => Environment.WorkingSet, "By", "Resident memory.");
-        meter.CreateObservableGauge("process.start_time", () => start, "s", "Start of the process since the Unix epoch.");
+        meter.CreateObservableGauge("process.start_time", () => start, "s",
+            "Start time of the process, in seconds since the Unix epoch.");
         meter.CreateObservableGauge("process.open_fds", () => Count("/proc/self/fd"), "{file}", "Open file descriptors.");
         meter.CreateObservableGauge("process.max_fds", MaxFiles, "{file}", "Limit of open file descriptors.");
         meter.CreateObservableGauge("process.threads", () => Count("/proc/self/task"), "{thread}", "Threads of the process.");
@@ -31,24 +32,26 @@ internal static class ProcessMetrics
     {
         meter.CreateObservableGauge(
             "dotnet.gc.heap_size", () => GC.GetGCMemoryInfo(GCKind.Any).HeapSizeBytes, "By",
-            "Managed heap after the last collection.");
+            "Size of the managed heap after the last garbage collection.");
         meter.CreateObservableGauge(
             "dotnet.gc.committed", () => GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes, "By",
-            "Memory that the collector has committed.");
+            "Memory committed by the garbage collector.");
         meter.CreateObservableCounter(
-            "dotnet.gc.allocated", () => GC.GetTotalAllocatedBytes(), "By", "Managed memory ever allocated.");
+            "dotnet.gc.allocated", () => GC.GetTotalAllocatedBytes(), "By",
+                "Total managed memory allocated since the process started.");
         meter.CreateObservableCounter(
             "dotnet.gc.pause", () => GC.GetTotalPauseDuration().TotalSeconds, "s",
-            "Time in which the collector held all threads.");
+            "Total time for which the garbage collector paused all threads.");
         meter.CreateObservableCounter(
-            "dotnet.gc.collections", Collections, "{collection}", "Collections, by generation.");
+            "dotnet.gc.collections", Collections, "{collection}", "Garbage collections, by generation.");
         meter.CreateObservableGauge(
             "dotnet.threadpool.threads", () => ThreadPool.ThreadCount, "{thread}", "Threads of the thread pool.");
         meter.CreateObservableGauge(
             "dotnet.threadpool.queue_length", () => ThreadPool.PendingWorkItemCount, "{item}",
             "Work items that wait for a thread.");
         meter.CreateObservableCounter(
-            "dotnet.threadpool.completed_items", () => ThreadPool.CompletedWorkItemCount, "{item}", "Work items done.");
+            "dotnet.threadpool.completed_items", () => ThreadPool.CompletedWorkItemCount, "{item}",
+                "Work items completed by the thread pool.");
         meter.CreateObservableCounter(
             "dotnet.monitor.lock_contention", () => Monitor.LockContentionCount, "{wait}",
             "Times a thread waited for a lock.");

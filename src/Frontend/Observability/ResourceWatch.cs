@@ -91,7 +91,7 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
 
     private ResourceReading Read()
     {
-        var disk = Try<DiskReading?>("free disk", () => _disk(), null);
+        var disk = Try<DiskReading?>("free disk space", () => _disk(), null);
         return new(
             disk?.Free, disk?.Reusable ?? 0, Try<long?>("process memory", () => _memory.Value.ReadProcess(), null),
             Try<ImmutableArray<MemoryUse>>("container memory", () => _memory.Value.ReadBounds(), []));
@@ -120,19 +120,22 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
         List<string> reasons = [];
         if (_level.IsDiskShort)
         {
-            reasons.Add($"{_thresholds.FreeDisk(_reading)} octets of disk are free, {_thresholds.MinFreeDisk} wanted");
+            reasons.Add(
+                $"{_thresholds.FreeDisk(_reading)} bytes of disk space are free, and the minimum is "
+                + $"{_thresholds.MinFreeDisk}");
         }
 
         if (_level.IsProcessShort)
         {
             reasons.Add(
-                $"the process holds {_reading.ProcessMemory} octets of memory, {_thresholds.ProcessMemory(_reading)} allowed");
+                $"the process uses {_reading.ProcessMemory} bytes of memory, and the limit is "
+                + $"{_thresholds.ProcessMemory(_reading)}");
         }
 
         if (_level.IsMemoryShort)
         {
             var memory = Tightest(_reading);
-            reasons.Add($"{memory.Used} of {memory.Limit} octets of the container's or machine's memory are used");
+            reasons.Add($"{memory.Used} of {memory.Limit} bytes of the container's or machine's memory are used");
         }
 
         return string.Join("; ", reasons);
@@ -146,15 +149,18 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
     {
         meter.CreateObservableGauge(
             "mailcluster.resource.disk.free", () => Known(_thresholds.FreeDisk(_reading)), "By",
-            "Free for the store: of the data directory's file system, and pages of its own that count.");
+            "Free space on the data directory's file system, plus the reusable store pages that count as free.");
         meter.CreateObservableGauge("mailcluster.resource.memory.used", Used, "By",
-            "Memory in use: of the process, and of the container or machine around it that is nearest to its limit.");
+            "Memory in use, by scope: this process (process), or the container or machine that is closest to its limit "
+            + "(whole).");
         meter.CreateObservableGauge(
-            "mailcluster.resource.memory.limit", Allowed, "By", "Above which new mail is refused, of the same.");
+            "mailcluster.resource.memory.limit", Allowed, "By",
+                "Memory usage above which new mail is refused, by scope (process, whole).");
         meter.CreateObservableCounter("mailcluster.resource.memory.releases", () => _releases, "{release}",
-            "Times that the process gave unused memory back because it was near its limit.");
+            "Times that the process returned unused memory to the system because it was near its limit.");
         meter.CreateObservableGauge(
-            "mailcluster.resource.short", Short, "1", "1 while new mail is refused for want of it.");
+            "mailcluster.resource.short", Short, "1",
+                "1 while new mail is refused because this resource (disk, memory) is low.");
     }
 
     private static IEnumerable<Measurement<long>> Known(long? octets) =>

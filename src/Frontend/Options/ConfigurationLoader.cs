@@ -33,7 +33,8 @@ public static class ConfigurationLoader
                 if (misreadLine > 0)
                 {
                     throw new ConfigurationFaultException(
-                        [new($"{full}, line {misreadLine}", null, "has letters that are not UTF-8: save the file as UTF-8")]);
+                        [new($"{full}, line {misreadLine}", null,
+                            "contains characters that are not UTF-8: save the file as UTF-8")]);
                 }
 
                 using var stream = new MemoryStream(json);
@@ -48,7 +49,7 @@ public static class ConfigurationLoader
             {
                 var reason = exception.InnerException?.Message ?? exception.Message;
                 throw new ConfigurationFaultException(
-                    [new(full, null, $"is not JSON (comments and trailing commas may stand): {reason}")]);
+                    [new(full, null, $"is not JSON (comments and trailing commas are allowed): {reason}")]);
             }
         }
 
@@ -132,7 +133,8 @@ public static class ConfigurationLoader
         if (needs && options.Tls.Certificates.IsEmpty && !options.Tls.SelfSignedFallback)
         {
             reading.Faults.Add(new($"{Root}:Tls:Certificates", null,
-                "a certificate is needed by the bindings with TLS, or SelfSignedFallback true, or Tls None on all of them"));
+                "listeners with TLS need a certificate; add one, set SelfSignedFallback to true, or set Tls to None on "
+                + "every listener"));
         }
     }
 
@@ -147,13 +149,15 @@ public static class ConfigurationLoader
         if (options.Store.ConnectionString.Length == 0)
         {
             reading.Faults.Add(new($"{Root}:Store:ConnectionString", null,
-                "how to reach PostgreSQL: \"Host=db1,db2;Database=mailcluster;Username=mailcluster;Password=…\""));
+                "a PostgreSQL connection string, such as "
+                + "\"Host=db1,db2;Database=mailcluster;Username=mailcluster;Password=…\""));
         }
 
         if (options.AdvertisedAddress is not { } address)
         {
             reading.Faults.Add(new($"{Root}:Node:AdvertisedAddress", options.Node.AdvertisedAddress,
-                "host:port where the other nodes reach this one; it may be left out when Cluster.Endpoint names an address"));
+                "the host:port at which other nodes reach this node; required unless Cluster.Endpoint has a specific "
+                + "address and port"));
         }
         else if (!HostAndPort.TryParse(address, out _, out _))
         {
@@ -167,7 +171,8 @@ public static class ConfigurationLoader
         {
             if (options.Cluster.MutualTls && file is null)
             {
-                reading.Faults.Add(new($"{Root}:Cluster:{key}", null, "a file, as MutualTls is true; there is no default"));
+                reading.Faults.Add(new($"{Root}:Cluster:{key}", null,
+                    "a file path is required when MutualTls is true"));
             }
         }
     }

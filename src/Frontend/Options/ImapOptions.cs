@@ -43,29 +43,35 @@ public sealed record ImapOptions(
             reader.Sections("Bindings", "[]",
                 "The IMAP listeners. None by default; `serve --demo` opens imap 2143 and imaps 2993 (implicit TLS) on 127.0.0.1 and [::1].",
                 [], item => AccessBindingOptions.Read(item, "imap", 2143)),
-            reader.Choice("LoginType", Shared.Sasl.LoginType.SecureLogin, "As for POP3."),
+            reader.Choice("LoginType", Shared.Sasl.LoginType.SecureLogin,
+                "Which login methods are allowed without TLS. See Pop3.LoginType."),
             reader.Duration(
                 "PreAuthenticatedConnectionTimeout", TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(1), day,
-                "Without a command before login; Exchange's default."),
+                "How long a client may be idle before it logs in. The default is the same as in Exchange."),
             reader.Duration(
                 "AuthenticatedConnectionTimeout", TimeSpan.FromMinutes(30), TimeSpan.FromSeconds(1), day,
-                "Without a command after login (RFC 9051 §5.4: at least 30 minutes)."),
+                "How long a client may be idle after it logs in. RFC 9051 §5.4 requires at least 30 minutes."),
             reader.Number(
                 "MaxCommandSize", ImapSessionOptions.DefaultCommandSize, 1024, 16 * 1024 * 1024,
-                "Bytes of a command line. Webmail lists all hits of a search in one. Before login at most 16,384 apply."))
+                "The maximum length of a command line, in bytes. It is large because webmail clients list all results "
+                + "of a search in one command. Before login, the limit is at most 16,384."))
         {
             AuthMechanisms = reader.Words("AuthMechanisms", SmtpBindingOptions.PresetMechanisms, SaslMechanisms.Names,
-                "Offered in CAPABILITY in this order, as far as they can be had; as for SMTP. LOGIN is beside it."),
+                "The SASL mechanisms to offer in CAPABILITY, in this order. Unavailable ones are left out, as for "
+                + "SMTP. This list does not affect the LOGIN command."),
             MaxLogonFailures =
-                reader.Number("MaxLogonFailures", 3, 0, 10, "Failed logins before the connection ends, 0: never."),
+                reader.Number("MaxLogonFailures", 3, 0, 10,
+                    "The connection is closed after this many failed logins. 0 means no limit."),
             MaxMessageSize = reader.Number("MaxMessageSize", (int)DefaultMessageSize, 1024, int.MaxValue,
-                "Octets of a message that a client stores (APPEND)."),
+                "The maximum size of a message that a client uploads with APPEND, in bytes."),
             MaxConnections = reader.Limit("MaxConnections", int.MaxValue, 1, int.MaxValue,
-                "At once on this node, all bindings."),
+                "The maximum number of concurrent connections to all IMAP listeners of this node."),
             MaxConnectionFromSingleIP = reader.Limit("MaxConnectionFromSingleIP", int.MaxValue, 1, int.MaxValue,
-                "At once from one address, all bindings and nodes."),
+                "The maximum number of concurrent IMAP connections from one IP address, across all listeners and "
+                + "nodes."),
             MaxConnectionsPerUser = reader.Limit("MaxConnectionsPerUser", 32, 1, int.MaxValue,
-                "Logged in at once of one user, all bindings and nodes; NO [LIMIT] beyond. Mail programs keep several each."),
+                "The maximum number of concurrent IMAP sessions of one user, across all listeners and nodes. Further "
+                + "logins get NO [LIMIT]. Each mail client usually opens several sessions."),
         };
     }
 }

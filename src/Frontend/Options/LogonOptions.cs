@@ -13,14 +13,15 @@ public sealed record RealmOptions(string Realm, string Domain)
         {
             if (!reader.IsSet(key))
             {
-                reader.Fault(key, "a name; there is no default");
+                reader.Fault(key, "a name (this setting is required)");
             }
         }
 
         return new(
-            reader.Text("Realm", "", "A Kerberos realm (\"CORP.EXAMPLE\") or an NTLM domain (\"CORP\"); case does not count.",
-                "none: it must be given"),
-            reader.Text("Domain", "", "The mail domain whose users log in from there.", "none: it must be given"));
+            reader.Text("Realm", "",
+                "A Kerberos realm (\"CORP.EXAMPLE\") or an NTLM domain (\"CORP\"). Case is ignored.",
+                "none (required)"),
+            reader.Text("Domain", "", "The mail domain of the realm's users.", "none (required)"));
     }
 }
 
@@ -47,36 +48,45 @@ public sealed record LogonOptions(
     {
         var options = new LogonOptions(
             reader.Number("ScramIterations", 4096, 4096, 10_000_000,
-                "PBKDF2 rounds of new passwords (RFC 7677 §4: at least 4096); a stored password keeps the count it was made with."),
+                "The number of PBKDF2 iterations for new passwords. RFC 7677 §4 asks for at least 4096. Stored "
+                + "passwords keep the count that they were hashed with."),
             reader.Number("MaxCachedLogons", 100_000, 0, 16_777_216,
-                "Recent successful logins remembered by a keyed hash, so that a polling client does not cost a derivation each time; 0: none."),
+                "How many recent successful logins are cached, each as a keyed hash. The cache avoids running PBKDF2 "
+                + "every time that a client polls. 0 disables it."),
             reader.OptionalText("NtlmUserFile",
-                "DOMAIN:user:password per line, for gss-ntlmssp, since NTLM needs the password itself. Read at each login; mode 0600. "
-                    + "null: the file that NTLM_USER_FILE names, or no NTLM. Whoever writes it logs in as anybody of the domains it names. "
-                    + "Clients may send DOMAIN\\user or the mail address."),
+                "The user file for gss-ntlmssp, with one DOMAIN:user:password per line. NTLM needs the plaintext "
+                + "password. The file is read at each login. Give it mode 0600: anyone who can write to it can log in "
+                + "as any user of the domains in it. Clients may send DOMAIN\\user or the mail address. If null, the "
+                + "file in NTLM_USER_FILE is used; without either, NTLM is not offered."),
             reader.OptionalText("KerberosKeytabFile",
-                "Keys of smtp/HOST, pop/HOST and imap/HOST, where HOST is what clients connect to. Tickets for any key in it are taken, "
-                    + "so it should hold no others. null: the file that KRB5_KTNAME names, or no GSSAPI."),
+                "The keytab with the keys of smtp/HOST, pop/HOST and imap/HOST, where HOST is the name that clients "
+                + "connect to. Tickets for any key in the file are accepted, so it should contain no other keys. If "
+                + "null, the file in KRB5_KTNAME is used; without either, GSSAPI is not offered."),
             reader.Sections("Realms", "[]",
-                "Realms whose users have another mail domain than the realm's name in lower case; no other realm leads into a domain "
-                    + "that is not called like it.",
+                "Maps realms to mail domains. A realm that is not listed maps only to the mail domain with the same "
+                + "name, in lower case.",
                 [], RealmOptions.Read))
         {
             MaxLogonFailuresPerSource = reader.Limit("MaxLogonFailuresPerSource", 100, 1, 1_000_000,
-                "Failed logins from one address within LogonFailureWindow, over all connections and protocols; beyond it a login there "
-                    + "is a temporary failure (decision 10). 100: as many customers behind one address who each mistype once."),
+                "The maximum number of failed logins from one IP address within LogonFailureWindow, across all "
+                + "connections and protocols. Further logins from that address get a temporary failure (decision 10). "
+                + "The default allows for 100 users behind one address who each mistype their password once."),
             MaxLogonFailuresPerUser = reader.Limit("MaxLogonFailuresPerUser", 50, 1, 1_000_000,
-                "The same for one user name, from all addresses it has not logged in from for a day, and for each one it has by itself."),
+                "The maximum number of failed logins for one user name within LogonFailureWindow. Each IP address from "
+                + "which the user has logged in during the last day has its own count. All other addresses share one "
+                + "count."),
             LogonFailureWindow = reader.Duration(
                 "LogonFailureWindow", TimeSpan.FromMinutes(10), TimeSpan.FromSeconds(1), TimeSpan.FromDays(1),
-                "In which as many failed logins as are allowed are forgotten, one by one; the default makes the next attempt a matter of seconds."),
+                "The time in which a full count of failed logins decays to zero. Failures expire one at a time, so "
+                + "with the defaults a blocked client can try again within seconds."),
             MaxLogonDelay = reader.Duration(
                 "MaxLogonDelay", TimeSpan.FromSeconds(5), TimeSpan.Zero, TimeSpan.FromSeconds(30),
-                "The longest wait before a login is looked at; the first 5 failures cost none, each further one doubles it from 250 ms."),
+                "The maximum delay before a login is checked. The first 5 failures cause no delay. After that, the "
+                + "delay starts at 250 ms and doubles with each failure."),
         };
         if (options.Realms.Select(entry => entry.Realm.ToUpperInvariant()).Distinct().Count() < options.Realms.Length)
         {
-            reader.Fault("Realms", "each realm once");
+            reader.Fault("Realms", "a list in which each realm appears only once");
         }
 
         return options;

@@ -81,7 +81,8 @@ public sealed record MailClusterOptions
 
     internal static MailClusterOptions Read(OptionReader reader, string hostName, string? dataDirectory)
     {
-        var node = reader.Section("Node", "This node.", section => NodeOptions.Read(section, hostName));
+        var node = reader.Section("Node",
+            "The name, data directory and shutdown time of this node.", section => NodeOptions.Read(section, hostName));
         if (dataDirectory is not null)
         {
             node = node with { DataDirectory = dataDirectory };
@@ -90,23 +91,35 @@ public sealed record MailClusterOptions
         return new()
         {
             Node = node,
-            Store = reader.Section("Store", "Where mail is kept.", StoreOptions.Read),
-            Tls = reader.Section("Tls", "Certificates of all bindings.", TlsOptions.Read),
-            Smtp = reader.Section("Smtp", "Mail in.", SmtpOptions.Read),
-            Outbound = reader.Section("Outbound", "Mail for other hosts.", RemoteMailOptions.Read),
-            Pop3 = reader.Section("Pop3", "Mail out by POP3.", Pop3Options.Read),
-            Imap = reader.Section("Imap", "Mail out by IMAP.", ImapOptions.Read),
-            Accounts = reader.Section("Accounts", "Passwords, and logins by NTLM and Kerberos.", LogonOptions.Read),
-            Quota = reader.Section("Quota", "What mailboxes may hold.", StorageQuotaOptions.Read),
-            Trace = reader.Section("Trace", "What became of messages.", TraceOptions.Read),
-            BackPressure = reader.Section("BackPressure", "When a node takes no more.", BackPressureOptions.Read),
-            Cluster = reader.Section("Cluster", "Several nodes on one PostgreSQL.", ClusterOptions.Read),
-            Http = reader.Section("Http", "To operate it.", section => HttpOptions.Read(section, node.DataDirectory)),
-            Log = reader.Section("Log", "What is written to standard output.", LogOptions.Read),
+            Store = reader.Section("Store", "The database that stores mail and accounts.", StoreOptions.Read),
+            Tls = reader.Section("Tls", "The TLS certificates, which all mail listeners share.", TlsOptions.Read),
+            Smtp = reader.Section("Smtp",
+                "Receiving mail over SMTP, from other servers and from users.", SmtpOptions.Read),
+            Outbound = reader.Section("Outbound", "Delivering mail to remote servers.", RemoteMailOptions.Read),
+            Pop3 = reader.Section("Pop3", "Mailbox access over POP3.", Pop3Options.Read),
+            Imap = reader.Section("Imap", "Mailbox access over IMAP.", ImapOptions.Read),
+            Accounts = reader.Section("Accounts",
+                "Password hashing, limits on failed logins, NTLM and Kerberos. These settings apply to SMTP, POP3 and "
+                + "IMAP.", LogonOptions.Read),
+            Quota = reader.Section("Quota",
+                "Default mailbox quotas, retention, and how long removed mail can be "
+                + "restored.", StorageQuotaOptions.Read),
+            Trace = reader.Section("Trace",
+                "The message trace, which records what happened to each message.", TraceOptions.Read),
+            BackPressure = reader.Section("BackPressure",
+                "The thresholds at which an overloaded node rejects new mail or new "
+                + "connections.", BackPressureOptions.Read),
+            Cluster = reader.Section("Cluster",
+                "Running several nodes on one PostgreSQL database.", ClusterOptions.Read),
+            Http = reader.Section("Http",
+                "The HTTP endpoint for metrics, health checks and the admin "
+                + "API.", section => HttpOptions.Read(section, node.DataDirectory)),
+            Log = reader.Section("Log", "The log, which is written to standard output.", LogOptions.Read),
             Telemetry = reader.Section(
                 "Telemetry",
-                "Traces and metrics for a collector of OpenTelemetry. Off until an endpoint is named, here or by "
-                    + "`OTEL_EXPORTER_OTLP_ENDPOINT`; the other standard variables (`OTEL_…`) hold as well, and win.",
+                "Exporting traces and metrics to an OpenTelemetry collector. Export is off until you set an endpoint "
+                + "here or in `OTEL_EXPORTER_OTLP_ENDPOINT`. The other standard `OTEL_…` variables also work, and they "
+                + "override these settings.",
                 TelemetryOptions.Read),
         };
     }

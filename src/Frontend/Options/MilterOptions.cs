@@ -44,25 +44,29 @@ public sealed record MilterOptions
     internal static MilterOptions Read(OptionReader reader)
     {
         var text = reader.Text("Address", "",
-            "Where the filter listens: \"inet:port@host\", \"host:port\" or \"unix:/path\".", "none: it must be given");
+            "The address of the filter: \"inet:port@host\", \"host:port\" or \"unix:/path\".", "none (required)");
         if (!MilterAddress.TryParse(text, out var address))
         {
-            reader.Fault("Address", "\"inet:port@host\", \"host:port\" or \"unix:/path\"; there is no default");
+            reader.Fault("Address", "\"inet:port@host\", \"host:port\" or \"unix:/path\" (this setting is required)");
         }
 
         var preset = new MilterOptions { Address = address };
         return preset with
         {
             Timeout = reader.Duration("Timeout", preset.Timeout, TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(4),
-                "For one message, from the connection to the verdict; each answer but the last has 30 seconds of it. A client waits "
-                    + "10 minutes for its 250 (RFC 5321 §4.5.3.2.6), but filters that need more than seconds are in trouble."),
+                "The total time that the filter may take for one message, from connecting to the verdict. Each reply "
+                + "except the last must also arrive within 30 seconds. SMTP clients wait 10 minutes for the final 250 "
+                + "(RFC 5321 §4.5.3.2.6), but a healthy filter needs only seconds."),
             MaxMessageSize = reader.Size("MaxMessageSize", preset.MaxMessageSize, 1024, int.MaxValue,
-                "A bigger message is not shown to the filter. As much as a binding takes by default, so that nothing passes unseen."),
+                "Larger messages are not sent to the filter (see WhenTooBig). The default equals a listener's default "
+                + "size limit, so that no message bypasses the filter."),
             WhenTooBig = reader.Choice("WhenTooBig", preset.WhenTooBig,
-                "What becomes of a message above MaxMessageSize: it is accepted without the filter, or refused with 552."),
+                "What to do with a message that is larger than MaxMessageSize. Accept skips the filter. Refuse rejects "
+                + "the message with 552."),
             WhenUnavailable = reader.Choice("WhenUnavailable", preset.WhenUnavailable,
-                "What becomes of a message when the filter is away, too slow or breaks the protocol: accepted without it, deferred "
-                    + "with 451 4.7.1 (nothing is lost and nothing passes unseen), or refused with 550."),
+                "What to do with a message when the filter is unreachable, times out or violates the protocol. Accept "
+                + "skips the filter. Defer replies 451 4.7.1, so that no mail is lost or goes unchecked. Refuse "
+                + "rejects the message with 550."),
             JunkFields = ReadJunkFields(reader),
         };
     }

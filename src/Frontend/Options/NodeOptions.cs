@@ -10,20 +10,26 @@ public sealed record NodeOptions(string Name, string DataDirectory, string? Adve
     internal static NodeOptions Read(OptionReader reader, string hostName)
     {
         var name =
-            reader.Text("Name", hostName, "Unique in the cluster; stands in greetings and Received:.", "the host name");
+            reader.Text("Name", hostName,
+                "The node's host name, which appears in greetings and Received headers. It must be unique in the "
+                + "cluster.", "the host name");
         if (name.AsSpan().ContainsAnyExcept(NameCharacters))
         {
-            reader.Fault("Name", "letters, digits, hyphens and dots: it is sent as a host name (RFC 5321 §4.1.2)");
+            reader.Fault("Name",
+                "letters, digits, hyphens and dots, because the name is sent as a host name (RFC 5321 §4.1.2)");
         }
 
         return new(
             name,
             reader.Text("DataDirectory", "./data",
-                "Store, certificate, tokens; one process at a time. Relative to the working directory."),
+                "The directory for the SQLite store, the self-signed certificate and tokens. Only one process can use "
+                + "it at a time. A relative path starts at the working directory."),
             reader.OptionalText("AdvertisedAddress",
-                "host:port where other nodes reach this one. null: the first address of Cluster.Endpoint, when it is one."),
+                "The host:port at which other nodes reach this node. If null, the first entry of Cluster.Endpoint with "
+                + "a specific address and port is used."),
             reader.Duration("DrainTimeout", TimeSpan.FromMinutes(11), TimeSpan.Zero, TimeSpan.FromDays(1),
-                "How long a stopping node lets sessions finish: one minute more than the longest ConnectionTimeout, so that no transaction is cut."));
+                "How long a node that is shutting down waits for sessions to finish. The default is one minute more "
+                + "than the longest default ConnectionTimeout, so that no SMTP transaction is interrupted."));
     }
 
     private static readonly System.Buffers.SearchValues<char> NameCharacters =
@@ -33,8 +39,9 @@ public sealed record NodeOptions(string Name, string DataDirectory, string? Adve
 public sealed record StoreOptions(StoreKind Kind, string ConnectionString)
 {
     internal static StoreOptions Read(OptionReader reader) => new(
-        reader.Choice("Kind", StoreKind.Sqlite, "Sqlite: one node, nothing to set up. PostgreSql: a cluster."),
-        reader.OptionalText("ConnectionString", "PostgreSql only.", "") ?? "");
+        reader.Choice("Kind", StoreKind.Sqlite,
+            "Sqlite runs a single node and needs no setup. PostgreSql is required for a cluster."),
+        reader.OptionalText("ConnectionString", "The Npgsql connection string of the PostgreSQL database.", "") ?? "");
 }
 
 /// <summary>One certificate, picked by the name that the client asks for (RFC 6066 §3).</summary>
@@ -46,15 +53,18 @@ public sealed record CertificateOptions(ImmutableArray<string> Names, string Cer
         {
             if (!reader.IsSet(key))
             {
-                reader.Fault(key, "a file; there is no default");
+                reader.Fault(key, "a file path (this setting is required)");
             }
         }
 
         return new(
-            reader.Texts("Names", [], "Host names (\"*.example.test\" too); empty: those in the certificate."),
-            reader.Text("CertificateFile", "", "PEM, leaf first, then its chain; read again when it changes.",
-                "none: it must be given"),
-            reader.Text("KeyFile", "", "PEM, not encrypted.", "none: it must be given"));
+            reader.Texts("Names", [],
+                "The host names for which this certificate is selected by SNI. Wildcards such as \"*.example.test\" "
+                + "are allowed. If the list is empty, the names in the certificate are used."),
+            reader.Text("CertificateFile", "",
+                "A PEM file with the server certificate, followed by its chain. It is reloaded when it changes.",
+                "none (required)"),
+            reader.Text("KeyFile", "", "A PEM file with the unencrypted private key.", "none (required)"));
     }
 }
 
@@ -63,14 +73,18 @@ public sealed record TlsOptions(
     ImmutableArray<CertificateOptions> Certificates, bool SelfSignedFallback, TimeSpan ExpiryWarning)
 {
     internal static TlsOptions Read(OptionReader reader) => new(
-        reader.Sections("Certificates", "[]", "The first one serves clients that name no host or an unknown one.", [],
+        reader.Sections("Certificates", "[]",
+            "The server certificates. The first one is used for clients that send no host name (SNI) or an unknown "
+            + "one.", [],
             CertificateOptions.Read),
         reader.Flag("SelfSignedFallback", true,
-            "Without a certificate make a self-signed one in the data directory: TLS without trust beats none. "
-                + "false: no certificate is an error at start."),
+            "If no certificate is configured, the node creates a self-signed one in the data directory, because "
+            + "unauthenticated TLS is better than none. If this is false, a missing certificate is an error at "
+            + "startup."),
         reader.Duration("ExpiryWarning", TimeSpan.FromDays(14), TimeSpan.Zero, TimeSpan.FromDays(365),
-            "From so long before a certificate ends (or its last quarter, if that is shorter) it is named at /health/ready "
-                + "and once a day in the log: who renews by hand has two weeks. 0: never."));
+            "How long before a certificate expires the node starts to warn, at /health/ready and once a day in the "
+            + "log. The period is at most a quarter of the certificate's lifetime. The default leaves two weeks for a "
+            + "manual renewal. 0 disables the warning."));
 }
 
 /// <summary>When a node takes less, or nothing new.</summary>
@@ -84,18 +98,25 @@ public sealed record BackPressureOptions(
 
     internal static BackPressureOptions Read(OptionReader reader) => new(
         reader.Size("MinFreeDisk", 1024 * 1024 * 1024, 0, long.MaxValue,
-            "Less than that free on the data directory's file system: new mail gets 452 4.3.1 (OXSMTP-EV-12) until 110 % are free; "
-                + "room to drain and to delete. Pages that the store fills again count as free, up to half of it. 0: never short."),
+            "The minimum free space on the data directory's file system. Below it, new mail gets 452 4.3.1 "
+            + "(OXSMTP-EV-12) until 110% of this amount is free. The reserve leaves room to drain the node and to "
+            + "delete mail. Reusable pages inside the store count as free space, up to half of this amount. 0 disables "
+            + "the check."),
         reader.SizeLimit("MaxProcessMemory", null, 64 * 1024 * 1024, long.MaxValue,
-            "More resident memory than that: the same, until 95 % of it. null: 85 % of the least limit of the container, of those "
-                + "around it and of the machine. Besides, and always: 94 % used of any of these, by all processes."),
+            "The maximum resident memory of the process. Above it, new mail gets 452 4.3.1 until usage falls to 95% of "
+            + "this amount. If null, it is 85% of the lowest memory limit of the container, its parent control groups "
+            + "and the machine. New mail is also refused whenever all processes together use 94% of any of those "
+            + "limits."),
         reader.Duration("MaxTurnDelay", Second / 20, TimeSpan.Zero, 60 * Second,
-            "New connections wait longer than that for a fifth of a second on end: more comes than the processor can do. New ones of "
-                + "gateway bindings are answered 421 4.3.2 at once, and those of users (submission, relay, POP3) too when they wait four times as long. "
-                + "Who is connected goes on; while that takes longer than a fifth of it, new connections wait for their turn, users first. 0: never."),
+            "The threshold for CPU overload. If new connections wait longer than this to be served, for 200 ms without "
+            + "a break, gateway listeners reject new connections with 421 4.3.2. The listeners for users (submission, "
+            + "relay, POP3 and IMAP) reject them only at four times this delay. Open sessions continue. While their "
+            + "work is delayed by more than a fifth of this value, new connections are queued, and users are served "
+            + "first. 0 disables the check."),
         reader.Duration("MaxCommitDelay", Second, TimeSpan.Zero, 60 * Second,
-            "Messages wait longer than that for their commit for a second on end: the store is slow. New connections of gateway bindings "
-                + "are answered 421 4.3.2. Users are not: they wait, or hear 451 4.3.0 when the lane of the store is full. 0: never."));
+            "The threshold for a slow store. If messages wait longer than this to be committed, for one second without "
+            + "a break, gateway listeners reject new connections with 421 4.3.2. Users can still connect: their "
+            + "messages wait, or get 451 4.3.0 if the commit queue is full. 0 disables the check."));
 }
 
 /// <summary>PostgreSQL only.</summary>
@@ -104,13 +125,17 @@ public sealed record ClusterOptions(
     string? KeyFile, string? CaFile)
 {
     internal static ClusterOptions Read(OptionReader reader) => new(
-        reader.Endpoints("Endpoint", "0.0.0.0:7000", "Where other nodes connect."),
+        reader.Endpoints("Endpoint", "0.0.0.0:7000",
+            "The address and port on which this node listens for other nodes."),
         reader.Duration("LeaseDuration", TimeSpan.FromSeconds(2.5), TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(5),
-            "How long a silent node keeps its shards: the shortest that ordinary pauses do not break."),
-        reader.Flag("MutualTls", false, "Links between nodes under TLS with certificates on both sides."),
-        reader.OptionalText("CertificateFile", "For MutualTls."),
-        reader.OptionalText("KeyFile", "For MutualTls."),
-        reader.OptionalText("CaFile", "For MutualTls."));
+            "How long an unresponsive node keeps its shards before other nodes take them over. The default is the "
+            + "shortest lease that survives ordinary process pauses."),
+        reader.Flag("MutualTls", false,
+            "Encrypts the links between nodes with TLS and requires a certificate on both sides."),
+        reader.OptionalText("CertificateFile", "This node's certificate (PEM). Required with MutualTls."),
+        reader.OptionalText("KeyFile", "The private key of that certificate (PEM). Required with MutualTls."),
+        reader.OptionalText("CaFile",
+            "The certificate (PEM) of the CA that issues the nodes' certificates. Required with MutualTls."));
 }
 
 /// <summary>Where /metrics, /health and the admin API are.</summary>
@@ -118,18 +143,23 @@ public sealed record HttpOptions(ImmutableArray<IPEndPoint> Endpoints, string Ad
 {
     internal static HttpOptions Read(OptionReader reader, string dataDirectory) => new(
         reader.Endpoints("Endpoint", "127.0.0.1:8080,[::1]:8080",
-            "/metrics, /health/live, /health/ready, /openapi/v1.json, /admin/v1. Loopback, because it is not under TLS."),
+            "The addresses that serve /metrics, /health/live, /health/ready, /openapi/v1.json and /admin/v1. The "
+            + "default is loopback only, because this endpoint does not use TLS."),
         reader.Text("AdminTokenFile", Path.Combine(dataDirectory, "admin.token"),
-            "The admin API's bearer token: made at first start, mode 0600.", "admin.token in Node.DataDirectory"));
+            "The file with the bearer token for the admin API. The node creates it with mode 0600 when it first "
+            + "starts.", "admin.token in Node.DataDirectory"));
 }
 
 public sealed record LogOptions(LogLevel Level, LogFormat Format, int MaxQueuedLines)
 {
     internal static LogOptions Read(OptionReader reader) => new(
         reader.Choice("Level", LogLevel.Information,
-            "One line per ended connection at Information; what clients do wrong at Debug."),
+            "The lowest level that is logged. Information logs one line for each closed connection. Debug adds the "
+            + "errors that clients make."),
         reader.Choice("Format", LogFormat.Auto,
-            "Text is for people, Json (an object per line, with each field under its name) for collectors; Auto: Text on a terminal only."),
+            "Text writes plain lines. Json writes one object per line, with named fields, for log collectors. Auto "
+            + "uses Text on a terminal and Json otherwise."),
         reader.Number("MaxQueuedLines", 8192, 16, 1_048_576,
-            "Lines that wait for the output; beyond it Debug is dropped first and the number of dropped lines is said."));
+            "How many log lines are buffered while the output is slow. As the buffer fills, lines are dropped, Debug "
+            + "lines first. The number of dropped lines is logged."));
 }

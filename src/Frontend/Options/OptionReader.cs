@@ -41,11 +41,11 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
             nullable: true);
 
     public long Size(string key, long preset, long min, long max, string why) =>
-        Scalar(key, "octets", $"a number of octets from {min} to {max}", preset, OptionText.Write(preset), why,
+        Scalar(key, "octets", $"a number of bytes from {min} to {max}", preset, OptionText.Write(preset), why,
             (string text, out long value) => TrySize(text, min, max, out value));
 
     public long? SizeLimit(string key, long? preset, long min, long max, string why) =>
-        Scalar<long?>(key, "octets", $"a number of octets from {min} to {max}, or null", preset,
+        Scalar<long?>(key, "octets", $"a number of bytes from {min} to {max}, or null", preset,
             preset is { } octets ? OptionText.Write(octets) : "null", why,
             (string text, out long? value) =>
             {
@@ -98,7 +98,8 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
                 && !char.IsAsciiDigit(text[0]));
 
     public ImmutableArray<IPEndPoint> Endpoints(string key, string preset, string why) =>
-        Scalar(key, "endpoints", "\"address:port\", several separated by commas, none twice, IPv6 in brackets: "
+        Scalar(key, "endpoints",
+            "\"address:port\", or several different ones separated by commas, with IPv6 in brackets: "
             + "\"127.0.0.1:2525,[::1]:2525\"",
             OptionText.TryEndpoints(preset, out var endpoints) ? endpoints : [], $"\"{preset}\"", why,
             (string text, out ImmutableArray<IPEndPoint> value) => OptionText.TryEndpoints(text, out value));

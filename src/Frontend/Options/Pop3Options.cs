@@ -15,12 +15,16 @@ public sealed record AccessBindingOptions(
         new(name, [new(IPAddress.Loopback, port), new(IPAddress.IPv6Loopback, port)], tls, []);
 
     internal static AccessBindingOptions Read(OptionReader reader, string name, int port) => new(
-        reader.Text("Name", name, "Names the listener in logs, metrics and the ready file; unique."),
+        reader.Text("Name", name, "A unique name that identifies the listener in logs, metrics and the ready file."),
         reader.Endpoints("Endpoint", $"127.0.0.1:{port},[::1]:{port}",
-            "Where to listen. Port 0: the system chooses, the ready file says which."),
-        reader.Choice("Tls", BindingTls.StartTls, "StartTls offers the upgrade, Implicit begins with TLS."),
+            "The addresses and ports to listen on. With port 0, the system picks a port and the ready file reports "
+            + "it."),
+        reader.Choice("Tls", BindingTls.StartTls,
+            "StartTls offers an upgrade to TLS (STLS in POP3, STARTTLS in IMAP). Implicit uses TLS from the start. "
+            + "None disables TLS."),
         reader.Networks("ProxyProtocolFrom", [],
-            "Peers whose connections begin with a PROXY v1/v2 header; nobody may by default, since the header names the client."));
+            "The addresses of trusted proxies, whose connections must begin with a PROXY v1 or v2 header. The list is "
+            + "empty by default, because the header can claim any client address."));
 }
 
 /// <summary>POP3 (MS-STANXPOP3); one set of limits for all bindings, as Exchange has it.</summary>
@@ -63,38 +67,48 @@ public sealed record Pop3Options
         var options = new Pop3Options
         {
             Bindings = reader.Sections("Bindings", "pop3 and pop3s on loopback, as ./run.sh has them",
-                "The POP3 listeners. Without a file: pop3 2110 and pop3s 2995 (implicit TLS) on 127.0.0.1 and [::1].",
+                "The POP3 listeners. The defaults are pop3 on port 2110 and pop3s on port 2995 (implicit TLS), both on "
+                + "127.0.0.1 and [::1].",
                 preset.Bindings, ReadBinding),
             AuthMechanisms = reader.Words("AuthMechanisms", preset.AuthMechanisms, SaslMechanisms.Names,
-                "Offered in CAPA in this order, as far as they can be had (STANXPOP3-E0002), by bindings that have no list of their own; "
-                    + "as for SMTP. USER and PASS are beside it."),
+                "The SASL mechanisms to offer in CAPA, in this order (STANXPOP3-E0002), on listeners that have no list "
+                + "of their own. Unavailable ones are left out, as for SMTP. This list does not affect USER and PASS."),
             LoginType = reader.Choice("LoginType", Shared.Sasl.LoginType.SecureLogin,
-                "SecureLogin: no login without TLS; PlainTextAuthentication: without TLS only mechanisms that show no password; "
-                    + "PlainTextLogin: anything. Passwords in the clear are nobody's wish, hence the default (and Exchange's)."),
+                "Which login methods are allowed without TLS. SecureLogin allows none. PlainTextAuthentication allows "
+                + "only mechanisms that do not reveal the password. PlainTextLogin allows all. The default keeps "
+                + "passwords off unencrypted connections, as in Exchange."),
             PreAuthenticatedConnectionTimeout = reader.Duration("PreAuthenticatedConnectionTimeout",
                 preset.PreAuthenticatedConnectionTimeout, TimeSpan.FromSeconds(1), day,
-                "Without a command before login (STANXPOP3-V0002: 60 s)."),
+                "How long a client may be idle before it logs in (STANXPOP3-V0002: 60 s)."),
             AuthenticatedConnectionTimeout = reader.Duration("AuthenticatedConnectionTimeout",
                 preset.AuthenticatedConnectionTimeout, TimeSpan.FromSeconds(1), day,
-                "Without a command after login (STANXPOP3-V0002: 1800 s)."),
+                "How long a client may be idle after it logs in (STANXPOP3-V0002: 1800 s)."),
             MaxCommandSize = reader.Number("MaxCommandSize", 512, 40, 1024,
-                "Octets of a command with CRLF (STANXPOP3-E0006). Below 255 CAPA is not offered (RFC 2449 §4)."),
+                "The maximum length of a command in bytes, including CRLF (STANXPOP3-E0006). If it is below 255, CAPA "
+                + "is not offered (RFC 2449 §4)."),
             MaxLogonFailures =
-                reader.Number("MaxLogonFailures", 3, 0, 10, "Failed logins before the connection ends, 0: never."),
+                reader.Number("MaxLogonFailures", 3, 0, 10,
+                    "The connection is closed after this many failed logins. 0 means no limit."),
             MaxConnections =
                 reader.Limit("MaxConnections", int.MaxValue, 1, int.MaxValue,
-                "At once on this node, all bindings; Exchange's default."),
+                "The maximum number of concurrent connections to all POP3 listeners of this node. The default is the "
+                + "same as in Exchange."),
             MaxConnectionFromSingleIP = reader.Limit("MaxConnectionFromSingleIP", int.MaxValue, 1, int.MaxValue,
-                "At once from one address, all bindings and nodes; Exchange's default."),
+                "The maximum number of concurrent POP3 connections from one IP address, across all listeners and "
+                + "nodes. The default is the same as in Exchange."),
             MaxConnectionsPerUser =
                 reader.Limit("MaxConnectionsPerUser", 16, 1, int.MaxValue,
-                "Logged in at once of one user, all bindings and nodes; -ERR [IN-USE] beyond. Exchange's default."),
+                "The maximum number of concurrent POP3 sessions of one user, across all listeners and nodes. Further "
+                + "logins get -ERR [IN-USE]. The default is the same as in Exchange."),
             RequireUtf8Mode = reader.OptionalFlag("RequireUtf8Mode",
-                "What a client that did not say UTF8 gets of a message with UTF-8 in its header (RFC 6856 §2.1). null: the message with a header that it can read (RFC 6858), "
-                    + "since most clients never say it. true: -ERR [UTF8]. false: the message as it came."),
+                "How to serve a message with UTF-8 headers to a client that has not sent the UTF8 command (RFC 6856 "
+                + "§2.1). With null, the headers are downgraded to ASCII (RFC 6858); this is the default because most "
+                + "clients never send the command. With true, the client gets -ERR [UTF8]. With false, it gets the "
+                + "message unchanged."),
         };
         _ = reader.Flag("EnableExactRFC822Size", false,
-            "Exchange's setting (STANXPOP3-NV-2.1.4, 2.1.5), accepted and without effect: STAT, LIST and RETR name the octets that are sent, since clients stop reading there.");
+            "Accepted for compatibility with Exchange (STANXPOP3-NV-2.1.4, 2.1.5), but has no effect. STAT, LIST and "
+            + "RETR always report the exact size, because some clients stop reading after that many bytes.");
         Advise(reader, options);
         return options;
     }
@@ -103,8 +117,9 @@ public sealed record Pop3Options
     {
         var binding = AccessBindingOptions.Read(reader, "pop3", 2110);
         var listed = reader.Words("AuthMechanisms", [], SaslMechanisms.Names,
-            "Instead of Pop3.AuthMechanisms. Clients that prefer NTLM or GSSAPI whenever it is offered (curl) cannot log in by address and "
-                + "password there: such users need a binding without it.", "Pop3.AuthMechanisms");
+            "Replaces Pop3.AuthMechanisms for this listener. Some clients, such as curl, always choose NTLM or GSSAPI "
+            + "when it is offered, and then cannot log in with an address and password. Give their users a listener "
+            + "without these mechanisms.", "Pop3.AuthMechanisms");
         return reader.IsSet("AuthMechanisms") ? binding with { AuthMechanisms = listed } : binding;
     }
 
@@ -117,7 +132,7 @@ public sealed record Pop3Options
 
         if (options.AuthenticatedConnectionTimeout < TimeSpan.FromMinutes(10))
         {
-            reader.Advise("AuthenticatedConnectionTimeout", "RFC 1939 §3 asks at least 10 minutes");
+            reader.Advise("AuthenticatedConnectionTimeout", "RFC 1939 §3 requires at least 10 minutes");
         }
     }
 }

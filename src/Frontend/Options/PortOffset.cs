@@ -13,7 +13,8 @@ internal static class PortOffset
             .SelectMany(listener => listener.Endpoints.Select(endpoint => (listener.Key, endpoint.Port)))
             .Where(place => place.Port != 0 && place.Port + offset is < 1 or > IPEndPoint.MaxPort)
             .Select(place => new ConfigurationFault(
-                place.Key, null, $"port {place.Port} moved by {offset} is none; ports are 1 to {IPEndPoint.MaxPort}"))
+                place.Key, null,
+                    $"port {place.Port} plus the offset {offset} is outside the range 1 to {IPEndPoint.MaxPort}"))
             .Distinct().ToImmutableArray();
         return faults.IsEmpty
             ? options with

@@ -47,28 +47,35 @@ public sealed record RemoteMailOptions
     {
         Queue = ReadQueue(reader),
         HostName = reader.OptionalText("HostName",
-            "What the node calls itself to other hosts; it should lead to its address, and its address back to it. null: Node.Name."),
+            "The name that the node sends in EHLO. It should resolve to the node's address, and the PTR record of that "
+            + "address should point back to it. If null, Node.Name is used."),
         Exchangers = reader.Texts("Exchangers", [],
-            "What MX records of your domains should name, for `mailcluster domain dns`. None: HostName."),
+            "The hosts that `mailcluster domain dns` puts in the MX records of your domains. If the list is empty, "
+            + "HostName is used."),
         Resolvers = ReadResolvers(reader),
         ResolverTrust = reader.Choice("ResolverTrust", DnsTrust.Loopback,
-            "Whose word counts that an answer of DNS is genuine, which DANE needs: resolvers on this machine (Loopback), all (Always: they "
-                + "validate, and nobody else can write on the way to them) or none (Never)."),
+            "Which resolvers are trusted to validate DNSSEC, which DANE requires. Loopback trusts only resolvers on "
+            + "this machine. Always trusts all resolvers; use it only if they validate and the network path to them is "
+            + "secure. Never trusts none."),
         Routes = reader.Sections("Routes", "[]",
-            "Smart hosts and exceptions: where mail of a domain or a customer goes instead of where DNS says.",
+            "Routes that override the MX lookup, for example to send mail for a domain, or from a tenant, through a "
+            + "smart host.",
             [], RemoteRouteOptions.Read),
         AllowedNetworks = reader.Networks("AllowedNetworks", [],
-            "Networks to which mail goes although no host of the internet is there, such as \"10.0.0.0/8\". None by default: whoever has "
-                + "a domain could have the node speak to its neighbours. Routes may name any host."),
+            "Private or reserved networks to which mail may be delivered, such as \"10.0.0.0/8\". The list is empty by "
+            + "default, because otherwise any domain owner could point an MX record at your internal hosts. This "
+            + "restriction does not apply to the hosts in Routes."),
         Families = reader.Choice("AddressFamilies", FamilyOrder.V6First,
-            "Which addresses of a host are tried: those of IPv6 and IPv4 in turn (V6First, V4First), or one kind alone (V4Only, V6Only), "
-                + "as where the other has no PTR record."),
+            "Which IP versions are used for delivery. V6First and V4First alternate between a host's IPv6 and IPv4 "
+            + "addresses. V4Only and V6Only use one version, which helps if this node's other address has no PTR "
+            + "record."),
         Port = reader.Number("Port", 25, 1, 65535,
-            "Where hosts that DNS names are spoken to; another one in closed networks and tests only."),
+            "The port to connect to on hosts that are found through DNS. Change it only in closed networks and tests."),
         AuthorityFile = reader.OptionalText("AuthorityFile",
-            "Certificates (PEM) of authorities that are trusted besides the system's."),
-        UsesMtaSts = reader.Flag("MtaSts", true, "Policies of other domains that ask for TLS are heeded (RFC 8461)."),
-        UsesDane = reader.Flag("Dane", true, "So are certificates that a domain has put into a signed zone (RFC 7672)."),
+            "A PEM file with CA certificates to trust in addition to those of the system."),
+        UsesMtaSts = reader.Flag("MtaSts", true, "Enforces the MTA-STS policies of recipient domains (RFC 8461)."),
+        UsesDane = reader.Flag("Dane", true,
+            "Verifies remote servers against their DNSSEC-signed TLSA records (DANE, RFC 7672)."),
     };
 
     private static OutboundOptions ReadQueue(OptionReader reader)
@@ -77,29 +84,39 @@ public sealed record RemoteMailOptions
         var options = new OutboundOptions
         {
             IsOn = reader.Flag("Enabled", false,
-                "Mail is sent to other hosts. Until then it is accepted from users and waits; `mailcluster queue why` says so."),
+                "Enables delivery to remote servers. While it is off, mail from users is still accepted and waits in "
+                + "the queue, and `mailcluster queue why` gives this as the reason."),
             MinBackoff = reader.Duration("RetryAfter", preset.MinBackoff, TimeSpan.FromSeconds(1), Day,
-                "After the first attempt that failed; doubles with each further one. 5 minutes: most hosts that put a stranger off take "
-                    + "him then."),
+                "The retry interval after the first failed attempt. It doubles with each further failure. The default "
+                + "is 5 minutes, because most servers that use greylisting accept a retry by then."),
             MaxBackoff = reader.Duration("MaxRetryAfter", preset.MaxBackoff, TimeSpan.FromSeconds(1), Day,
-                "Where the doubling ends (RFC 5321 §4.5.4.1: every two or three hours)."),
+                "The maximum retry interval. RFC 5321 §4.5.4.1 suggests a retry every two or three hours."),
             Lifetime = reader.Duration("MaxAge", preset.Lifetime, TimeSpan.FromSeconds(1), TimeSpan.FromDays(30),
-                "After it a failed attempt is the last one and the message goes back (RFC 5321 §4.5.4.1: 4 to 5 days)."),
+                "How long a message may stay in the queue. After this time, the next failed attempt bounces it. RFC "
+                + "5321 §4.5.4.1 recommends 4 to 5 days."),
             DelayNotice = reader.Duration("DelayNotice", preset.DelayNotice, TimeSpan.Zero, TimeSpan.FromDays(30),
-                "After it the sender hears, once, that his message is late; 0: never."),
+                "The sender gets one delay warning when a message has been queued for this long. 0 disables the "
+                + "warning."),
             TransfersPerDomain = reader.Number("MaxConnectionsPerDomain", preset.TransfersPerDomain, 1, 1000,
-                "Messages sent to one domain at once, over all nodes; it begins with 2 and grows with each success."),
+                "The maximum number of concurrent deliveries to one domain, across all nodes. Concurrency starts at 2 "
+                + "and grows with each successful delivery."),
             MessagesPerDomainAndMinute = reader.Limit(
-                "MaxMessagesPerDomainAndMinute", null, 1, int.MaxValue, "Over all nodes; null: as many as its hosts take.") ?? 0,
+                "MaxMessagesPerDomainAndMinute", null, 1, int.MaxValue,
+                    "The maximum number of messages per minute to one domain, across all nodes. null means no "
+                    + "limit.") ?? 0,
             MessagesPerTenantAndMinute = reader.Limit(
                 "MaxMessagesPerTenantAndMinute", null, 1, int.MaxValue,
-                "Over all nodes; each domain that a message goes to counts, and what exceeds it leaves later. null: no limit.") ?? 0,
+                "The maximum number of outbound messages per minute from one tenant, across all nodes. A message "
+                + "counts once for each recipient domain. Messages over the limit are sent later. null means no "
+                + "limit.") ?? 0,
             RecipientsPerUserAndHour = reader.Limit(
                 "MaxRecipientsPerUserAndHour", preset.RecipientsPerUserAndHour, 1, int.MaxValue,
-                "Recipients at other hosts that one user may send to in a clock hour; further ones are held until an operator looks: whoever "
-                    + "has stolen a password sends to thousands.") ?? 0,
+                "The maximum number of remote recipients that one user may send to in a clock hour. Mail for further "
+                + "recipients is held until an administrator releases it. This limits the spam that can be sent with a "
+                + "stolen password.") ?? 0,
             RecipientsPerUserAndDay = reader.Limit(
-                "MaxRecipientsPerUserAndDay", preset.RecipientsPerUserAndDay, 1, int.MaxValue, "The same in 24 hours.")
+                "MaxRecipientsPerUserAndDay", preset.RecipientsPerUserAndDay, 1, int.MaxValue,
+                    "Like MaxRecipientsPerUserAndHour, but counted over 24 hours.")
                 ?? 0,
         };
         if (options.MaxBackoff < options.MinBackoff)
@@ -109,12 +126,12 @@ public sealed record RemoteMailOptions
 
         if (options.Lifetime < Day)
         {
-            reader.Advise("MaxAge", "RFC 5321 §4.5.4.1 asks at least 4 to 5 days");
+            reader.Advise("MaxAge", "RFC 5321 §4.5.4.1 recommends at least 4 to 5 days");
         }
 
         if (options.MinBackoff < Minute)
         {
-            reader.Advise("RetryAfter", "many hosts take a stranger after some minutes only");
+            reader.Advise("RetryAfter", "servers that use greylisting accept a retry only after several minutes");
         }
 
         return options;
@@ -125,7 +142,8 @@ public sealed record RemoteMailOptions
         const int dnsPort = 53;
         var resolvers = ImmutableArray.CreateBuilder<IPEndPoint>();
         foreach (var text in reader.Texts("Resolvers", [],
-            "Addresses of DNS servers, each with a port or without: \"127.0.0.1\", \"[::1]:5353\". None: the system's."))
+            "The IP addresses of the DNS resolvers, each with an optional port: \"127.0.0.1\", \"[::1]:5353\". If the "
+            + "list is empty, the system's resolvers are used."))
         {
             if (IPEndPoint.TryParse(text, out var server))
             {
@@ -133,7 +151,7 @@ public sealed record RemoteMailOptions
             }
             else
             {
-                reader.Fault("Resolvers", "addresses, each with a port or without: \"127.0.0.1\", \"[::1]:5353\"");
+                reader.Fault("Resolvers", "IP addresses, each with an optional port: \"127.0.0.1\", \"[::1]:5353\"");
             }
         }
 

@@ -35,8 +35,9 @@ public sealed record RemoteRouteOptions(
     {
         var hosts = ImmutableArray.CreateBuilder<(string, int)>();
         foreach (var text in reader.Texts("Hosts", [],
-            "\"relay.example.com:587\", tried in this order; without a port 25, and on port 465 TLS comes first. None: as DNS says, "
-                + "which makes an exception of a wider route."))
+            "The smart hosts to try, in order, such as \"relay.example.com:587\". The default port is 25, and port 465 "
+            + "uses implicit TLS. An empty list means normal MX delivery, which exempts a domain from a broader "
+            + "route."))
         {
             if (HostAndPort.TryParse(text, out var host, out var port))
             {
@@ -48,23 +49,30 @@ public sealed record RemoteRouteOptions(
             }
             else
             {
-                reader.Fault("Hosts", "names or addresses, each with a port or without: \"relay.example.com:587\"");
+                reader.Fault("Hosts",
+                    "host names or IP addresses, each with an optional port: \"relay.example.com:587\"");
             }
         }
 
         var route = new RemoteRouteOptions(
             reader.Text("Domain", "*",
-                "\"example.com\", \"*.example.com\" for all names below it, or \"*\" for every domain; the most special one counts."),
-            reader.OptionalText("Tenant", "Only mail of this customer; null: everybody's."),
+                "The recipient domains that use this route: \"example.com\", \"*.example.com\" for its subdomains, or "
+                + "\"*\" for all domains. The most specific match wins."),
+            reader.OptionalText("Tenant",
+                "Restricts the route to mail from this tenant. If null, it applies to all tenants."),
             hosts.ToImmutable(),
             reader.Choice("Tls", RouteTls.Automatic,
-                "Automatic asks for a valid certificate where a password goes and else takes what the host offers; None, Required (any "
-                    + "certificate) and Verified say it."),
-            reader.OptionalText("User", "The login at these hosts; null: none."),
-            reader.OptionalText("PasswordFile", "Its password, in a file of one line that only the program's user can read."));
+                "Automatic requires a valid certificate if the route has a password, and otherwise uses opportunistic "
+                + "TLS. None never uses TLS. Required needs TLS but accepts any certificate. Verified needs a valid "
+                + "certificate for the host's name."),
+            reader.OptionalText("User",
+                "The user name for SMTP AUTH at these hosts. If null, the node does not authenticate."),
+            reader.OptionalText("PasswordFile",
+                "A file with the password of User on one line. Only the account that runs the node should be able to "
+                + "read it."));
         if (route.User is null != route.PasswordFile is null)
         {
-            reader.Fault("PasswordFile", "given together with User");
+            reader.Fault("PasswordFile", "User and PasswordFile must be set together");
         }
 
         return route;

@@ -28,12 +28,15 @@ public sealed record SenderCheckOptions
     internal static SenderCheckOptions Read(OptionReader reader) => new()
     {
         Name = reader.OptionalText("Name",
-            "Who says so in Authentication-Results: (RFC 8601 §2.5). Fields that strangers have written in this name are removed, so that "
-                + "all nodes of a cluster should have the same. null: Outbound.HostName, or Node.Name."),
+            "The authserv-id in Authentication-Results headers (RFC 8601 §2.5). Existing headers with this name are "
+            + "removed from the mail of unauthenticated clients, so all nodes of a cluster should use the same name. "
+            + "If null, Outbound.HostName is used, or else Node.Name."),
         TrustedSealers = reader.Texts("TrustedSealers", [],
-            "Domains of lists and forwarders, as d= of their ARC seals has them: when DMARC fails because they changed a message, their "
-                + "word counts that it had passed (RFC 8617). None by default: anybody can seal."),
+            "The mailing lists and forwarders whose ARC seals are trusted, by the domain in the seal's d= tag (RFC "
+            + "8617). A message that fails DMARC is treated as passing if one of them recorded a pass before changing "
+            + "it. The list is empty by default, because anyone can add a seal."),
         ChecksSenderId = reader.Flag("SenderId", false,
-            "Sender ID too (RFC 4406). It is historic, and takes records of SPF for something their owners did not mean."),
+            "Also checks Sender ID (RFC 4406). It is off by default, because Sender ID is obsolete and applies SPF "
+            + "records in a way that their owners did not intend."),
     };
 }

@@ -109,30 +109,36 @@ public sealed record SmtpBindingOptions
 
     internal static SmtpBindingOptions Read(OptionReader reader)
     {
-        var name = reader.Text("Name", "smtp", "Names the listener in logs, metrics and the ready file; unique.");
+        var name = reader.Text("Name", "smtp",
+            "A unique name that identifies the listener in logs, metrics and the ready file.");
         var role = reader.Choice("Role", Shared.Smtp.SmtpRole.Gateway,
-            "Gateway takes mail for our domains from anybody, Relay from hosts of our own, Submission from users who log in.");
+            "Gateway accepts mail for hosted domains from any server. Relay accepts mail from your own hosts. "
+            + "Submission accepts mail from authenticated users.");
         var preset = Demo(name, role, BindingTls.StartTls, 2525);
         var binding = preset with
         {
             Endpoints = reader.Endpoints("Endpoint", "127.0.0.1:2525,[::1]:2525",
-                "Where to listen; limits count over all addresses. Port 0: the system chooses, the ready file says which."),
+                "The addresses and ports to listen on. The listener's limits apply to all of them together. With port "
+                + "0, the system picks a port and the ready file reports it."),
             Tls = reader.Choice(
-                "Tls", BindingTls.StartTls, "StartTls offers STARTTLS, Implicit begins with TLS (port 465)."),
+                "Tls", BindingTls.StartTls,
+                    "StartTls offers STARTTLS. Implicit uses TLS from the start, as on port 465. None disables TLS."),
             ProxyProtocolFrom = reader.Networks("ProxyProtocolFrom", [],
-                "Peers whose connections begin with a PROXY v1/v2 header; nobody may by default, since the header names the client."),
+                "The addresses of trusted proxies, whose connections must begin with a PROXY v1 or v2 header. The list "
+                + "is empty by default, because the header can claim any client address."),
             Banner = reader.OptionalText(
-                "Banner", "The greeting's text after the host name; null: \"ESMTP MailCluster\"."),
+                "Banner", "The text that follows the host name in the greeting. If null, it is \"ESMTP MailCluster\"."),
         };
         binding = binding with
         {
             SenderChecks = reader.Choice("SenderChecks", SenderChecks.Off,
-                "Whether messages of strangers are from whom they say: SPF, DKIM, ARC and DMARC. Report writes the results into "
-                    + "Authentication-Results:, Policy also does what DMARC asks for, as the recipient's customer wants it "
-                    + "(`mailcluster tenant set --dmarc`). Off: nothing asks DNS about a sender before you want it."),
+                "Checks mail from unauthenticated clients with SPF, DKIM, ARC and DMARC. Report only records the "
+                + "results in an Authentication-Results header. Policy also enforces DMARC, as configured for the "
+                + "recipient's tenant (`mailcluster tenant set --dmarc`). The default is Off, so that the node makes "
+                + "no DNS queries for these checks until you enable them."),
             Milters = reader.Sections("Milters", "[]",
-                "Filters that look at each message before its 250, in this order; the first that refuses ends it. They speak the "
-                    + "protocol of Sendmail's libmilter, as rspamd, clamav-milter and opendkim do.",
+                "The filters that inspect each message before it is accepted. They run in this order until one rejects "
+                + "the message. They must speak Sendmail's milter protocol, as rspamd, clamav-milter and opendkim do.",
                 [], MilterOptions.Read),
         };
         return Checked(reader, ReadLimits(reader, ReadAccess(reader, binding)));
@@ -141,71 +147,95 @@ public sealed record SmtpBindingOptions
     private static SmtpBindingOptions ReadAccess(OptionReader reader, SmtpBindingOptions preset) => preset with
     {
         RemoteIPRanges = reader.Networks("RemoteIPRanges", preset.RemoteIPRanges,
-            "Who may connect; anybody else gets 421 4.3.2 (OXSMTP-EV-14). Everybody by default: a gateway is public."),
-        BlockedIPRanges = reader.Networks("BlockedIPRanges", [], "Who gets 550 5.7.1 on a gateway (OXSMTP-EV-17)."),
+            "The client addresses that may connect. Other clients get 421 4.3.2 (OXSMTP-EV-14). The default allows all "
+            + "addresses, because a gateway is public."),
+        BlockedIPRanges = reader.Networks("BlockedIPRanges", [],
+            "The client addresses that may not connect. On a gateway they get 550 5.7.1 (OXSMTP-EV-17)."),
         RelayFrom = reader.Networks("RelayFrom", [],
-            "Hosts of your own that may send to any other host without a login, such as printers and web servers. Nobody by default: "
-                + "what is listed here too widely is an open relay. Users who log in may, except on a Gateway."),
+            "The client addresses that may relay to any domain without authentication, such as your printers and web "
+            + "servers. The list is empty by default, because too wide a range creates an open relay. Authenticated "
+            + "users can relay regardless of this list, except on a Gateway listener."),
         AuthMechanisms = reader.Words("AuthMechanisms", PresetMechanisms, SaslMechanisms.Names,
-            "Offered in EHLO in this order, as far as they can be had: NTLM and GSSAPI need what Accounts names, the log says at start "
-                + "what is missing. SCRAM-SHA-256-PLUS is by choice: it binds to the certificate (tls-server-end-point), and clients "
-                + "that know tls-exporter only would pick it and fail."),
+            "The SASL mechanisms to offer in EHLO, in this order. NTLM and GSSAPI are offered only if their files are "
+            + "set in the Accounts section; the startup log says what is missing. SCRAM-SHA-256-PLUS is off by "
+            + "default: it uses tls-server-end-point channel binding, and clients that support only tls-exporter would "
+            + "choose it and fail."),
         AnnouncesObsoleteAuth = reader.Flag("AnnouncesObsoleteAuth", false,
-            "\"AUTH=\" in EHLO too, for clients from before RFC 2554 (OXSMTP-GEN-02); nobody else needs it."),
+            "Also announces \"AUTH=\" in EHLO. Only clients that predate RFC 2554 need it (OXSMTP-GEN-02)."),
         RequireTlsForPlaintextAuth = reader.Flag("RequireTlsForPlaintextAuth", true,
-            "PLAIN and LOGIN only under TLS (RFC 4954 §4: a server must not advertise them otherwise)."),
+            "Offers PLAIN and LOGIN only over TLS, as RFC 4954 §4 requires."),
         SaslSupportedText = reader.Words("SaslSupportedText", preset.SaslSupportedText, SaslMechanisms.Names,
-            "Mechanisms answered with \"334 <mechanism> supported\" (OXSMTP-SASL-03, 07). Only NTLM: clients decode the text of others as "
-                + "base64, as RFC 4954 §4 has it, and fail (mutt with GSSAPI)."),
+            "The mechanisms whose first challenge is \"334 <mechanism> supported\" (OXSMTP-SASL-03, 07). The default "
+            + "is NTLM only. With other mechanisms, clients decode this text as base64 (RFC 4954 §4) and fail, as mutt "
+            + "does with GSSAPI."),
         AllowedUsers = reader.OptionalTexts("AllowedUsers",
-            "When set, another user gets 421 4.3.2 after AUTH (OXSMTP-EV-14); null: every user of every tenant."),
+            "The users who may use this listener. Other users get 421 4.3.2 after AUTH (OXSMTP-EV-14). If null, all "
+            + "users of all tenants are allowed."),
     };
 
     private static SmtpBindingOptions ReadLimits(OptionReader reader, SmtpBindingOptions preset) => preset with
     {
         ConnectionTimeout = reader.Duration("ConnectionTimeout", preset.ConnectionTimeout, Second, Day,
-            "The whole life of a connection, data or not (OXSMTP-EV-01, 03); the standard fixes the defaults.",
+            "The maximum duration of a connection, even if it is active. MS-OXSMTP specifies the defaults "
+            + "(OXSMTP-EV-01, 03).",
             "\"00:05:00\" Gateway, \"00:10:00\" Relay and Submission"),
         ConnectionInactivityTimeout =
             reader.Duration("ConnectionInactivityTimeout", preset.ConnectionInactivityTimeout, Second, Day,
-            "Without input (OXSMTP-EV-02); RFC 5321 §4.5.3.2.7 asks at least 5 minutes. At most ConnectionTimeout.",
+            "How long a client may be idle (OXSMTP-EV-02). RFC 5321 §4.5.3.2.7 recommends at least 5 minutes. It must "
+            + "not exceed ConnectionTimeout.",
             "\"00:05:00\", or ConnectionTimeout when that is shorter"),
         MaxInboundConnections = reader.Limit("MaxInboundConnections", 5000, 1, int.MaxValue,
-            "At once on this binding of this node (OXSMTP-EV-15); Exchange's default."),
+            "The maximum number of concurrent connections to this listener on this node (OXSMTP-EV-15). The default is "
+            + "the same as in Exchange."),
         MaxInboundConnectionPerSource = reader.Limit("MaxInboundConnectionPerSource", 20, 1, int.MaxValue,
-            "At once from one address over the whole cluster (OXSMTP-EV-16); Exchange's default (it stops at 10,000; "
-                + "a load driver is one source, so this does not)."),
+            "The maximum number of concurrent connections from one IP address, across the cluster (OXSMTP-EV-16). The "
+            + "default is the same as in Exchange. Unlike in Exchange, values above 10,000 are allowed, for load tests "
+            + "from a single address."),
         MaxInboundConnectionPercentagePerSource = reader.Number("MaxInboundConnectionPercentagePerSource", 100, 1, 100,
-            "Share of the remaining slots that one address may take (OXSMTP-EV-16). Exchange: 2; 100 leaves the absolute limit to rule."),
+            "The percentage of the listener's free connection slots that one IP address may use (OXSMTP-EV-16). "
+            + "Exchange defaults to 2. With 100, only MaxInboundConnectionPerSource applies."),
         MessageRateLimit = reader.Limit("MessageRateLimit", preset.MessageRateLimit, 1, int.MaxValue,
-            "Messages a minute per MessageRateSource (OXSMTP-EV-08).", "600; null for Relay"),
+            "The maximum number of messages per minute, counted as MessageRateSource specifies "
+            + "(OXSMTP-EV-08).", "600; null for Relay"),
         MessageRateSource = reader.Choice("MessageRateSource", preset.MessageRateSource,
-            "Whose messages count together. IPAddress for Gateway, User for Submission, None for Relay when it is left out."),
+            "Whether MessageRateLimit applies per IP address, per user, to all messages together, or not at all. The "
+            + "default depends on Role: IPAddress for Gateway, User for Submission and None for Relay."),
         MaxHopCount = reader.Number(
-            "MaxHopCount", 30, 1, 500, "Received: fields before 554 5.4.6 (OXSMTP-EV-05); Exchange's default."),
+            "MaxHopCount", 30, 1, 500,
+                "The maximum number of Received headers in a message. A message with more gets 554 5.4.6 "
+                + "(OXSMTP-EV-05). The default is the same as in Exchange."),
         MaxLocalHopCount = reader.Number("MaxLocalHopCount", 8, 0, 50,
-            "Received: fields of our own nodes (OXSMTP-EV-06), 0: not looked at; Exchange's default."),
+            "The maximum number of Received headers that this cluster's own nodes have added to a message "
+            + "(OXSMTP-EV-06). 0 disables the check. The default is the same as in Exchange."),
         MaxRecipientsPerMessage = reader.Number("MaxRecipientsPerMessage", 200, 1, 512_000,
-            "Then 452 4.5.3 (OXSMTP-EV-07); Exchange's default, twice the minimum of RFC 5321 §4.5.3.1.8."),
+            "The maximum number of recipients of one message. Further recipients get 452 4.5.3 (OXSMTP-EV-07). The "
+            + "default is the same as in Exchange, and twice the minimum in RFC 5321 §4.5.3.1.8."),
         MaxHeaderSize = reader.Number(
-            "MaxHeaderSize", 256 * 1024, 1, int.MaxValue, "Then 552 5.3.4 (OXSMTP-EV-09); Exchange's default."),
+            "MaxHeaderSize", 256 * 1024, 1, int.MaxValue,
+                "The maximum size of a message's header section, in bytes. A larger one gets 552 5.3.4 (OXSMTP-EV-09). "
+                + "The default is the same as in Exchange."),
         MaxMessageSize = reader.Size("MaxMessageSize", 36 * 1024 * 1024, 64 * 1024, int.MaxValue,
-            "Announced by SIZE (RFC 1870), then 552 5.3.4 (OXSMTP-EV-10); Exchange's default."),
+            "The maximum message size, which is announced with SIZE (RFC 1870). A larger message gets 552 5.3.4 "
+            + "(OXSMTP-EV-10). The default is the same as in Exchange."),
         MaxProtocolErrors = reader.Limit("MaxProtocolErrors", 5, 0, int.MaxValue,
-            "Errors before 421 4.7.0 and the end (OXSMTP-EV-11), 0: never; Exchange's default."),
+            "How many protocol errors a client may make before the connection is closed with 421 4.7.0 (OXSMTP-EV-11). "
+            + "0 means no limit. The default is the same as in Exchange."),
         MaxLogonFailures = reader.Number("MaxLogonFailures", 3, 0, 10,
-            "Failed logins before 421 4.7.0 and the end (OXSMTP-EV-11), 0: never; Exchange's default."),
+            "How many logins may fail before the connection is closed with 421 4.7.0 (OXSMTP-EV-11). 0 means no limit. "
+            + "The default is the same as in Exchange."),
         TarpitInterval =
             reader.Duration("TarpitInterval", preset.TarpitInterval, TimeSpan.Zero, TimeSpan.FromMinutes(10),
-            "How long an error waits for a client that has not logged in (OXSMTP-EV-19: 5 s), 0: off."),
+            "How long error replies to unauthenticated clients are delayed (OXSMTP-EV-19: 5 s). 0 disables the delay."),
         AuthTarpitInterval =
             reader.Duration("AuthTarpitInterval", preset.AuthTarpitInterval, TimeSpan.Zero, TimeSpan.FromMinutes(10),
-            "The same for a failed AUTH (OXSMTP-EV-19: 5 s), 0: off."),
+            "How long the reply to a failed AUTH is delayed (OXSMTP-EV-19: 5 s). 0 disables the delay."),
         WhenLimitHomeUnreachable = reader.Choice("WhenLimitHomeUnreachable", LimitFallback.Refuse,
-            "What a new connection gets while the home of its source's count does not answer: 421 (a limit holds) or admission."),
+            "What to do with a new connection when the node that counts connections for its IP address does not "
+            + "respond. Refuse replies 421, so that the limit is never exceeded. Admit accepts the connection."),
         MaxAcknowledgementDelay =
             reader.Duration("MaxAcknowledgementDelay", preset.MaxAcknowledgementDelay, TimeSpan.Zero, Day,
-            "How long the 250 of a durable message waits for its delivery (OXSMTP-EV-18); Exchange's default."),
+            "How long the final 250 waits for delivery to the mailboxes once the message is safely stored "
+            + "(OXSMTP-EV-18). The default is the same as in Exchange."),
     };
 
     private static SmtpBindingOptions Checked(OptionReader reader, SmtpBindingOptions binding)
@@ -230,12 +260,12 @@ public sealed record SmtpBindingOptions
         if (binding.ConnectionInactivityTimeout < TimeSpan.FromMinutes(1))
         {
             reader.Advise("ConnectionInactivityTimeout",
-                "RFC 5321 §4.5.3.2.7 asks at least 5 minutes, Exchange uses no less than 1");
+                "RFC 5321 §4.5.3.2.7 recommends at least 5 minutes, and Exchange uses at least 1 minute");
         }
 
         if (binding.MaxRecipientsPerMessage < 100)
         {
-            reader.Advise("MaxRecipientsPerMessage", "RFC 5321 §4.5.3.1.8 asks at least 100");
+            reader.Advise("MaxRecipientsPerMessage", "RFC 5321 §4.5.3.1.8 requires at least 100");
         }
 
         return binding;

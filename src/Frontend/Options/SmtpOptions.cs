@@ -9,8 +9,9 @@ public sealed record SmtpOptions(ImmutableArray<SmtpBindingOptions> Bindings)
     internal static SmtpOptions Read(OptionReader reader) => new(reader.Sections(
         "Bindings",
         "gateway, submission and submissions on loopback, as ./run.sh has them",
-        "The SMTP listeners. Without a file: gateway 2525, submission 2587 and submissions 2465 (implicit TLS) on 127.0.0.1 and [::1], "
-            + "unprivileged and reachable by nobody else, so that a first start does no harm. A list that is given replaces all three.",
+        "The SMTP listeners. The defaults are gateway on port 2525, submission on port 2587 and submissions on port "
+        + "2465 (implicit TLS). They listen only on 127.0.0.1 and [::1], so a first start needs no privileges and "
+        + "exposes nothing. Setting this list replaces all three.",
         [
             SmtpBindingOptions.Demo("gateway", Shared.Smtp.SmtpRole.Gateway, BindingTls.StartTls, 2525),
             SmtpBindingOptions.Demo("submission", Shared.Smtp.SmtpRole.Submission, BindingTls.StartTls, 2587),
@@ -19,6 +20,8 @@ public sealed record SmtpOptions(ImmutableArray<SmtpBindingOptions> Bindings)
         SmtpBindingOptions.Read))
     {
         SenderChecks = reader.Section(
-            "SenderChecks", "For bindings whose SenderChecks are on: SPF, DKIM, ARC and DMARC.", SenderCheckOptions.Read),
+            "SenderChecks",
+                "The settings for SPF, DKIM, ARC and DMARC, shared by all listeners that enable "
+                + "SenderChecks.", SenderCheckOptions.Read),
     };
 }

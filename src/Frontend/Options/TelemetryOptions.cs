@@ -12,7 +12,9 @@ public sealed record TelemetryOptions(Uri? OtlpEndpoint, OtlpProtocol OtlpProtoc
     internal static TelemetryOptions Read(OptionReader reader)
     {
         var text = reader.OptionalText(
-            "OtlpEndpoint", "Where the collector listens: \"http://collector:4317\". null: nothing is exported.");
+            "OtlpEndpoint",
+                "The URL of the collector, such as \"http://collector:4317\". If null, nothing is exported unless the "
+                + "environment sets an endpoint.");
         Uri? endpoint = null;
         if (text is not null && (!Uri.TryCreate(text, UriKind.Absolute, out endpoint)
             || endpoint.Scheme is not ("http" or "https")))
@@ -23,10 +25,12 @@ public sealed record TelemetryOptions(Uri? OtlpEndpoint, OtlpProtocol OtlpProtoc
         return new(
             endpoint,
             reader.Choice(
-                "OtlpProtocol", OtlpProtocol.Grpc, "Grpc is port 4317 of most collectors, HttpProtobuf port 4318."),
+                "OtlpProtocol", OtlpProtocol.Grpc,
+                    "The export protocol. Most collectors accept Grpc on port 4317 and HttpProtobuf on port 4318."),
             reader.Number(
                 "TracesPerThousand", 10, 0, 1000,
-                "Of a thousand messages so many are traced, from MAIL to the commit, over all nodes that take part: a trace costs "
-                    + "some 50 µs and 2 KiB, so one in a hundred is not noticed."));
+                "The sampling rate: how many of every 1000 messages are traced. A trace runs from MAIL to the commit, "
+                + "across all nodes involved. It costs about 50 µs and 2 KiB, so the overhead of the default is "
+                + "negligible."));
     }
 }

@@ -27,7 +27,7 @@ internal static class KeytabFile
         ReadOnlySpan<byte> rest = File.ReadAllBytes(file);
         if (!rest.StartsWith((ReadOnlySpan<byte>)[5, 2]))
         {
-            throw new InvalidDataException($"{file} is no keytab (version 2).");
+            throw new InvalidDataException($"{file} is not a version 2 keytab.");
         }
 
         rest = rest[2..];

@@ -17,10 +17,12 @@ internal static partial class SaslLog
     [LoggerMessage(1103, LogLevel.Debug, "A {Protocol} login by {Mechanism} failed: {Why}")]
     public static partial void LoginFailed(ILogger log, string protocol, string mechanism, SaslFailure why);
 
-    [LoggerMessage(1104, LogLevel.Debug, "{Protocol}: a token of {Package} was not accepted: {Status}")]
+    [LoggerMessage(1104, LogLevel.Debug,
+        "{Protocol} login failed: the {Package} token was rejected with status {Status}")]
     public static partial void TokenRefused(
         ILogger log, string protocol, SaslPackage package, NegotiateAuthenticationStatusCode status);
 
-    [LoggerMessage(1105, LogLevel.Debug, "{Protocol}: no user {User} who may log in, or not with this password")]
+    [LoggerMessage(1105, LogLevel.Debug,
+        "{Protocol} login failed for {User}: the user is unknown or may not log in, or the password is wrong")]
     public static partial void UserRefused(ILogger log, string protocol, string user);
 }

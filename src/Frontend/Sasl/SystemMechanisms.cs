@@ -31,7 +31,8 @@ internal static class SystemMechanisms
         [("smtp", "smtp"), ("smtp", "SMTPSVC"), ("pop3", "pop"), ("imap", "imap")];
 
     /// <summary>What curl does with GSSAPI and NTLM; the server is told the user when it is too late.</summary>
-    private const string OnlyThem = "; clients that take it whenever it is offered let nobody else in there";
+    private const string OnlyThem =
+        "; clients that always prefer this mechanism cannot log in other users with a password";
 
     private static readonly ImmutableArray<string> Everywhere =
         [.. Services.Select(entry => entry.Protocol).Distinct()];
@@ -146,7 +147,7 @@ internal static class SystemMechanisms
         {
             null => Fault(SaslMechanisms.Gssapi, $"{GssLibrary} is missing (Debian: libgssapi-krb5-2)"),
             NegotiateAuthenticationStatusCode.UnknownCredentials or NegotiateAuthenticationStatusCode.Unsupported =>
-                Fault(SaslMechanisms.Gssapi, $"the GSS library takes no key from {keytab}"),
+                Fault(SaslMechanisms.Gssapi, $"the GSS library cannot use any key in {keytab}"),
             _ => new(SaslMechanisms.Gssapi, ours, $"keys of {string.Join(", ", principals)}{OnlyThem}"),
         };
     }

@@ -59,12 +59,12 @@ public sealed class ServeTests : IDisposable
     {
         await using (var first = await StartAsync("--data", Data, "--seed-users", "12"))
         {
-            await first.LineAsync(line => line.StartsWith("12 users were made", StringComparison.Ordinal), Cancelled);
+            await first.LineAsync(line => line.StartsWith("Created 12 users", StringComparison.Ordinal), Cancelled);
             await first.StopAsync(Cancelled);
         }
 
         await using var second = await StartAsync("--data", Data, "--seed-users", "12");
-        await second.LineAsync(line => line == "12 users were there already: nothing to do.", Cancelled);
+        await second.LineAsync(line => line == "All 12 users already exist: nothing to do.", Cancelled);
         await second.StopAsync(Cancelled);
 
         var options = Frontend.Options.ConfigurationLoader.Load(null, Data).Options;

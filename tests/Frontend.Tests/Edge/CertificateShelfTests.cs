@@ -39,7 +39,7 @@ public sealed class CertificateShelfTests : IDisposable
         _time.Advance(LoadedFiles.CheckInterval);
 
         Assert.NotEqual(first, await SerialAsync(shelf));
-        Assert.Contains("was read anew", Assert.Single(_log.Lines), StringComparison.Ordinal);
+        Assert.Contains("Reloaded the certificate", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class CertificateShelfTests : IDisposable
         _time.Advance(LoadedFiles.CheckInterval);
 
         Assert.Equal(first, await SerialAsync(shelf));
-        Assert.Contains("stays in use", Assert.Single(_log.Lines), StringComparison.Ordinal);
+        Assert.Contains("keeps using the previous", Assert.Single(_log.Lines), StringComparison.Ordinal);
 
         File.Delete(issued.CertificateFile);
         _authority.Issue("one");

@@ -28,10 +28,10 @@ public sealed class CertificateWatchTests : IDisposable
         Assert.Empty(_log.Lines);
 
         _time.Advance(TimeSpan.FromDays(3));
-        Assert.Contains("mail.pem ends on", Assert.Single(watch.Advice), StringComparison.Ordinal);
+        Assert.Contains("mail.pem expires on", Assert.Single(watch.Advice), StringComparison.Ordinal);
         Assert.Equal(2, _log.Lines.Count);
         _time.Advance(TimeSpan.FromDays(20));
-        Assert.Contains("mail.pem ended on", Assert.Single(watch.Advice), StringComparison.Ordinal);
+        Assert.Contains("mail.pem expired on", Assert.Single(watch.Advice), StringComparison.Ordinal);
 
         _inUse[0] = Lasting("mail.pem", days: 90);
         var said = _log.Lines.Count;

@@ -70,6 +70,7 @@ public sealed class EndpointTests(RunningNode node) : IClassFixture<RunningNode>
         using var json =
             JsonDocument.Parse(await ready.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
         Assert.Equal(
-            "the node drains", Assert.Single(json.RootElement.GetProperty("reasons").EnumerateArray()).GetString());
+            "the node is draining",
+            Assert.Single(json.RootElement.GetProperty("reasons").EnumerateArray()).GetString());
     }
 }

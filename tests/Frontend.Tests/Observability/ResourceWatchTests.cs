@@ -39,7 +39,7 @@ public sealed class ResourceWatchTests : IDisposable
         Assert.False(watch.IsShort);
         _scheduler.Advance(ResourceWatch.LookInterval);
         Assert.True(watch.IsShort);
-        Assert.Equal("999999 octets of disk are free, 1000000 wanted", watch.Why);
+        Assert.Equal("999999 bytes of disk space are free, and the minimum is 1000000", watch.Why);
 
         _disk = () => new(Wanted + 1, 0); // not enough yet: no yes and no by turns
         _scheduler.Advance(ResourceWatch.LookInterval * 10);
@@ -92,7 +92,7 @@ public sealed class ResourceWatchTests : IDisposable
         _files.Process(kibibytes: 65_537);
         _scheduler.Advance(ResourceWatch.LookInterval);
 
-        Assert.Contains("67109888 octets of memory, 67108864 allowed", watch.Why, StringComparison.Ordinal);
+        Assert.Contains("67109888 bytes of memory, and the limit is 67108864", watch.Why, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -191,7 +191,7 @@ public sealed class ResourceWatchTests : IDisposable
         using var json =
             JsonDocument.Parse(await ready.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
         Assert.Equal("degraded", json.RootElement.GetProperty("status").GetString());
-        Assert.Contains("octets of disk are free",
+        Assert.Contains("bytes of disk space are free",
             Assert.Single(json.RootElement.GetProperty("reasons").EnumerateArray()).GetString(),
             StringComparison.Ordinal);
     }
@@ -212,7 +212,7 @@ public sealed class ResourceWatchTests : IDisposable
             gate.NoteTurn(TimeSpan.FromSeconds(1));
             text = await client.GetStringAsync("/health/ready", cancelled);
         }
-        while (!text.Contains("turned away", StringComparison.Ordinal));
+        while (!text.Contains("are rejected", StringComparison.Ordinal));
 
         using var json = JsonDocument.Parse(text);
         Assert.Equal("degraded", json.RootElement.GetProperty("status").GetString());

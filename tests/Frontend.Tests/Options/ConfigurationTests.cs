@@ -70,7 +70,7 @@ public sealed class ConfigurationTests
     [InlineData("""{"Smtp":{"Bindings":[{"ProxyProtocolFrom":["10.0.0.1/8"]}]}}""", "MailCluster:Smtp:Bindings:0:ProxyProtocolFrom:0", "zero host bits")]
     [InlineData("""{"Smtp":{"Bindings":[{"AuthMechanisms":["CRAM-MD5"]}]}}""", "MailCluster:Smtp:Bindings:0:AuthMechanisms:0", "SCRAM-SHA-256")]
     [InlineData("""{"Smtp":{"Bindings":[{"MessageRateLimit":0}]}}""", "MailCluster:Smtp:Bindings:0:MessageRateLimit", "unlimited")]
-    [InlineData("""{"Smtp":{"Bindings":[{"Milters":[{}]}]}}""", "MailCluster:Smtp:Bindings:0:Milters:0:Address", "no default")]
+    [InlineData("""{"Smtp":{"Bindings":[{"Milters":[{}]}]}}""", "MailCluster:Smtp:Bindings:0:Milters:0:Address", "is required")]
     [InlineData("""{"Smtp":{"Bindings":[{"Milters":[{"Address":"rspamd"}]}]}}""", "MailCluster:Smtp:Bindings:0:Milters:0:Address", "inet:port@host")]
     [InlineData("""{"Smtp":{"Bindings":[{"Milters":[{"Timeout":"00:05:00"}]}]}}""", "MailCluster:Smtp:Bindings:0:Milters:0:Timeout", "00:04:00")]
     [InlineData("""{"Smtp":{"Bindings":{"Name":"x"}}}""", "MailCluster:Smtp:Bindings", "square brackets")]
@@ -80,8 +80,8 @@ public sealed class ConfigurationTests
     [InlineData("""{"Pop3":{"EnableExactRFC822Size":"yes"}}""", "MailCluster:Pop3:EnableExactRFC822Size", "true or false")]
     [InlineData("""{"Imap":{"MaxCommandSize":1023}}""", "MailCluster:Imap:MaxCommandSize", "1024 to 16777216")]
     [InlineData("""{"Node":{"Name":"mx 1"}}""", "MailCluster:Node:Name", "host name")]
-    [InlineData("""{"Tls":{"Certificates":[{"CertificateFile":"a.pem"}]}}""", "MailCluster:Tls:Certificates:0:KeyFile", "no default")]
-    [InlineData("""{"Tls":{"SelfSignedFallback":false}}""", "MailCluster:Tls:Certificates", "certificate is needed")]
+    [InlineData("""{"Tls":{"Certificates":[{"CertificateFile":"a.pem"}]}}""", "MailCluster:Tls:Certificates:0:KeyFile", "is required")]
+    [InlineData("""{"Tls":{"SelfSignedFallback":false}}""", "MailCluster:Tls:Certificates", "need a certificate")]
     [InlineData("""{"Accounts":{"ScramIterations":4095}}""", "MailCluster:Accounts:ScramIterations", "4096")]
     [InlineData("""{"Http":{"Endpoint":"127.0.0.1:2110"}}""", "MailCluster:Http:Endpoint", "MailCluster:Pop3:Bindings:0:Endpoint has it")]
     [InlineData("""{"Smtp":{"Bindings":[{"Name":"pop3"}]}}""", "MailCluster:Pop3:Bindings:0:Name", "no other binding has")]
@@ -151,7 +151,7 @@ public sealed class ConfigurationTests
         File.Delete(file);
 
         Assert.Equal(
-            encoding == "iso-8859-1" ? $"{file}, line 3: has letters that are not UTF-8: save the file as UTF-8" : null,
+            encoding == "iso-8859-1" ? $"{file}, line 3: contains characters that are not UTF-8: save the file as UTF-8" : null,
             thrown?.Message);
     }
 
@@ -259,7 +259,7 @@ public sealed class ConfigurationTests
 
     [Theory]
     [InlineData("""{}""", "MailCluster:Store:ConnectionString", "Host=")]
-    [InlineData("""{}""", "MailCluster:Node:AdvertisedAddress", "may be left out when Cluster.Endpoint names an address")]
+    [InlineData("""{}""", "MailCluster:Node:AdvertisedAddress", "required unless Cluster.Endpoint has a specific address")]
     [InlineData("""{"AdvertisedAddress":"mx1"}""", "MailCluster:Node:AdvertisedAddress", "host:port")]
     [InlineData("""{"AdvertisedAddress":"::1:7000"}""", "MailCluster:Node:AdvertisedAddress", "IPv6 in brackets")]
     [InlineData("""{"AdvertisedAddress":"mx1:0"}""", "MailCluster:Node:AdvertisedAddress", "host:port")]

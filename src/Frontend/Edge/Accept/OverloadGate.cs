@@ -104,8 +104,8 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     /// <summary>Which clients are turned away just now and why, for /health/ready; null: none.</summary>
     public string? Why => (Judge(isStranger: true), Judge(isStranger: false)) switch
     {
-        (_, not ShedReason.None) => $"new connections are turned away: {Cause(ShedReason.Turn)}",
-        (not ShedReason.None and var why, _) => $"new connections of strangers are turned away: {Cause(why)}",
+        (_, not ShedReason.None) => $"new connections are rejected: {Cause(ShedReason.Turn)}",
+        (not ShedReason.None and var why, _) => $"new connections to gateway listeners are rejected: {Cause(why)}",
         _ => null,
     };
 
@@ -309,5 +309,5 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     }
 
     private static string Cause(ShedReason why) => why == ShedReason.Turn
-        ? "connections wait too long for their first turn" : "messages wait too long for their commit";
+        ? "connections wait too long to be served" : "messages wait too long to be committed";
 }

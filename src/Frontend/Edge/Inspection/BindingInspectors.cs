@@ -31,7 +31,8 @@ internal sealed class BindingInspectors(
     private MilterInspector Milter(MilterOptions milter, SmtpBindingOptions binding)
     {
         var client = new MilterClient(
-            milter.Address ?? throw new InvalidOperationException("A configuration at fault is not run."),
+            milter.Address ?? throw new InvalidOperationException(
+                "The milter has no address, so the configuration is invalid."),
             milter.Timeout, time);
         _clients.Add(client);
         var caller = new MilterCaller(options.Node.Name, binding.Name, binding.MaxRecipientsPerMessage);

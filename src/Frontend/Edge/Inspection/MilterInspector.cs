@@ -18,7 +18,7 @@ internal sealed class MilterInspector(
     MilterClient client, MilterOptions options, MilterCaller caller, MilterMetrics metrics, TimeProvider time,
     ILogger log) : IMessageInspector
 {
-    private const string Unreadable = "it is no address, or one that needs SMTPUTF8";
+    private const string Unreadable = "the address is invalid or needs SMTPUTF8";
 
     private static readonly InspectionVerdict TooBig =
         new InspectionVerdict.Refuse(new SmtpReply(552, "5.3.4", "Message is too big to be checked"));

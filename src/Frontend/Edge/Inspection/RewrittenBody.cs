@@ -76,7 +76,7 @@ internal sealed class RewrittenBody(BodySpool spool, long octetsMax) : INewBody
         await spool.StoreAsync(isWhole).ConfigureAwait(false);
         if (spool.Summary.Fault != BodyFault.None)
         {
-            throw new StoreUnavailableException("The body that a filter has written could not be kept.");
+            throw new StoreUnavailableException("Could not store the body that a milter supplied.");
         }
     }
 }

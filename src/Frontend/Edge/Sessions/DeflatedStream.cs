@@ -40,7 +40,7 @@ internal sealed class DeflatedStream(Stream inner, Action fault) : Stream
         catch (InvalidDataException e)
         {
             fault();
-            throw new OperationCanceledException("The client's octets are no DEFLATE.", e);
+            throw new OperationCanceledException("The client sent invalid DEFLATE data.", e);
         }
     }
 
