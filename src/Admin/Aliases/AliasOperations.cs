@@ -56,7 +56,7 @@ internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore di
 
         ImmutableArray<string> targets = [.. alias.Targets.Distinct(StringComparer.OrdinalIgnoreCase)];
         var change = await directory.AddAliasAsync(localPart, domain, targets, cancellationToken);
-        return Refusal.From(change, "alias", alias.Address, $"{alias.Address} would lead to itself.") is { } refusal
+        return Refusal.From(change, "alias", alias.Address, $"{alias.Address} would point to itself.") is { } refusal
             ? refusal
             : new AliasView(
                 alias.Address, targets, await aliasTargets.WarningsAsync(caller, targets, cancellationToken));

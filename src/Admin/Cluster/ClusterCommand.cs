@@ -48,7 +48,8 @@ internal static class ClusterCommand
                 $"cluster/nodes/{AdminClient.Escape(name)}/drain", ClusterJson.Default.ClusterView, cancellationToken);
             var state = view.Nodes.FirstOrDefault(
                 other => other.Name.Equals(name, StringComparison.OrdinalIgnoreCase))?.State;
-            terminal.Line($"{name} is told to drain (state: {state ?? "gone"}). Follow it with 'mailcluster cluster status'.");
+            terminal.Line($"Asked {name} to drain (state: {state ?? "gone"}). "
+                + "Watch its progress with 'mailcluster cluster status'.");
         });
         return command;
     }

@@ -103,8 +103,8 @@ internal sealed class ForwardingOperations(
             if (!replaces)
             {
                 return Refusal.Conflict(
-                    "The address has an alias already",
-                    $"{account.Address} leads to {string.Join(", ", alias.Targets)}. To change that, pass "
+                    "The address already has an alias",
+                    $"{account.Address} is forwarded to {string.Join(", ", alias.Targets)}. To change that, pass "
                     + "\"replaces\": true (--replace on the command line).");
             }
 

@@ -39,7 +39,7 @@ internal sealed class FaultHandler(IProblemDetailsService problems) : IException
             StoreUnavailableException => new ProblemDetails
             {
                 Status = StatusCodes.Status503ServiceUnavailable,
-                Title = "The store does not answer",
+                Title = "The store is unavailable",
                 Detail = "The change may or may not have been made. Check before you try again.",
             },
             _ => null,

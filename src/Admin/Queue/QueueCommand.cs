@@ -138,14 +138,14 @@ internal static class QueueCommand
                     : await ReadAsync(client, "", null, null, cancellationToken);
                 var count = waiting.Count(static row => row.Held is null);
                 terminal.Line(string.Create(
-                    CultureInfo.InvariantCulture, $"{count} queued messages would be tried again."));
+                    CultureInfo.InvariantCulture, $"{count} queued messages would be retried."));
                 return;
             }
 
             var path = arguments.GetValue(id) is { } one ? $"queue/{AdminClient.Escape(one)}/retry" : "queue/retry";
             var done = await client.PostAsync(path, QueueJson.Default.RetriedView, cancellationToken);
             terminal.Line(
-                string.Create(CultureInfo.InvariantCulture, $"{done.Retried} queued messages are tried again."));
+                string.Create(CultureInfo.InvariantCulture, $"{done.Retried} queued messages will be retried now."));
         });
         return command;
     }

@@ -67,7 +67,7 @@ internal static class RemovedCommands
                 new WantedMessages(TimeText.Value(arguments, since), ids), RemovedJson.Default.WantedMessages,
                 RemovedJson.Default.RestoredView, cancellationToken);
             terminal.Line(string.Create(
-                CultureInfo.InvariantCulture, $"{answer.Restored:N0} messages come back into {mailbox}."));
+                CultureInfo.InvariantCulture, $"{answer.Restored:N0} messages were restored to {mailbox}."));
         });
         return command;
     }
@@ -82,7 +82,7 @@ internal static class RemovedCommands
             using var client = target.Connect(arguments);
             var user = arguments.GetRequiredValue(address);
             await client.PostAsync($"users/{AdminClient.Escape(user)}/restore", cancellationToken);
-            terminal.Line($"User {user} is back.");
+            terminal.Line($"User {user} was restored.");
         });
         return command;
     }

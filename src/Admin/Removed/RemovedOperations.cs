@@ -81,7 +81,7 @@ internal sealed class RemovedOperations(CallerDirectory lookup, IRemovedStore re
             DirectoryChange.Done => null,
             DirectoryChange.AlreadyExists => Refusal.Conflict(
                 "The address is taken", $"A user or an alias now has the address {address}. Remove that first."),
-            DirectoryChange.Conflict => Refusal.Conflict("The tenant is full", "It has as many users as it may have."),
+            DirectoryChange.Conflict => Refusal.Conflict("The tenant is full", "It has reached its user limit."),
             _ => Refusal.NotFound("removed user", address),
         };
     }

@@ -113,7 +113,7 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
             {
                 return Task.FromResult(body.Octets > UploadedBody.OctetsMax
                     ? new UploadResult(
-                        UploadOutcome.Refused, $"A message has at most {UploadedBody.OctetsMax} octets.")
+                        UploadOutcome.Refused, $"The size limit is {UploadedBody.OctetsMax} bytes.")
                     : new UploadResult(UploadOutcome.Unavailable));
             }
 

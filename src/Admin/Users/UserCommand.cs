@@ -29,7 +29,7 @@ internal static class UserCommand
                 await client.SendAsync(
                     HttpMethod.Post, "users", new NewUser(user, Hash: hash), UserJson.Default.NewUser,
                     cancellationToken);
-                terminal.Line($"User {user} was added with the old password.");
+                terminal.Line($"User {user} was added with the imported password hash.");
                 return;
             }
 
@@ -137,7 +137,7 @@ internal static class UserCommand
                     $"mailboxes/{AdminClient.Escape(user)}", MailboxJson.Default.MailboxView, cancellationToken);
                 confirmation.Require(arguments, terminal, string.Create(
                     CultureInfo.InvariantCulture,
-                    $"Remove {mailbox.Address} with {mailbox.Messages:N0} messages ({mailbox.Octets:N0} octets)?"));
+                    $"Remove {mailbox.Address} with {mailbox.Messages:N0} messages ({mailbox.Octets:N0} bytes)?"));
             }
 
             var forwarding = await client.FindAsync(

@@ -60,7 +60,7 @@ internal sealed class UserOperations(
         }
 
         return await directory.FindAccountAsync(localPart, domain, cancellationToken) is null
-            ? Refusal.Conflict("The tenant is full", $"The tenant of {domain} has as many users as it may have.")
+            ? Refusal.Conflict("The tenant is full", $"The tenant of {domain} has reached its user limit.")
             : Refusal.From(DirectoryChange.AlreadyExists, "user", user.Address)!;
     }
 

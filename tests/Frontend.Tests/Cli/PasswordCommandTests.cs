@@ -21,7 +21,8 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
         var set = await Run("user", "passwd", "bob@hash.test", "--hash", Hash);
         var listed = await Run("user", "list", "hash.test");
 
-        Assert.Equal((0, "User ann@hash.test was added with the old password.\n"), (added.Code, added.Output));
+        Assert.Equal((0, "User ann@hash.test was added with the imported password hash.\n"),
+            (added.Code, added.Output));
         Assert.Equal(0, set.Code);
         Assert.Equal(
             "ann@hash.test\tactive, SHA256 until the next login\nbob@hash.test\tactive, SHA256 until the next login\n"
@@ -172,7 +173,7 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
         var asked = await CommandRun.AsPersonAsync(typed, CommandRun.To(node, "user", "remove", "ann@ask.test"));
 
         Assert.StartsWith(
-            "Remove ann@ask.test with 0 messages (0 octets)? [y/N] ", asked.Output, StringComparison.Ordinal);
+            "Remove ann@ask.test with 0 messages (0 bytes)? [y/N] ", asked.Output, StringComparison.Ordinal);
         Assert.Equal(isGone ? 0 : ExitCode.Refused, asked.Code);
         Assert.Equal(
             isGone, await node.Node.Store.Directory.FindAccountAsync("ann", "ask.test", Cancelled) is null);

@@ -41,7 +41,7 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
         await DoneAsync("domain", "add", "small.test", "--tenant", "small");
         await DoneAsync("tenant", "set", "small", "--max-users", "1");
         await DoneAsync("user", "add", "one@small.test");
-        await RefusedAsync("as many users as it may have", "user", "add", "two@small.test");
+        await RefusedAsync("has reached its user limit", "user", "add", "two@small.test");
         await DoneAsync("tenant", "set", "small", "--max-users", "none");
         await DoneAsync("user", "add", "two@small.test");
     }

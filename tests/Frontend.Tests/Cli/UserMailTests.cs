@@ -100,7 +100,7 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
         Assert.Equal([ann, bob], both.Mailboxes);
         Assert.Equal("ann@elsewhere.example", Assert.Single(both.Elsewhere).Address);
 
-        await RefusedAsync($"{Ann} leads to {Ann}, {Bob}, ann@elsewhere.example", "user", "forward", Ann, Bob);
+        await RefusedAsync($"{Ann} is forwarded to {Ann}, {Bob}, ann@elsewhere.example", "user", "forward", Ann, Bob);
         Assert.Equal(
             $"Mail for {Ann} goes to {Bob} only.\n", await DoneAsync("user", "forward", Ann, Bob, "--replace"));
         Assert.Equal([bob], (await ResolveAsync()).Mailboxes);
