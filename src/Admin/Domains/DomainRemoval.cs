@@ -32,7 +32,7 @@ internal sealed record DomainRemoval(
         return new(users, aliases, keys.Keys, postmaster?.Messages ?? 0);
     }
 
-    /// <summary>Lists the aliases with their targets, and the keys. "user restore" does not bring these back.</summary>
+    /// <summary>Lists the aliases, with their targets, and the DKIM keys that are removed with the domain.</summary>
     public void WriteLosses(Terminal terminal, string verb)
     {
         foreach (var alias in Aliases)
