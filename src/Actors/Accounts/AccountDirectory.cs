@@ -8,8 +8,9 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// Where an address leads, and whose login a name is: the store's answers behind bounded caches, absent names included.
-/// A change drops what is held of its domain; entries expire anyway (<see cref="AccountOptions.NameLifetime"/>).
+/// Resolves recipient addresses and login names. Results from the store are kept in bounded caches, including negative
+/// results. A directory change invalidates the entries of its domain, and all entries expire after
+/// <see cref="AccountOptions.NameLifetime"/>.
 /// </summary>
 public sealed class AccountDirectory : IDisposable
 {
@@ -24,7 +25,7 @@ public sealed class AccountDirectory : IDisposable
     private readonly BoundedCache<AddressName, NameEntry> _names;
     private readonly BoundedCache<string, DomainRecord?> _domains;
 
-    // One entry: the first two domains in name order.
+    // This cache has a single entry: the first two domains in name order.
     private readonly BoundedCache<int, ImmutableArray<DomainRecord>> _first;
 
     public AccountDirectory(IDirectoryStore store, AccountOptions options, TimeProvider time, AccountMetrics metrics)
@@ -39,13 +40,14 @@ public sealed class AccountDirectory : IDisposable
     }
 
     /// <summary>
-    /// An alias goes before a user of the same name, and an alias that names itself means that user. user+tag is user
-    /// when nothing is called user+tag. What is neither goes to the catch-all of its domain. A suspended user and
-    /// every address of a suspended tenant are refused (550 5.2.1) and forward nothing. The postmaster is never refused
-    /// (RFC 5321 §4.5.1).
+    /// Resolves a recipient address. An alias takes precedence over a user of the same name, and an alias that lists
+    /// itself delivers to that user. user+tag resolves to user unless the name user+tag exists. Other names go to the
+    /// domain's catch-all. Suspended users and all addresses of a suspended tenant are refused (550 5.2.1) and forward
+    /// nothing. The postmaster is never refused (RFC 5321 §4.5.1).
     /// </summary>
-    /// <param name="domain">Null in "RCPT TO:&lt;postmaster&gt;": the postmaster of the first domain in name
-    /// order.</param>
+    /// <param name="domain">
+    /// Null for "RCPT TO:&lt;postmaster&gt;", which means the postmaster of the first domain in name order.
+    /// </param>
     public async ValueTask<RecipientVerdict> ResolveAsync(
         string localPart, string? domain, CancellationToken cancellationToken)
     {
@@ -77,14 +79,15 @@ public sealed class AccountDirectory : IDisposable
     public async ValueTask<bool> IsOursAsync(string domain, CancellationToken cancellationToken) =>
         await FindDomainAsync(DomainName.Fold(domain), cancellationToken) is not null;
 
-    /// <summary>The tenant that owns the domain; null: none of ours.</summary>
+    /// <summary>Returns the tenant that owns the domain, or null if the domain is not hosted here.</summary>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     public async ValueTask<TenantId?> FindTenantAsync(string domain, CancellationToken cancellationToken) =>
         (await FindDomainAsync(DomainName.Fold(domain), cancellationToken))?.Tenant;
 
     /// <summary>
-    /// A full address; a bare local part only while this node has exactly one domain, because no other name would be
-    /// meant by it. Aliases and tags do not log in. A suspended user is found: the caller refuses.
+    /// Finds the account for a login name. The name must be a full address; a bare local part works only if exactly one
+    /// domain is hosted, because it is unambiguous then. Aliases and tagged addresses cannot log in. A suspended user
+    /// is returned, and the caller must refuse the login.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     public async ValueTask<AccountRecord?> FindLoginAsync(string user, CancellationToken cancellationToken)
@@ -112,8 +115,8 @@ public sealed class AccountDirectory : IDisposable
     }
 
     /// <summary>
-    /// Keeps keys that an earlier version did not make. Whether it works is no matter of the login that brought them:
-    /// the next one tries again.
+    /// Stores SCRAM credentials that were upgraded during a login. A failure does not affect that login; the next login
+    /// tries again.
     /// </summary>
     public async ValueTask CompleteKeysAsync(
         AccountRecord account, ScramKeys keys, CancellationToken cancellationToken)
@@ -124,7 +127,7 @@ public sealed class AccountDirectory : IDisposable
         }
         catch (StoreUnavailableException)
         {
-            // Said by whoever needs the store now.
+            // Operations that depend on the store report the outage.
         }
     }
 
@@ -138,7 +141,7 @@ public sealed class AccountDirectory : IDisposable
         AddressName.TryFold(address.LocalPart, address.Domain ?? "", out var name)
         && await IsSuspendedAsync(name, await FindRecipientAsync(name, cancellationToken), cancellationToken);
 
-    /// <summary>Looks for a suspended or absent address among those that an address leads through.</summary>
+    /// <summary>Looks for a suspended or nonexistent address among those that an address expands to.</summary>
     /// <returns>Disabled, Unknown, or null if there is none.</returns>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     internal async ValueTask<RecipientVerdict?> FindBrokenLinkAsync(
@@ -184,7 +187,10 @@ public sealed class AccountDirectory : IDisposable
         AddressName name, NameEntry entry, CancellationToken cancellationToken) => entry.Account?.Suspended
         ?? await FindDomainAsync(name.Domain, cancellationToken) is { IsTenantSuspended: true };
 
-    /// <summary>A suspended postmaster's alias still leads to our own mailboxes, where somebody reads it.</summary>
+    /// <summary>
+    /// Expands an alias unless it is suspended. A suspended postmaster's alias still delivers to local mailboxes, so
+    /// that the mail is read.
+    /// </summary>
     private async ValueTask<RecipientVerdict> ExpandActiveAsync(
         AddressName name, NameEntry entry, CancellationToken cancellationToken)
     {
@@ -198,7 +204,7 @@ public sealed class AccountDirectory : IDisposable
             ? local with { Elsewhere = [] } : Disabled;
     }
 
-    /// <summary>Breadth first; every name once, so a loop ends by itself.</summary>
+    /// <summary>Expands an alias breadth first. Each name is followed only once, so loops terminate.</summary>
     private async ValueTask<AliasExpansion> FollowAsync(
         AddressName origin, NameEntry first, CancellationToken cancellationToken)
     {
@@ -261,7 +267,7 @@ public sealed class AccountDirectory : IDisposable
         };
     }
 
-    /// <param name="alias">The alias that leads to them; they count for its tenant.</param>
+    /// <param name="alias">The alias that expands to the targets. Mail to them is queued under its tenant.</param>
     private async ValueTask<ImmutableArray<RemoteTarget>> TargetsAsync(
         AddressName alias, IReadOnlyList<AliasExpansion.Target> targets, CancellationToken cancellationToken)
     {
@@ -276,7 +282,8 @@ public sealed class AccountDirectory : IDisposable
     }
 
     /// <summary>
-    /// The last resort of a postmaster without mailbox: the first domain is the operator's, who has to hear of it.
+    /// Resolves the postmaster of the first domain, which is taken to be the operator's. This is the fallback for a
+    /// postmaster address that has no mailbox.
     /// </summary>
     private async ValueTask<RecipientVerdict> FirstPostmasterAsync(CancellationToken cancellationToken)
     {
@@ -291,7 +298,7 @@ public sealed class AccountDirectory : IDisposable
         return verdict is RecipientVerdict.Local ? verdict : entry.Mailbox ?? Unknown;
     }
 
-    /// <summary>The name itself, then without its tag, then the catch-all of its domain.</summary>
+    /// <summary>Looks up the name itself, then the name without its tag, then the domain's catch-all.</summary>
     private async ValueTask<NameEntry> FindRecipientAsync(AddressName name, CancellationToken cancellationToken)
     {
         var entry = await FindNameAsync(name, cancellationToken);
@@ -324,7 +331,7 @@ public sealed class AccountDirectory : IDisposable
         var account = await _store.FindAccountAsync(name.LocalPart, name.Domain, cancellationToken);
         if (alias is not null && account is not null && alias.Domain != account.Domain)
         {
-            // Both forms of the name were added as domains of their own: the one that was asked for goes first.
+            // The Unicode and ASCII forms of the name were added as separate domains. The requested form wins.
             var isAlias = DomainName.Fold(alias.DomainName) == name.Domain;
             (alias, account) = (isAlias ? alias : null, isAlias ? null : account);
         }
@@ -386,7 +393,8 @@ public sealed class AccountDirectory : IDisposable
         public MailboxId? ActiveMailbox => Account is { Suspended: false } ? Account.Id.Mailbox : null;
 
         /// <summary>
-        /// The account's mailbox, suspended or not. Made once, so that a known recipient costs no allocation.
+        /// The verdict for the account's mailbox, whether suspended or not. It is created once, so that resolving a
+        /// known recipient allocates nothing.
         /// </summary>
         public RecipientVerdict? Mailbox { get; } =
             Account is null ? null : new RecipientVerdict.Local([Account.Id.Mailbox]);

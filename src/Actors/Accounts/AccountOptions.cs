@@ -3,69 +3,78 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Actors.Accounts;
 
-/// <summary>Limits of the directory's caches and of password checking.</summary>
+/// <summary>Limits for the directory caches and for password checking.</summary>
 public sealed record AccountOptions
 {
     /// <summary>
-    /// Local names held, absent ones included. Default 100,000 (about 30 MB): the active users of a large node.
+    /// The number of cached local addresses, including nonexistent ones. The default of 100,000 (about 30 MB) covers
+    /// the active users of a large node.
     /// </summary>
     public int NameCacheEntries { get; init; } = 100_000;
 
-    /// <summary>Domains held, foreign ones included. Default 10,000.</summary>
+    /// <summary>The number of cached domains, including those not hosted here. The default is 10,000.</summary>
     public int DomainCacheEntries { get; init; } = 10_000;
 
     /// <summary>
-    /// Age at which a cached answer is asked again. Default 60 s: a change whose notice was lost is seen by then.
+    /// How long a lookup is cached. The default is 60 s, so a change takes effect by then even if its notification was
+    /// lost.
     /// </summary>
     public TimeSpan NameLifetime { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>Aliases of aliases followed. Default 10; one more is a fault of the configuration (451).</summary>
+    /// <summary>
+    /// The maximum nesting depth of aliases. The default is 10. Deeper nesting is a configuration error (451).
+    /// </summary>
     public int AliasDepthMax { get; init; } = 10;
 
     /// <summary>
-    /// Addresses that one recipient may expand to. Default 1000, as in Postfix; one more is refused with 451.
+    /// The maximum number of addresses that one recipient may expand to. The default is 1000, as in Postfix. A larger
+    /// expansion is refused with 451.
     /// </summary>
     public int AliasTargetsMax { get; init; } = 1000;
 
     /// <summary>
-    /// Aliases may name addresses at other hosts, to which mail is then forwarded. Default false: such a target gets
-    /// nothing.
+    /// Whether aliases forward mail to remote addresses. If false (the default), remote targets are skipped.
     /// </summary>
     public bool ForwardsElsewhere { get; init; }
 
     /// <summary>
-    /// Successful passwords remembered. Default 100,000 (about 15 MB): a polling client costs one derivation, then a
-    /// hash.
+    /// The number of cached successful logins. The default is 100,000 (about 15 MB). A polling client then needs the
+    /// slow password hash only once, and a fast hash after that.
     /// </summary>
     public int PasswordCacheEntries { get; init; } = 100_000;
 
     /// <summary>
-    /// How long a success is remembered. Default 10 minutes: longer than clients poll. Zero: not at all.
+    /// How long a successful login is cached. The default of 10 minutes exceeds the usual polling interval. Zero
+    /// disables the cache.
     /// </summary>
     public TimeSpan PasswordLifetime { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>Derivations at one time, each on a thread of its own. Default: the processor's cores.</summary>
+    /// <summary>
+    /// The number of passwords hashed concurrently, each on a dedicated thread. The default is the number of CPU cores.
+    /// </summary>
     public int DerivationsMax { get; init; } = Environment.ProcessorCount;
 
     /// <summary>
-    /// Derivations that wait; one more is a temporary failure. Default 1024: about a second's work of one core.
+    /// The maximum number of passwords waiting to be hashed. Further logins fail temporarily. The default of 1024 is
+    /// about one second of work for one core.
     /// </summary>
     public int DerivationQueueMax { get; init; } = 1024;
 
     /// <summary>
-    /// PBKDF2 iterations of new passwords and of decoys. Default 4096, the least that RFC 7677 §4 allows.
+    /// The PBKDF2 iteration count for new passwords and decoy credentials. The default of 4096 is the minimum in RFC
+    /// 7677 §4.
     /// </summary>
     public int Iterations { get; init; } = 4096;
 
     /// <summary>
-    /// Where names such as "CORP\alice" lead, which Windows users type for their address. Default: to the domain of the
-    /// same name.
+    /// Maps Windows logon names such as "CORP\alice" to addresses. By default, a realm maps to the domain of the same
+    /// name.
     /// </summary>
     public RealmMap Realms { get; init; } = RealmMap.Same;
 
     /// <summary>
-    /// What the keys of users who do not exist are derived from: in a cluster the same on every node. Default empty:
-    /// random octets of this process.
+    /// The secret from which decoy credentials for nonexistent users are derived. It must be the same on all nodes of a
+    /// cluster. If empty (the default), each process generates a random one.
     /// </summary>
     public ImmutableArray<byte> DecoySecret { get; init; } = [];
 }

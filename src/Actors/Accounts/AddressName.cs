@@ -4,19 +4,24 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// An address as it is compared: the domain as <see cref="DomainName.Fold"/> gives it, the local part in invariant
-/// lower case (a hoster's users do not tell Alice from alice, though RFC 5321 §2.4 would let them).
+/// An address normalized for comparison. The domain is folded by <see cref="DomainName.Fold"/>, and the local part is
+/// in invariant lower case. RFC 5321 §2.4 allows case-sensitive local parts, but users expect Alice and alice to be the
+/// same.
 /// </summary>
 internal readonly record struct AddressName(string LocalPart, string Domain)
 {
     public const string Postmaster = "postmaster";
 
     /// <summary>
-    /// Longest name of a user or alias (RFC 5321 §4.5.3.1.1). In characters, so never stricter than the clause.
+    /// The maximum length of a user or alias name (RFC 5321 §4.5.3.1.1). It counts characters, so it is never stricter
+    /// than the RFC.
     /// </summary>
     private const int OwnLocalPartMax = 64;
 
-    /// <summary>Longest local part of a recipient: bounce addresses (VERP) have whole addresses in their tag.</summary>
+    /// <summary>
+    /// The maximum length of a recipient's local part. It is larger because VERP bounce addresses contain a whole
+    /// address in their tag.
+    /// </summary>
     private const int LocalPartMax = 1024;
 
     /// <summary>RFC 5321 §4.5.3.1.2.</summary>
@@ -24,10 +29,14 @@ internal readonly record struct AddressName(string LocalPart, string Domain)
 
     public bool IsPostmaster => LocalPart == Postmaster;
 
-    /// <summary>No user and no alias can have the name: it is not looked up and takes no room in a cache.</summary>
+    /// <summary>
+    /// True if the name is too long for any user or alias. Such a name is neither looked up nor cached.
+    /// </summary>
     public bool IsNobodys => LocalPart.Length > OwnLocalPartMax;
 
-    /// <summary>False for what is no name in a domain.</summary>
+    /// <summary>
+    /// Normalizes an address. Returns false if a part is empty or too long, or if the domain is an address literal.
+    /// </summary>
     public static bool TryFold(string localPart, string domain, out AddressName name)
     {
         name = default;
@@ -40,7 +49,7 @@ internal readonly record struct AddressName(string LocalPart, string Domain)
         return true;
     }
 
-    /// <summary>Splits at the last "@": a quoted local part may hold others.</summary>
+    /// <summary>Splits the address at the last "@", because a quoted local part may contain others.</summary>
     public static bool TryParse(string address, out AddressName name)
     {
         var at = address.LastIndexOf('@');
@@ -53,7 +62,7 @@ internal readonly record struct AddressName(string LocalPart, string Domain)
         return TryFold(address[..at], address[(at + 1)..], out name);
     }
 
-    /// <summary>user+tag → user. False when there is no tag, or nothing before it.</summary>
+    /// <summary>Turns user+tag into user. Returns false if there is no tag or nothing precedes it.</summary>
     public bool TryWithoutTag(out AddressName name)
     {
         var plus = LocalPart.IndexOf('+', StringComparison.Ordinal);

@@ -3,7 +3,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Accounts;
 
-/// <summary>One expansion in progress: what is to be looked up still, and the mailboxes found.</summary>
+/// <summary>The state of an alias expansion: the targets still to look up and the mailboxes found so far.</summary>
 internal sealed class AliasExpansion(int depthMax, int targetsMax)
 {
     private readonly Queue<Target> _targets = new();
@@ -14,10 +14,10 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
     private readonly List<Target> _elsewhere = [];
     private int _count;
 
-    /// <summary>The alias's mailboxes in the order found, each once.</summary>
+    /// <summary>The local mailboxes, in the order found and without duplicates.</summary>
     public IReadOnlyList<MailboxId> Mailboxes => _mailboxes;
 
-    /// <summary>Addresses at other hosts, in the order in which they were found, each once.</summary>
+    /// <summary>The remote addresses, in the order found and without duplicates.</summary>
     public IReadOnlyList<Target> Elsewhere => _elsewhere;
 
     public bool MetSuspended { get; set; }
@@ -25,7 +25,10 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
     /// <summary>A target in one of our domains does not exist.</summary>
     public bool MetAbsent { get; private set; }
 
-    /// <summary>Too deep or too many: what was found is not all, so it must not be used.</summary>
+    /// <summary>
+    /// True if the alias is nested too deeply or has too many targets. The result is then incomplete and must not be
+    /// used.
+    /// </summary>
     public bool LimitExceeded { get; private set; }
 
     public bool TryNext(out Target target)
@@ -34,7 +37,7 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
         return !LimitExceeded && _targets.TryDequeue(out target);
     }
 
-    /// <param name="depth">Aliases between the recipient and this one.</param>
+    /// <param name="depth">The number of aliases between the recipient and this alias.</param>
     /// <param name="owner">As in <see cref="Target"/>.</param>
     public void Follow(AddressName name, AliasRecord alias, int depth, MailboxId? owner)
     {
@@ -59,7 +62,7 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
 
             if (AddressName.TryParse(address, out var target))
             {
-                // Other hosts may tell Alice from alice (RFC 5321 §2.4): their names stay as they were written.
+                // Remote servers may treat local parts as case-sensitive (RFC 5321 §2.4), so keep the spelling.
                 var isSameName = target.LocalPart == AliasRecord.CatchAll;
                 target = isSameName ? target with { LocalPart = name.LocalPart } : target;
                 _targets.Enqueue(new Target(
@@ -68,7 +71,7 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
         }
     }
 
-    /// <summary>False when there is nobody to deliver to.</summary>
+    /// <summary>Adds the account's mailbox. Returns false if the account is missing or suspended.</summary>
     public bool Add(AccountRecord? account)
     {
         if (account is null || account.Suspended)
@@ -95,7 +98,9 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
     }
 
     /// <param name="Address">The target as written in the alias.</param>
-    /// <param name="IsItself">The alias names itself: the user of that name is meant.</param>
-    /// <param name="Owner">Mailbox of the last user on the way whose address is an alias; null: there is none.</param>
+    /// <param name="IsItself">True if the alias lists itself, which means the user of that name.</param>
+    /// <param name="Owner">
+    /// The mailbox of the last user whose forwarding led to this target, or null if there is none.
+    /// </param>
     public readonly record struct Target(AddressName Name, string Address, int Depth, bool IsItself, MailboxId? Owner);
 }

@@ -5,8 +5,8 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// Keeps when an app password was last used, at most once an hour for each: a client that polls every minute costs one
-/// write in sixty.
+/// Records when each app password was last used. It writes at most once an hour per password, so a client that polls
+/// every minute causes one write in sixty logins.
 /// </summary>
 public sealed class AppPasswordUses(IPasswordStore store, AccountOptions options, TimeProvider time)
 {
@@ -15,7 +15,7 @@ public sealed class AppPasswordUses(IPasswordStore store, AccountOptions options
     private readonly BoundedCache<(AccountId Account, int Number), bool> _noted =
         new(options.PasswordCacheEntries, Interval, time);
 
-    /// <summary>Records a login in the background: when the store is away, the next login tries again.</summary>
+    /// <summary>Records a login in the background. If the store is unavailable, the next login tries again.</summary>
     public void Note(SaslIdentity identity)
     {
         if (identity.AppPassword is { } number && !_noted.TryGet((identity.Account, number), out _))

@@ -1,11 +1,11 @@
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// At most <c>entriesMax</c> entries of limited age. Two generations: when the young one is half of the bound, it
-/// becomes the old one and the old one is dropped; a hit in the old one moves to the young one. So what is used stays,
-/// at the price of one dictionary look-up.
+/// A cache of at most <c>entriesMax</c> entries that expire. It has two generations. When the young one reaches half
+/// the limit, it replaces the old one, which is dropped. A hit in the old generation moves the entry to the young one.
+/// Entries in use therefore stay cached, at the cost of one more dictionary lookup.
 /// </summary>
-/// <param name="lifetime">How long an entry is good that gets no lifetime of its own.</param>
+/// <param name="lifetime">The default lifetime of an entry.</param>
 internal sealed class BoundedCache<TKey, TValue>(int entriesMax, TimeSpan lifetime, TimeProvider time)
     where TKey : notnull
 {
@@ -15,7 +15,10 @@ internal sealed class BoundedCache<TKey, TValue>(int entriesMax, TimeSpan lifeti
     private Dictionary<TKey, Entry> _old = [];
     private long _version;
 
-    /// <summary>Rises with every drop; a value read from the store before a drop must not be put in after it.</summary>
+    /// <summary>
+    /// Increases with every invalidation. It keeps a value that was read from the store before an invalidation from
+    /// being cached after it.
+    /// </summary>
     public long Version
     {
         get
@@ -40,7 +43,7 @@ internal sealed class BoundedCache<TKey, TValue>(int entriesMax, TimeSpan lifeti
 
     public bool TryGet(TKey key, out TValue value) => TryGet(key, out value, out _);
 
-    /// <param name="left">What is left of its lifetime; more than zero when found.</param>
+    /// <param name="left">The entry's remaining lifetime, which is positive if the entry was found.</param>
     public bool TryGet(TKey key, out TValue value, out TimeSpan left)
     {
         var now = time.GetTimestamp();
@@ -58,11 +61,12 @@ internal sealed class BoundedCache<TKey, TValue>(int entriesMax, TimeSpan lifeti
         }
     }
 
-    /// <param name="version">The <see cref="Version"/> from before the value was read; null when it comes from nowhere
-    /// else.</param>
+    /// <param name="version">
+    /// The <see cref="Version"/> from before the value was read, or null if the value cannot be stale.
+    /// </param>
     public void Set(TKey key, TValue value, long? version = null) => Set(key, value, lifetime, version);
 
-    /// <param name="ownLifetime">How long this entry is good.</param>
+    /// <param name="ownLifetime">The lifetime of this entry.</param>
     /// <inheritdoc cref="Set(TKey, TValue, long?)"/>
     public void Set(TKey key, TValue value, TimeSpan ownLifetime, long? version = null)
     {

@@ -7,19 +7,20 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// Keys for users who do not exist: the same shape, the same for every question about one name, and no password fits
-/// (RFC 5802 §9). Without the secret nobody can tell them from real ones.
+/// Generates fake SCRAM credentials for nonexistent users (RFC 5802 §9). They are always the same for a given name and
+/// match no password. Without the secret, they cannot be told from real ones.
 /// </summary>
 /// <param name="iterations">The iteration count that new passwords get.</param>
 /// <param name="secret">
-/// The same on all nodes, or two of them would tell a decoy by its two salts; empty: this node's own.
+/// Must be the same on all nodes, or a client could recognize a decoy by getting different salts from two nodes. If
+/// empty, a random secret is used.
 /// </param>
 internal sealed class DecoyKeys(int iterations, ImmutableArray<byte> secret)
 {
     private readonly byte[] _secret = secret.IsDefaultOrEmpty
         ? RandomNumberGenerator.GetBytes(HMACSHA256.HashSizeInBytes) : [.. secret];
 
-    /// <param name="user">The name that the client gave; folded here, because real names are folded too.</param>
+    /// <param name="user">The name that the client sent. It is case-folded here, as real names are.</param>
     public ScramKeys For(string user)
     {
         var name = Encoding.UTF8.GetBytes(DomainName.FoldAddress(user));

@@ -6,10 +6,9 @@ using MailCluster.Shared;
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// Passwords that were right a short while ago, as HMAC-SHA-256 under a key that only this process has and never
-/// writes: a copy of the memory gives no password without that key, and nothing outlives the process. One for each
-/// password of an account, bound to its credential version, so that a change of password or state makes it worthless at
-/// once.
+/// Caches recently verified passwords as HMAC-SHA-256 digests. The HMAC key exists only in this process's memory, so
+/// the digests are useless without it and nothing outlives the process. There is one entry per password of an account.
+/// It is bound to the credential version, so a change of password or state invalidates it immediately.
 /// </summary>
 internal sealed class PasswordCache(int entriesMax, TimeSpan lifetime, TimeProvider time)
 {
@@ -17,11 +16,11 @@ internal sealed class PasswordCache(int entriesMax, TimeSpan lifetime, TimeProvi
 
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(HMACSHA256.HashSizeInBytes);
 
-    // An app password's number, or null for the account's own.
+    // The key includes the app password's number, or null for the main password.
     private readonly BoundedCache<(AccountId Account, int? AppPassword), Success> _successes =
         new(entriesMax, lifetime, time);
 
-    /// <param name="appPassword">The number of the one that it was, or null: the account's own.</param>
+    /// <param name="appPassword">The number of the app password that matched, or null for the main password.</param>
     public bool Contains(AccountRecord account, string password, out int? appPassword)
     {
         appPassword = null;

@@ -6,7 +6,7 @@ using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Actors.Accounts;
 
-/// <summary>Makes the keys that are kept of a new password, each with a salt of its own.</summary>
+/// <summary>Derives the SCRAM credentials to store for a new password, with a fresh salt.</summary>
 public static class PasswordHasher
 {
     /// <summary>128 bits, as NIST SP 800-132 §5.1 recommends.</summary>
@@ -21,16 +21,18 @@ public static class PasswordHasher
         return ScramSha256.Derive(password, RandomNumberGenerator.GetBytes(SaltOctets), iterations);
     }
 
-    /// <summary>Hashes a password. If the account has app passwords it uses their salt and count, whatever is asked
-    /// for.</summary>
-    /// <exception cref="ArgumentException">As above.</exception>
+    /// <summary>
+    /// Hashes a password. If the account has app passwords, their salt and iteration count are used instead of the
+    /// requested count.
+    /// </summary>
+    /// <exception cref="ArgumentException">The password is not acceptable.</exception>
     public static ScramKeys HashFor(AccountRecord? account, string password, int iterations) =>
         account is { AppPasswords: [var device, ..] }
             ? ScramSha256.Derive(password, device.Keys.Salt.AsSpan(), device.Keys.Iterations)
             : Hash(password, iterations);
 
-    /// <summary>Hashes many passwords, on all cores; blocks its thread until they are made.</summary>
-    /// <param name="progress">Is told the number made so far after each one, from any thread.</param>
+    /// <summary>Hashes many passwords on all cores. It blocks the calling thread until all are done.</summary>
+    /// <param name="progress">Is called on any thread after each password, with the number hashed so far.</param>
     public static ImmutableArray<(string LocalPart, ScramKeys? Keys)> HashAll(
         ImmutableArray<(string LocalPart, string Password)> users,
         int iterations,

@@ -7,8 +7,9 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// Answers the questions of the SASL mechanisms. Refusals cost and look the same whether the user is unknown,
-/// suspended, without password, or the password wrong; only the metrics and the caller's log know.
+/// Verifies credentials for the SASL mechanisms. A refusal looks the same and takes as long whether the user is
+/// unknown, is suspended, has no password or gave a wrong one. Only the metrics and the caller's log tell these cases
+/// apart.
 /// </summary>
 public sealed class PasswordVerifier : IDisposable
 {
@@ -21,7 +22,7 @@ public sealed class PasswordVerifier : IDisposable
     private readonly int _iterations;
     private readonly WorkLane _lane;
 
-    /// <summary>One at a time: each may take 256 MiB.</summary>
+    /// <summary>Runs memory-hard hashes one at a time, because each may need 256 MiB.</summary>
     private readonly WorkLane _largeLane;
     private readonly PasswordCache _recent;
     private readonly DecoyKeys _decoys;
@@ -42,7 +43,8 @@ public sealed class PasswordVerifier : IDisposable
     }
 
     /// <summary>
-    /// PLAIN, LOGIN, USER and PASS. An overload of derivations is a temporary failure, never a refusal.
+    /// Checks a password for PLAIN, LOGIN and USER/PASS. A full hashing queue causes a temporary failure, never a
+    /// refusal.
     /// </summary>
     public async ValueTask<SaslAnswer> CheckAsync(SaslStep.CheckPassword question, CancellationToken cancellationToken)
     {
@@ -85,7 +87,10 @@ public sealed class PasswordVerifier : IDisposable
         }
     }
 
-    /// <summary>SCRAM. Who must not log in gets keys with no identity behind them: his own, or decoys.</summary>
+    /// <summary>
+    /// Returns the credentials for SCRAM. For a user who may not log in, it returns the real or decoy credentials
+    /// without an identity.
+    /// </summary>
     public async ValueTask<SaslAnswer> FindKeysAsync(SaslStep.FindKeys question, CancellationToken cancellationToken)
     {
         try
@@ -106,8 +111,8 @@ public sealed class PasswordVerifier : IDisposable
     }
 
     /// <summary>
-    /// NTLM and GSSAPI, whose contexts have shown who it is. No password of ours is needed; a suspended user is
-    /// refused.
+    /// Finds the account of a user whom NTLM or GSSAPI has already authenticated. No local password is needed, but a
+    /// suspended user is refused.
     /// </summary>
     public async ValueTask<SaslAnswer> FindAccountAsync(
         SaslStep.FindAccount question, CancellationToken cancellationToken)
@@ -123,7 +128,9 @@ public sealed class PasswordVerifier : IDisposable
         }
     }
 
-    /// <summary>Why a login by this name has failed, for the operator. The client never hears it.</summary>
+    /// <summary>
+    /// Explains to the operator why a login under this name failed. The explanation is never sent to the client.
+    /// </summary>
     public async ValueTask<string> ExplainAsync(string user, CancellationToken cancellationToken)
     {
         try
@@ -148,7 +155,10 @@ public sealed class PasswordVerifier : IDisposable
         _largeLane.Dispose();
     }
 
-    /// <summary>The user of this very name, else the one whom it means in a realm: the password decides.</summary>
+    /// <summary>
+    /// Finds the user with exactly this name or, failing that, the user that the name maps to through its realm. The
+    /// password is still checked afterwards.
+    /// </summary>
     private async ValueTask<AccountRecord?> FindAsync(string user, CancellationToken cancellationToken) =>
         await _directory.FindLoginAsync(user, cancellationToken)
             ?? (_realms.AddressOf(user) is { } address
@@ -159,7 +169,10 @@ public sealed class PasswordVerifier : IDisposable
 
     private static SaslIdentity Identity(AccountRecord account) => new(account.Id, account.Tenant, account.Address);
 
-    /// <summary>Nobody acts for another (RFC 4616 §2): the authorization identity is empty or the user's own.</summary>
+    /// <summary>
+    /// Checks that the authorization identity is empty or the user's own. Acting as another user (RFC 4616 §2) is not
+    /// allowed.
+    /// </summary>
     private static bool IsOwn(SaslStep.CheckPassword question, AccountRecord account)
     {
         var wanted = question.AuthorizationIdentity;
@@ -169,7 +182,8 @@ public sealed class PasswordVerifier : IDisposable
     }
 
     /// <summary>
-    /// The account's, or decoys that no password fits: with the salt of its app passwords, when it has only those.
+    /// Returns the account's credentials, or decoys that match no password. If the account has only app passwords, the
+    /// decoys use their salt.
     /// </summary>
     private ScramKeys OwnKeys(AccountRecord? account, string user)
     {
@@ -183,7 +197,7 @@ public sealed class PasswordVerifier : IDisposable
             ? decoy with { Salt = device.Keys.Salt, Iterations = device.Keys.Iterations } : decoy;
     }
 
-    /// <returns>Null: too many wait.</returns>
+    /// <returns>Null if the hashing queue is full.</returns>
     private async ValueTask<Derived?> DeriveAsync(
         AccountRecord? account, SaslStep.CheckPassword question, CancellationToken cancellationToken)
     {
@@ -207,7 +221,7 @@ public sealed class PasswordVerifier : IDisposable
     {
         var devices = account?.AppPasswords ?? [];
 
-        // What has no keys at all is asked for its hash alone.
+        // An account without any SCRAM credentials is checked only against its imported hash.
         if (foreign is null || !devices.IsEmpty)
         {
             var index = ScramSha256.IndexOfMatch([own, .. devices.Select(device => device.Keys)], password);
@@ -224,12 +238,12 @@ public sealed class PasswordVerifier : IDisposable
             return new Derived(false, null, null);
         }
 
-        // A password that no keys can be made of stays with its hash.
+        // If no SCRAM credentials can be derived from the password, the imported hash is kept.
         return new Derived(true, null, PasswordText.TryPrepare(password, out _)
             ? PasswordHasher.HashFor(account, password, _iterations) : null);
     }
 
-    /// <param name="AppPassword">The number of the one that it was; null: the account's own.</param>
-    /// <param name="Completed">Keys to store in place of the present ones.</param>
+    /// <param name="AppPassword">The number of the app password that matched, or null for the main password.</param>
+    /// <param name="Completed">Upgraded credentials to store in place of the current ones.</param>
     private sealed record Derived(bool Matches, int? AppPassword, ScramKeys? Completed);
 }

@@ -5,13 +5,13 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// Users who have a hash of another server and no SCRAM keys yet, as this node knows them: asked for at the start and
-/// after each change of the directory, one question at a time. While there are any, a binding that they may use does
-/// not offer SCRAM: clients that prefer it could not log in.
+/// Tracks the users who have an imported password hash and no SCRAM credentials yet. The list is loaded at startup and
+/// after each directory change, one query at a time. A listener that any of these users may use does not offer SCRAM,
+/// because clients that prefer SCRAM could not log in.
 /// </summary>
 public sealed class UsersWithoutKeys : IDisposable
 {
-    /// <summary>Most names that are listed.</summary>
+    /// <summary>The maximum number of names loaded.</summary>
     private const int NamesMax = 1000;
 
     private readonly IPasswordStore _store;
@@ -28,9 +28,9 @@ public sealed class UsersWithoutKeys : IDisposable
         _directory.Changed += Refresh;
     }
 
-    /// <summary>Costs no lock and no I/O.</summary>
+    /// <summary>Returns whether any of the users may lack SCRAM credentials. It needs no lock and no I/O.</summary>
     /// <param name="users">
-    /// Users who may use the binding, as <see cref="DomainName.FoldAddress"/> gives them; null: all.
+    /// The users allowed on the listener, folded by <see cref="DomainName.FoldAddress"/>, or null for all users.
     /// </param>
     public bool IsAnyIn(FrozenSet<string>? users)
     {
@@ -72,7 +72,7 @@ public sealed class UsersWithoutKeys : IDisposable
             }
             catch (StoreUnavailableException)
             {
-                // What is known stays; a store that comes back says that everything may have changed.
+                // Keep the current list. When the store recovers, it raises Changed, which reloads the list.
             }
         }
     }

@@ -1,8 +1,8 @@
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// What takes milliseconds of a core, or may block, runs on threads of its own, few and behind a bounded queue: a storm
-/// of logins delays logins, not the sessions on the thread pool. The threads start with the first work.
+/// A small thread pool with a bounded queue, for jobs that block or need milliseconds of CPU time. A burst of logins
+/// therefore delays only logins, not the sessions on the shared thread pool. The threads start with the first job.
 /// </summary>
 public sealed class WorkLane : IDisposable
 {
@@ -17,7 +17,7 @@ public sealed class WorkLane : IDisposable
 
     /// <param name="name">Name of the threads.</param>
     /// <param name="threads">How many jobs run at once; at least 1.</param>
-    /// <param name="queueMax">Works that wait; at least 1.</param>
+    /// <param name="queueMax">The maximum number of waiting jobs; at least 1.</param>
     public WorkLane(string name, int threads, int queueMax)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(threads, 1);
@@ -34,7 +34,7 @@ public sealed class WorkLane : IDisposable
         void Cancel();
     }
 
-    /// <summary>Null when the queue is full or the lane has ended.</summary>
+    /// <summary>Queues a job. Returns null if the queue is full or the pool is disposed.</summary>
     public Task<T>? TryRun<T>(Func<T> run)
     {
         var work = new Work<T>(run);
@@ -58,7 +58,7 @@ public sealed class WorkLane : IDisposable
         return work.Outcome;
     }
 
-    /// <summary>Those who wait are cancelled; the threads end by themselves.</summary>
+    /// <summary>Cancels the waiting jobs. The threads exit on their own.</summary>
     public void Dispose()
     {
         IWork[] left;
@@ -124,7 +124,7 @@ public sealed class WorkLane : IDisposable
             }
             catch (Exception failure)
             {
-                // A bug of ours or a broken row: the asker's to report, and no reason to lose the thread.
+                // The cause is a bug or a corrupt row. The caller reports it, and the thread keeps running.
                 _outcome.TrySetException(failure);
             }
         }

@@ -7,13 +7,15 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>A message that has been received whole, with its trace headers, and waits for its commit.</summary>
-/// <param name="Head">All of it up to <see cref="BodyLayout.HeadOctetsMax"/>. Not to be touched before the
-/// verdict.</param>
+/// <summary>A fully received message, including its trace headers, that is waiting to be committed.</summary>
+/// <param name="Head">
+/// The first part of the message, or all of it up to <see cref="BodyLayout.HeadOctetsMax"/>. It must not be modified
+/// until the verdict is known.
+/// </param>
 /// <param name="Octets">Size of head and chunks together.</param>
-/// <param name="Chunks">Number of chunks staged before, with <see cref="BodyStaging"/>.</param>
+/// <param name="Chunks">The number of chunks already staged by <see cref="BodyStaging"/>.</param>
 /// <param name="WireOctets">Size as RETR would send it before dot-stuffing, every line ended by CRLF.</param>
-/// <param name="Envelope">At least one recipient.</param>
+/// <param name="Envelope">The envelope, which has at least one recipient.</param>
 /// <param name="Source">The client's address, for the message trace.</param>
 public sealed record AcceptedMessage(
     BodyId Body,
@@ -25,13 +27,13 @@ public sealed record AcceptedMessage(
     MessageTraits Traits = MessageTraits.None,
     string Source = "")
 {
-    /// <summary>The span that the delivery belongs to; default: none.</summary>
+    /// <summary>The parent tracing span of the delivery, or default if there is none.</summary>
     public ActivityContext Span { get; init; }
 
-    /// <summary>What the unit that accepts the message stores of it, once for all mailboxes.</summary>
+    /// <summary>Returns the operation that stores the body, once for all mailboxes.</summary>
     public StoreOperation.InsertBody Content() => new(Body, Head, Octets, Chunks);
 
-    /// <summary>Some recipient leads to a host elsewhere.</summary>
+    /// <summary>True if any recipient resolves to a remote address.</summary>
     public bool GoesElsewhere
     {
         get
@@ -48,7 +50,7 @@ public sealed record AcceptedMessage(
         }
     }
 
-    /// <summary>The same message for the mailboxes of users instead of the addresses that they forward to.</summary>
+    /// <summary>Returns the message with users' forwarding addresses replaced by those users' own mailboxes.</summary>
     public AcceptedMessage WithoutUserForwards() => this with
     {
         Envelope = Envelope with
@@ -62,7 +64,7 @@ public sealed record AcceptedMessage(
     };
 
     /// <summary>
-    /// The mailboxes of all recipients, each once, ascending: the order in which a delivery visits them.
+    /// Returns the distinct mailboxes of all recipients in ascending order, which is the order of delivery.
     /// </summary>
     public ImmutableArray<MailboxId> Mailboxes() => Envelope.Recipients switch
     {

@@ -8,20 +8,20 @@ namespace MailCluster.Actors.Delivery;
 /// <summary>What ended the wait between the durable commit of a message and its 250 (OXSMTP-EV-18).</summary>
 internal enum AcknowledgementEnd
 {
-    /// <summary>It is in all its mailboxes, or given up for one that is gone.</summary>
+    /// <summary>The message has reached all its mailboxes, except those that were deleted.</summary>
     Delivered,
 
-    /// <summary>The delay is over.</summary>
+    /// <summary>The maximum acknowledgement delay has elapsed.</summary>
     Delay,
 
-    /// <summary>The session has no more time.</summary>
+    /// <summary>The session has run out of time.</summary>
     Hurried,
 
-    /// <summary>Too many wait already.</summary>
+    /// <summary>Too many sessions were already waiting.</summary>
     NotWaited,
 }
 
-/// <summary>Sessions that wait for rows of the spool to be delivered; their number is bounded.</summary>
+/// <summary>Tracks a bounded number of sessions that are waiting for their spool rows to be delivered.</summary>
 internal sealed class AcknowledgementWaits(int most, TimeProvider time)
 {
     private readonly ConcurrentDictionary<SpoolId, Wait> _byRow = new();
@@ -29,7 +29,10 @@ internal sealed class AcknowledgementWaits(int most, TimeProvider time)
 
     public int Count => Volatile.Read(ref _count);
 
-    /// <summary>Call before the rows are committed, so that no delivery is missed. Null at the bound.</summary>
+    /// <summary>
+    /// Starts a wait, or returns null at the limit. Call it before the rows are committed, so that no delivery is
+    /// missed.
+    /// </summary>
     public Wait? TryBegin(ImmutableArray<SpoolRow> rows)
     {
         if (Interlocked.Increment(ref _count) > most)
@@ -47,7 +50,7 @@ internal sealed class AcknowledgementWaits(int most, TimeProvider time)
         return wait;
     }
 
-    /// <summary>Nobody needs to wait for this row any more. Any thread.</summary>
+    /// <summary>Ends the wait for this row. It can be called from any thread.</summary>
     public void Ended(SpoolId row)
     {
         if (_byRow.TryRemove(row, out var wait))

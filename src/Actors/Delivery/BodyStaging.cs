@@ -4,8 +4,8 @@ using MailCluster.Shared;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Writes the chunks of one body while it arrives. For one reader at a time; a chunk's memory belongs to the staging
-/// until its task is complete.
+/// Writes the chunks of one body to the store while it arrives. It is not thread-safe. A chunk's memory must not be
+/// reused until its task has completed.
 /// </summary>
 public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
 {
@@ -13,13 +13,14 @@ public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
 
     public BodyId Body { get; } = bodies.NextId();
 
-    /// <summary>
-    /// Durable when committed; otherwise the body is not worth continuing.
-    /// </summary>
+    /// <summary>Stages one chunk. If the outcome is not Committed, the caller should abandon the body.</summary>
     /// <param name="sequence">Number of the chunk, from 1.</param>
-    /// <param name="chunk">At most <see cref="BodyLayout.ChunkOctets"/>; less only in the last one.</param>
-    /// <param name="cancellationToken">Looked at before, not during the commit: until that has ended, the memory is
-    /// read.</param>
+    /// <param name="chunk">
+    /// At most <see cref="BodyLayout.ChunkOctets"/> bytes. Only the last chunk may be shorter.
+    /// </param>
+    /// <param name="cancellationToken">
+    /// Is checked only before the commit, because the store reads the chunk until the commit ends.
+    /// </param>
     public async ValueTask<CommitOutcome> StageAsync(
         int sequence, ReadOnlyMemory<byte> chunk, CancellationToken cancellationToken)
     {
@@ -34,7 +35,7 @@ public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
     }
 
     /// <summary>
-    /// What was staged is not wanted. Nobody waits for it, and when the lane is full the sweeper finds it later.
+    /// Deletes the staged chunks without waiting. If the commit queue is full, the periodic cleanup deletes them later.
     /// </summary>
     public void Discard()
     {

@@ -3,15 +3,17 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>How a message ended that went to the home of its mailboxes.</summary>
+/// <summary>The result of forwarding a message to the node that owns its mailboxes.</summary>
 internal enum ForwardVerdict
 {
     Delivered,
 
-    /// <summary>Nothing was written: it is spooled instead.</summary>
+    /// <summary>The other node wrote nothing, so the message is spooled instead.</summary>
     Returned,
 
-    /// <summary>No answer: it is spooled under the same body, of which the store takes one.</summary>
+    /// <summary>
+    /// The other node did not reply. The message is spooled under the same body id, which the store commits only once.
+    /// </summary>
     Unknown,
 }
 

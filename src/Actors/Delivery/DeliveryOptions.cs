@@ -1,63 +1,70 @@
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>Deadlines of the final commit of a message.</summary>
+/// <summary>Timeouts and limits for the final commit of a message.</summary>
 public sealed record DeliveryOptions
 {
     /// <summary>
-    /// How long the mailboxes of a message may take to contribute to its commit, loading included, before it is spooled
-    /// instead. Default 2 s: far above what a mailbox that is well takes, far below what a client waits; and while one
-    /// of several is silent, the others take no mail. The commit itself has no deadline: what is in the lane ends, and
-    /// only its end is the truth.
+    /// How long a message's mailboxes may take to load and join its commit before the message is spooled instead. The
+    /// default of 2 s is far more than a healthy mailbox needs and far less than a client waits. It must be short
+    /// because, while one mailbox does not respond, the message's other mailboxes accept no mail. The commit itself has
+    /// no timeout: a queued unit always ends, and only its outcome is reliable.
     /// </summary>
     public TimeSpan DirectPatience { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The same when the acknowledgement may be delayed by nothing or little. Default 250 ms: a mailbox may still have
-    /// to be loaded.
+    /// The lower bound of that timeout, which applies when the acknowledgement delay is zero or short. The default of
+    /// 250 ms leaves time to load a mailbox.
     /// </summary>
     public TimeSpan DirectPatienceMin { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// How long a mailbox may take to contribute to the commit of an imported message. Default 10 s: no client waits,
-    /// and what is not taken is sent again.
+    /// How long a mailbox may take to join the commit of an imported message. The default is 10 s, because no client is
+    /// waiting and the importer resends a message that was not stored.
     /// </summary>
     public TimeSpan ImportPatience { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Octets of an imported message that go to another home in one ask; what stands behind them is staged before.
-    /// Default 32 KiB: half a frame, and sixteen messages are an eighth of what may wait for a link.
+    /// How many bytes of an imported message are sent in the request to the owning node. The rest is staged in the
+    /// store first. The default of 32 KiB is half a frame, and sixteen such messages fill an eighth of a link's send
+    /// queue.
     /// </summary>
     public int ImportedHeadMax { get; init; } = 32 * 1024;
 
     /// <summary>
-    /// Units tried for one message. Default 4: a recipient may be removed, or its actor restarted, between being found
-    /// ready and its turn; more often than that in a row is no coincidence.
+    /// The maximum number of commit attempts per message. The default is 4. A recipient may be removed, or its actor
+    /// restarted, between the readiness check and the delivery, but more failures in a row are no coincidence.
     /// </summary>
     public int AttemptsMax { get; init; } = 4;
 
     /// <summary>
-    /// Octets of a message, or of what stands before its staged chunks, that go to another home in one ask. Default
-    /// 60 KiB: with its names it has to fit into a frame. What is larger, and all when it is negative, goes through the
-    /// spool.
+    /// The largest message head (the part before any staged chunks) that is forwarded to the owning node in one
+    /// request. The default is 60 KiB, because it must fit in a frame together with the mailbox ids. Larger messages go
+    /// through the spool, as do all messages if the value is negative.
     /// </summary>
     public int ForwardedHeadMax { get; init; } = 60 * 1024;
 
-    /// <summary>Mailboxes of one such ask. Default 256: they have to fit into the frame as well.</summary>
+    /// <summary>
+    /// The maximum number of mailboxes in one such request. The default is 256, because their ids must fit in the frame
+    /// too.
+    /// </summary>
     public int ForwardedMailboxesMax { get; init; } = 256;
 
     /// <summary>
-    /// Between two looks at what became of a message that another home was asked to commit, while the store fails.
-    /// Default 0.5 s.
+    /// The interval between checks on a forwarded message whose outcome is unknown, while the store is failing. The
+    /// default is 0.5 s.
     /// </summary>
     public TimeSpan UnknownPause { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// So often in a row the store, while it answers, may refuse such a message before its sender hears that it was not
-    /// taken. Default 60: the home's commit was decided long before.
+    /// How many times in a row a reachable store may refuse such a message before the sender gets a temporary failure.
+    /// The default is 60, by which time the other node's commit has long been decided.
     /// </summary>
     public int UnknownAttemptsMax { get; init; } = 60;
 
-    /// <summary>Half of the delay at most: the other half is for the delivery from the spool.</summary>
+    /// <summary>
+    /// Returns the timeout for direct delivery. It uses at most half of the acknowledgement delay, which leaves the
+    /// other half for delivery from the spool.
+    /// </summary>
     public TimeSpan PatienceWithin(TimeSpan acknowledgementDelay)
     {
         var half = acknowledgementDelay / 2;

@@ -8,23 +8,26 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>How a delivery ended whose mailboxes all have their home here.</summary>
+/// <summary>The result of a delivery to mailboxes that this node owns.</summary>
 /// <param name="Outcome">
-/// <see cref="CommitOutcome.Committed"/>: in all mailboxes that still exist. Any other: nothing is or will be written;
-/// <see cref="CommitOutcome.Refused"/>, because a mailbox is slow, failing or not here any more.
+/// <see cref="CommitOutcome.Committed"/> means that the message is in all mailboxes that still exist. With any other
+/// value, nothing was or will be written. <see cref="CommitOutcome.Refused"/> means that a mailbox was slow, failed or
+/// moved to another node.
 /// </param>
 /// <param name="Mailboxes">
-/// Those that still exist: they have it, or should get it another way when it was not committed.
+/// The mailboxes that still exist. If the message was not committed, it must reach them another way.
 /// </param>
 internal readonly record struct DirectEnd(CommitOutcome Outcome, ImmutableArray<MailboxId> Mailboxes);
 
 /// <summary>
-/// Puts a message into mailboxes of this node: one unit with the body and one row per mailbox, all or nothing.
+/// Delivers a message to mailboxes on this node, in one atomic unit that writes the body and one row per mailbox.
 /// </summary>
 internal sealed class DirectDelivery(
     MailboxRegion region, DeliveryOptions options, TimeProvider time, DeliveryMetrics metrics, ILogger log)
 {
-    /// <summary>Whether this node is home of all of them: only then can one commit write body and mailboxes.</summary>
+    /// <summary>
+    /// Returns whether this node owns all the mailboxes. Only then can a single commit deliver to them.
+    /// </summary>
     public bool IsHome(ImmutableArray<MailboxId> mailboxes)
     {
         foreach (var mailbox in mailboxes)
@@ -38,9 +41,13 @@ internal sealed class DirectDelivery(
         return true;
     }
 
-    /// <param name="mailboxes">Strictly ascending. One that was removed is left out (logged, counted).</param>
-    /// <param name="patience">How long mailboxes may take to contribute; the commit itself has no deadline.</param>
-    /// <param name="parent">The span that asks, of this node or another.</param>
+    /// <param name="mailboxes">
+    /// The mailboxes in strictly ascending order. A removed mailbox is skipped, logged and counted.
+    /// </param>
+    /// <param name="patience">
+    /// How long the mailboxes may take to join the commit. The commit itself has no timeout.
+    /// </param>
+    /// <param name="parent">The parent tracing span, which may come from another node.</param>
     public ValueTask<DirectEnd> DeliverAsync(
         StoreOperation.InsertBody body, MailboxCommand.Deliver command, ImmutableArray<MailboxId> mailboxes,
         TimeSpan patience, ActivityContext parent)
@@ -66,7 +73,7 @@ internal sealed class DirectDelivery(
         var since = time.GetTimestamp();
         for (var attempt = 1; attempt <= options.AttemptsMax; attempt++)
         {
-            // A lone mailbox may load while its message waits; several hold each other back, so all are ready before.
+            // A single mailbox can load while its message waits. Several would block each other, so load them first.
             if (attempt > 1 || mailboxes.Length > 1)
             {
                 var ready = await PrepareAsync(body.Body, mailboxes, patience - time.GetElapsedTime(since));
@@ -91,7 +98,7 @@ internal sealed class DirectDelivery(
             DeliveryLog.NotCommitted(log, body.Body.Value, outcome);
             if (outcome == CommitOutcome.StoreFailed && !IsHome(mailboxes))
             {
-                // Nothing was written, for this node is not the home any more.
+                // Nothing was written, because this node no longer owns the mailboxes.
                 break;
             }
 
@@ -124,7 +131,9 @@ internal sealed class DirectDelivery(
         return await delivery.Unit.Completion;
     }
 
-    /// <summary>Those that are there, all loaded; default: one cannot be loaded now.</summary>
+    /// <summary>
+    /// Loads the mailboxes and returns those that exist. Returns a default array if one of them cannot be loaded now.
+    /// </summary>
     private async ValueTask<ImmutableArray<MailboxId>> PrepareAsync(
         BodyId body, ImmutableArray<MailboxId> mailboxes, TimeSpan patience)
     {
@@ -164,7 +173,10 @@ internal sealed class DirectDelivery(
 
     private sealed record Contribution(Deliver Delivery, BodyId Body, ILogger Log)
     {
-        /// <summary>No effect once the unit stands in the lane: then only the commit decides.</summary>
+        /// <summary>
+        /// Cancels the delivery. This has no effect once the unit is in the commit queue, where only the commit
+        /// decides.
+        /// </summary>
         public void GiveUp()
         {
             if (Delivery.TryGiveUp())

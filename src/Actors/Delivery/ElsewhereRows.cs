@@ -8,8 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Rows of the spool for the recipients of a message that are at other hosts, and the count of how many one user sends
-/// to.
+/// Creates the spool rows for a message's remote recipients and counts them against the user's sending limit.
 /// </summary>
 public sealed class ElsewhereRows(
     ISpoolStore store, OutboundTells tells, OutboundOptions options,
@@ -18,8 +17,8 @@ public sealed class ElsewhereRows(
     private readonly ILogger _log = log.CreateLogger("MailCluster.Outbound");
 
     /// <summary>
-    /// Those for one domain stand together, so that they go in one transaction. Junk waits for an operator: it would
-    /// leave from our address and under our signature.
+    /// Creates the rows, grouped by domain so that each group can be sent in one SMTP transaction. Junk is held for an
+    /// administrator, because it would be sent from our IP address and with our signature.
     /// </summary>
     internal ImmutableArray<SpoolRow> Of(AcceptedMessage message, DateTimeOffset now)
     {
@@ -53,7 +52,7 @@ public sealed class ElsewhereRows(
                 },
                 now,
                 0,
-                // Due at once, whatever the clock of the domain's home says.
+                // The row is due immediately, regardless of the clock on the node that owns the domain.
                 isJunk ? null : DateTimeOffset.UnixEpoch,
                 isJunk ? "held: it is junk" : null,
                 message.Traits)
@@ -66,7 +65,7 @@ public sealed class ElsewhereRows(
     }
 
     /// <summary>
-    /// Addresses that lead to the same target share one row. For the trace, returns it once under each of them.
+    /// Returns each row once per alias that leads to it, for the trace. Aliases with the same target share one row.
     /// </summary>
     internal static ImmutableArray<SpoolRow> ForEachAlias(AcceptedMessage message, ImmutableArray<SpoolRow> rows)
     {
@@ -79,7 +78,10 @@ public sealed class ElsewhereRows(
         ];
     }
 
-    /// <summary>Null: nobody has logged in to send it, or there is no limit.</summary>
+    /// <summary>
+    /// Returns the operation that counts the recipients, or null if the sender is not authenticated or there is no
+    /// limit.
+    /// </summary>
     internal StoreOperation.CountSent? Count(AcceptedMessage message, ImmutableArray<SpoolRow> rows) =>
         message.Envelope.User is { } user && !rows.IsEmpty
         && (options.RecipientsPerUserAndHour > 0 || options.RecipientsPerUserAndDay > 0)
@@ -88,7 +90,7 @@ public sealed class ElsewhereRows(
                 options.RecipientsPerUserAndDay)
             : null;
 
-    /// <summary>The same rows, to wait for an operator.</summary>
+    /// <summary>Returns the same rows, held for an administrator.</summary>
     internal ImmutableArray<SpoolRow> Hold(AcceptedMessage message, ImmutableArray<SpoolRow> rows)
     {
         metrics.Held(rows.Length);

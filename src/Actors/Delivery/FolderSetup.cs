@@ -6,12 +6,14 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Creates the folders that an import or a junk message needs. A mailbox's special folders are written when they are
-/// first needed: here, or at the first IMAP login. No client can tell that from folders written with the account.
+/// Creates the folders that an import or a junk message needs. A mailbox's special folders are created on first need,
+/// either here or at the first IMAP login. To clients, they look as if they had been created with the account.
 /// </summary>
 internal sealed class FolderSetup(OpenFolders folders)
 {
-    /// <summary>A rename, a creation and a last look, with retries: a client may change folders too.</summary>
+    /// <summary>
+    /// Allows for a rename, a creation and a final check, plus retries because a client may be changing folders too.
+    /// </summary>
     private const int StepsMax = 6;
 
     /// <summary>Applies plans until one is empty.</summary>
@@ -50,7 +52,7 @@ internal sealed class FolderSetup(OpenFolders folders)
     }
 
     /// <summary>Makes sure that every mailbox that gets this junk message has a folder for it.</summary>
-    /// <returns>False if a folder cannot be created now: the message would reach an inbox.</returns>
+    /// <returns>False if a folder cannot be created now, in which case the message would land in an inbox.</returns>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask<bool> PrepareForJunkAsync(AcceptedMessage message)
     {

@@ -5,8 +5,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Which rows of this node's mailboxes other nodes wait for. Bounded: at the bound the oldest one is forgotten, and its
-/// session waits for its delay.
+/// Tracks the spool rows of this node's mailboxes that sessions on other nodes are waiting for. At the limit, the
+/// oldest entry is dropped, and its session waits for the full acknowledgement delay.
 /// </summary>
 internal sealed class ForeignWaits(int most)
 {

@@ -11,10 +11,9 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// A message whose mailboxes all have their home at one other node goes there with its body and is committed once, by
-/// that home, instead of twice through the spool. The body's number, which is this node's and becomes live once, makes
-/// that safe: when the answer stays away the spool takes the message under the same number, and of the two commits the
-/// store takes one (I2).
+/// Forwards a message, with its body, to the one other node that owns all its mailboxes. That node commits it once,
+/// whereas the spool would need two commits. This is safe because a body id can be committed only once: if no reply
+/// arrives, this node spools the message under the same id, and the store accepts only one of the two commits (I2).
 /// </summary>
 internal sealed class ForwardedDelivery
 {
@@ -35,7 +34,10 @@ internal sealed class ForwardedDelivery
         asks.HandleAsync(Envelope.BodyOneofCase.DeliverMessage, OnDeliverAsync);
     }
 
-    /// <summary>The one other node that is the home of all; null: none is now, or the message is too large.</summary>
+    /// <summary>
+    /// Returns the other node that owns all the mailboxes, or null if there is no such node or the message is too
+    /// large.
+    /// </summary>
     public NodePeer? HomeOf(StoreOperation.InsertBody body, ImmutableArray<MailboxId> mailboxes)
     {
         if (body.Head.Length > _options.ForwardedHeadMax || mailboxes.Length > _options.ForwardedMailboxesMax)
@@ -59,8 +61,8 @@ internal sealed class ForwardedDelivery
     }
 
     /// <summary>
-    /// Ends when the home has answered, at most after twice the patience; <see cref="ForwardEnd.IsUnknown"/> when it
-    /// has not.
+    /// Sends the message and waits for the reply for up to twice the given timeout. Without a reply,
+    /// <see cref="ForwardEnd.IsUnknown"/> is set.
     /// </summary>
     public ValueTask<ForwardEnd> AskAsync(
         NodePeer home, StoreOperation.InsertBody body, MailboxCommand.Deliver command,
@@ -86,7 +88,7 @@ internal sealed class ForwardedDelivery
         var ask = new DeliverMessage
         {
             Body = body.Body.Value,
-            // Serialised before this returns: nothing holds the octets then.
+            // No copy is needed, because the request is serialized before this method returns.
             Head = UnsafeByteOperations.UnsafeWrap(body.Head),
             Octets = body.Octets,
             Chunks = body.Chunks,
@@ -126,8 +128,8 @@ internal sealed class ForwardedDelivery
     }
 
     /// <summary>
-    /// After an end that is not known, and a unit with the same body that was refused: whether that was because the
-    /// home's was first. Null: the store cannot be asked.
+    /// Checks whether the other node committed the body. Call it after an unknown outcome, when spooling the same body
+    /// was refused. Returns null if the store is unavailable.
     /// </summary>
     public async ValueTask<bool?> IsDeliveredAsync(BodyId body)
     {
@@ -169,7 +171,9 @@ internal sealed class ForwardedDelivery
         ask.Answer(new Envelope { MessageDelivered = answer });
     }
 
-    /// <summary>Checks what another node sent: a mailbox that is named twice would wait for itself.</summary>
+    /// <summary>
+    /// Validates a request from another node. A mailbox that is listed twice would deadlock waiting for itself.
+    /// </summary>
     private static bool IsSound(DeliverMessage deliver, ImmutableArray<MailboxId> mailboxes)
     {
         if (mailboxes.IsEmpty || deliver.Octets is < 0 or > uint.MaxValue || deliver.Octets < deliver.Head.Length)
@@ -189,7 +193,9 @@ internal sealed class ForwardedDelivery
     }
 }
 
-/// <param name="IsDelivered">Durable.</param>
-/// <param name="Mailboxes">Otherwise: who should get it another way; none, when all were removed.</param>
-/// <param name="IsUnknown">It may have been delivered, or be yet.</param>
+/// <param name="IsDelivered">True if the message is durably delivered.</param>
+/// <param name="Mailboxes">
+/// If it was not delivered, the mailboxes that must get it another way. Empty if all were removed.
+/// </param>
+/// <param name="IsUnknown">True if the message may have been delivered, or may still be.</param>
 internal readonly record struct ForwardEnd(bool IsDelivered, ImmutableArray<MailboxId> Mailboxes, bool IsUnknown);

@@ -8,16 +8,18 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Imported messages on their way to the home of their mailbox: a head in the ask, what stands behind it staged in the
-/// common store before. Keys make that safe: what was not answered is sent again by whoever imports (I2).
+/// Forwards imported messages to the node that owns their mailbox. The request carries the head, and the rest is staged
+/// in the shared store first. The importer resends a message that got no reply, and import keys prevent duplicates
+/// (I2).
 /// </summary>
 internal sealed class ForwardedImport
 {
     private readonly ShardAsks _asks;
     private readonly DeliveryOptions _options;
 
-    /// <param name="import">What this node does with a message that it is the home of; its part before the first await
-    /// runs in the order of the asks.</param>
+    /// <param name="import">
+    /// Imports a message into a mailbox that this node owns. Its code up to the first await runs in request order.
+    /// </param>
     public ForwardedImport(
         ShardAsks asks, DeliveryOptions options, Func<ImportedMessage, Task<ImportVerdict>> import)
     {
@@ -27,7 +29,8 @@ internal sealed class ForwardedImport
     }
 
     /// <summary>
-    /// Sent before this returns. <see cref="ImportVerdict.Unavailable"/> also when it is not known what became of it.
+    /// Sends the request before it returns its task. The result is <see cref="ImportVerdict.Unavailable"/> also if the
+    /// outcome is unknown.
     /// </summary>
     public async Task<ImportVerdict> AskAsync(NodePeer home, ImportedMessage message)
     {
@@ -36,7 +39,7 @@ internal sealed class ForwardedImport
             Mailbox = message.Mailbox.Value,
             Key = message.Key,
             Body = message.Body.Value,
-            // Serialised before this returns: nothing holds the octets then.
+            // No copy is needed, because the request is serialized before this method returns.
             Head = UnsafeByteOperations.UnsafeWrap(message.Head),
             Octets = message.Octets,
             Chunks = message.Chunks,
@@ -100,7 +103,7 @@ internal sealed class ForwardedImport
         });
     }
 
-    /// <summary>Null: of another version or a defect.</summary>
+    /// <summary>Returns null for an invalid request, which comes from another version or a bug.</summary>
     private static ImportedMessage? Read(ImportMessage ask)
     {
         var uniqueId = ask.HasUniqueId ? ask.UniqueId : null;

@@ -1,18 +1,18 @@
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>What became of a message that was to be imported.</summary>
+/// <summary>The result of importing a message.</summary>
 public enum ImportVerdict
 {
-    /// <summary>Durable.</summary>
+    /// <summary>The message is durably stored.</summary>
     Stored,
 
-    /// <summary>Durable, but without its keywords: the mailbox has as many as it can have.</summary>
+    /// <summary>The message is stored without its keywords, because the mailbox is at its keyword limit.</summary>
     StoredWithoutKeywords,
 
-    /// <summary>The folder that it was for is not there any more; nothing was written.</summary>
+    /// <summary>The target folder no longer exists. Nothing was written.</summary>
     NoFolder,
 
-    /// <summary>Imported before; nothing was written.</summary>
+    /// <summary>The message was imported before. Nothing was written.</summary>
     AlreadyThere,
 
     /// <summary>
@@ -20,9 +20,11 @@ public enum ImportVerdict
     /// </summary>
     UniqueIdTaken,
 
-    /// <summary>Later perhaps: a full lane, a store that fails, a home that did not answer.</summary>
+    /// <summary>
+    /// A temporary failure: the commit queue was full, the store failed, or the owning node did not reply.
+    /// </summary>
     Unavailable,
 
-    /// <summary>Nothing was written: the mailbox moves, or its home is another one than was thought.</summary>
+    /// <summary>The mailbox is moving or has a different owner than expected. Nothing was written.</summary>
     NotHere,
 }

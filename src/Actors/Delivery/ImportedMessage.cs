@@ -5,11 +5,11 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>A message of another server's mailbox, received whole.</summary>
-/// <param name="Mailbox">Where it goes.</param>
-/// <param name="Key">Names the message at its source: the same one is imported once.</param>
-/// <param name="Head">The first octets of the message; its memory is read until the verdict.</param>
-/// <param name="Chunks">Number of chunks staged before.</param>
+/// <summary>A fully received message from a mailbox on another server.</summary>
+/// <param name="Mailbox">The target mailbox.</param>
+/// <param name="Key">Identifies the message at its source, so that it is imported only once.</param>
+/// <param name="Head">The first bytes of the message. They must not be modified until the verdict is known.</param>
+/// <param name="Chunks">The number of chunks already staged.</param>
 public sealed record ImportedMessage(
     MailboxId Mailbox,
     string Key,
@@ -20,12 +20,12 @@ public sealed record ImportedMessage(
     int Chunks,
     uint WireOctets)
 {
-    /// <summary>Null: INBOX, and nothing of what IMAP showed of it is to be kept.</summary>
+    /// <summary>The IMAP folder and attributes to preserve. If null, the message goes to INBOX without them.</summary>
     public ImportPlace? Place { get; init; }
 }
 
-/// <summary>Where a message lay, as IMAP showed it.</summary>
-/// <param name="Folder">Here.</param>
-/// <param name="UidValidity">See <see cref="MailboxChange.Import"/>, also for the UID.</param>
+/// <summary>The folder, UID and keywords that a message had on the source IMAP server.</summary>
+/// <param name="Folder">The corresponding folder on this server.</param>
+/// <param name="UidValidity">See <see cref="MailboxChange.Import"/>, which also explains the UID.</param>
 public sealed record ImportPlace(
     FolderId Folder, UidValidity UidValidity, Uid Uid, ImmutableArray<string> Keywords);

@@ -6,18 +6,16 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>
-/// Mailboxes, the spool's visits to them and domains elsewhere, as their shards come and go.
-/// </summary>
+/// <summary>Notifies the mailboxes, the spool and outbound delivery when this node gains or loses shards.</summary>
 public sealed class MailResidents(MailboxRegion region, Spool spool, OutboundMail? outbound = null)
     : IShardResidents
 {
     public void NodesChanged(ImmutableArray<NodeRow> nodes)
     {
-        // Who else is there matters to nobody here.
+        // These components do not depend on cluster membership.
     }
 
-    /// <summary>Mailboxes load when they are asked; what waits for them in the spool is looked for now.</summary>
+    /// <summary>Scans the spool for mail of the new shards. Their mailboxes are loaded on demand.</summary>
     public void Arrived(ImmutableArray<ShardEpoch> shards)
     {
         spool.HomesArrived();

@@ -13,10 +13,10 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// The final commit of a message: one unit with the body and one row per mailbox, all or nothing, written by the node
-/// that is the home of all of them, be it this one or another; when there is no such node, or a mailbox cannot take
-/// part in time, one unit with the body and its rows in the spool. The verdict is the end of a unit, never a
-/// guess: a time-out can take a mailbox's share back, but not answer for a commit.
+/// Performs the final commit of a message. Normally the node that owns all its mailboxes, this one or another, writes
+/// the body and one row per mailbox in one atomic unit. If there is no such node, or a mailbox does not respond in
+/// time, one unit writes the body and its spool rows instead. The verdict always comes from the outcome of a unit: a
+/// timeout can cancel a mailbox's contribution, but never decides a commit.
 /// </summary>
 public sealed class MessageAcceptor
 {
@@ -32,9 +32,9 @@ public sealed class MessageAcceptor
     private readonly MailTrace? _trace;
     private readonly DeliveryAnswers? _answers;
 
-    /// <param name="asks">Null: a lone node.</param>
-    /// <param name="trace">Hears of what was delivered; null: nobody does.</param>
-    /// <param name="answers">What senders hear of it; null: nothing.</param>
+    /// <param name="asks">Null on a single node.</param>
+    /// <param name="trace">Records deliveries in the message trace. May be null.</param>
+    /// <param name="answers">Sends DSNs and out-of-office replies. If null, none are sent.</param>
     public MessageAcceptor(
         MailboxRegion region,
         Spool spool,
@@ -58,13 +58,13 @@ public sealed class MessageAcceptor
     }
 
     /// <summary>
-    /// A recipient that was removed since RCPT is left out (logged, counted); the others get the message. When all are,
-    /// it is not accepted: the sender's next try hears 550.
+    /// Commits the message. A recipient that was removed after RCPT is skipped, logged and counted, and the others get
+    /// the message. If all were removed, the message is not accepted, and the sender's next attempt gets a 550.
     /// </summary>
     /// <param name="acknowledgementDelay">
-    /// How long a message that is durable may wait for its mailboxes, from now on (OXSMTP-EV-18).
+    /// How long, from now, the reply for a spooled message may wait for its delivery (OXSMTP-EV-18).
     /// </param>
-    /// <param name="hurry">Ends that wait at once; what is not durable yet is not affected.</param>
+    /// <param name="hurry">Ends that wait immediately. It does not affect a message that is not durable yet.</param>
     public async ValueTask<AcceptVerdict> AcceptAsync(
         AcceptedMessage message, TimeSpan acknowledgementDelay, CancellationToken hurry)
     {
@@ -77,7 +77,7 @@ public sealed class MessageAcceptor
             message.Body, checked((uint)message.Octets), message.WireOctets, message.Traits);
         var (verdict, isSpooled) = (AcceptVerdict.Unavailable, false);
 
-        // With a copy for another host one unit spools them all.
+        // If any recipient is remote, one unit spools the copies for all recipients.
         var isOurs = !message.GoesElsewhere;
         if (isOurs && _direct.IsHome(mailboxes))
         {
@@ -95,8 +95,8 @@ public sealed class MessageAcceptor
                 : AcceptVerdict.Unavailable;
             mailboxes = end is { IsDelivered: true, Mailboxes.IsEmpty: false } ? end.Mailboxes : mailboxes;
 
-            // The home's unit may be in, or come yet: a commit here or the sight of that one is an answer, and "not
-            // written" is none before. A store that is away says nothing: its home writes when it is back.
+            // The other node may have committed, or may still do so. Refuse only after our own commit has failed and
+            // theirs has stayed absent. A store outage proves nothing: the other node writes after it.
             var absences = 0;
             while (end.IsUnknown && verdict != AcceptVerdict.Committed && absences < _options.UnknownAttemptsMax)
             {
@@ -156,7 +156,7 @@ public sealed class MessageAcceptor
     }
 
     /// <summary>
-    /// One event for each recipient and mailbox; what went through the spool is told by who carries it.
+    /// Adds one trace event per recipient and mailbox. Spooled copies are traced when the spool delivers them.
     /// </summary>
     private static void Trace(MailTrace trace, AcceptedMessage message, ImmutableArray<MailboxId> mailboxes)
     {

@@ -10,8 +10,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Puts messages of other servers into a mailbox, each exactly once: the commit that holds the message holds its key,
-/// and the store takes no key twice.
+/// Imports messages from other servers into a mailbox exactly once. The commit that stores a message also stores its
+/// import key, and the store rejects a duplicate key.
 /// </summary>
 public sealed class MessageImporter
 {
@@ -23,8 +23,11 @@ public sealed class MessageImporter
     private readonly ForwardedImport? _forwarded;
     private readonly OpenFolders? _folders;
 
-    /// <param name="asks">Null: this node is alone. Otherwise made before the first link, as others may ask.</param>
-    /// <param name="folders">Null: no message has a <see cref="ImportedMessage.Place"/>.</param>
+    /// <param name="asks">
+    /// Null on a single node. In a cluster, create the importer before the first link opens, because other nodes may
+    /// send requests at once.
+    /// </param>
+    /// <param name="folders">May be null if no message has a <see cref="ImportedMessage.Place"/>.</param>
     public MessageImporter(
         MailboxRegion region, IMailboxStore store, DeliveryOptions options, TimeProvider time, DeliveryMetrics metrics,
         ShardAsks? asks = null, OpenFolders? folders = null)
@@ -38,16 +41,19 @@ public sealed class MessageImporter
         _forwarded = asks is null ? null : new ForwardedImport(asks, options, ImportHereAsync);
     }
 
-    /// <summary>Which other node imports into this mailbox; null: this one, or none is known now.</summary>
+    /// <summary>
+    /// Returns the other node that owns the mailbox, or null if this node owns it or the owner is unknown.
+    /// </summary>
     public NodePeer? HomeOf(MailboxId mailbox) =>
         _region.Homes.Find(ShardId.Of(mailbox)) is { Kind: HomeKind.There } there ? there.Peer : null;
 
-    /// <summary>Octets of a message that are not staged, when it goes to this home.</summary>
+    /// <summary>Returns the maximum size of the unstaged head of a message that goes to the given node.</summary>
     public int HeadOctetsMaxFor(NodePeer? home) =>
         home is null ? BodyLayout.HeadOctetsMax : _options.ImportedHeadMax;
 
     /// <summary>
-    /// Before the octets are read: <see cref="ImportVerdict.Stored"/> when it can come, else why it need not.
+    /// Checks a message before its content is read. Returns <see cref="ImportVerdict.Stored"/> if it should be
+    /// uploaded, and otherwise the reason why not.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     public async ValueTask<ImportVerdict> LookAsync(
@@ -61,11 +67,11 @@ public sealed class MessageImporter
         };
 
     /// <summary>
-    /// The message takes its place before this returns, in the mailbox or on the way to its home: the messages of a
-    /// source keep their order without waiting for each other's commits.
+    /// Imports a message. It is queued for the mailbox or the owning node before this method returns, so messages from
+    /// one source keep their order without waiting for each other's commits.
     /// </summary>
     /// <param name="home">
-    /// Result of <see cref="HomeOf"/>; the same for all messages that are to keep their order.
+    /// The result of <see cref="HomeOf"/>. It must be the same for all messages that have to keep their order.
     /// </param>
     public Task<ImportVerdict> ImportAsync(ImportedMessage message, NodePeer? home) =>
         message.Place is { } place ? PutAsync(message, place)
@@ -75,7 +81,7 @@ public sealed class MessageImporter
 
     private async Task<ImportVerdict> PutAsync(ImportedMessage message, ImportPlace place)
     {
-        // A copy: who waits for the commit may give up before it has ended.
+        // Copy the head, because the caller may give up and reuse its buffer before the commit ends.
         var body = new StoreOperation.InsertBody(
             message.Body, message.Head.ToArray(), message.Octets, message.Chunks);
         var put = new PutMessage(
@@ -161,7 +167,7 @@ public sealed class MessageImporter
                 return ImportVerdict.UniqueIdTaken;
             }
 
-            // Another upload of the same message may have come before this one; or the mailbox was loaded anew.
+            // Either another upload of the same message came first, or the mailbox was reloaded.
             var verdict = await AskAgainAsync(message);
             if (verdict != ImportVerdict.Stored)
             {

@@ -14,8 +14,8 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// What was accepted and could not go into its mailboxes at once: one unit with the body and one row per mailbox, and
-/// delivery in the background from then on, over restarts.
+/// The queue of accepted messages that could not be delivered to their mailboxes immediately. One unit stores the body
+/// and a row per mailbox. Delivery then continues in the background and survives restarts.
 /// </summary>
 public sealed class Spool
 {
@@ -30,11 +30,11 @@ public sealed class Spool
     private readonly ElsewhereRows? _elsewhere;
     private readonly ILogger _log;
 
-    /// <summary>Delivery of what is in the store begins at once.</summary>
-    /// <param name="asks">Null: a lone node.</param>
-    /// <param name="trace">Hears of what waits and of what was delivered; null: nobody does.</param>
-    /// <param name="elsewhere">Null: no message has recipients at other hosts.</param>
-    /// <param name="reports">Null: senders hear of nothing.</param>
+    /// <summary>Creates the spool and immediately starts delivering the rows that are already stored.</summary>
+    /// <param name="asks">Null on a single node.</param>
+    /// <param name="trace">Records queued and delivered copies in the message trace. May be null.</param>
+    /// <param name="elsewhere">May be null if no message has remote recipients.</param>
+    /// <param name="reports">Creates bounces and other DSNs. If null, none are sent.</param>
     public Spool(
         ActorSystem system,
         MailboxRegion region,
@@ -62,10 +62,10 @@ public sealed class Spool
             SpoolActor.Props(courier, store, options, metrics, region.Homes, _time), "spool");
     }
 
-    /// <summary>Something of these mailboxes is due that was not, because an administrator said so.</summary>
+    /// <summary>Triggers delivery to these mailboxes after an administrator has made their rows due.</summary>
     public void Wake(ImmutableArray<MailboxId> mailboxes) => _tells.Wake(mailboxes);
 
-    /// <summary>This node has become the home of mailboxes: what waits for them is looked for.</summary>
+    /// <summary>Scans the spool after this node has become the owner of more mailboxes.</summary>
     internal void HomesArrived()
     {
         _tells.HomesArrived();
@@ -73,8 +73,8 @@ public sealed class Spool
     }
 
     /// <summary>
-    /// Commits, and then waits until the message is in all its mailboxes, at most the delay, counted from
-    /// <paramref name="since"/>. Once it is committed, nothing but that can be answered.
+    /// Commits the message and waits until it is in all its mailboxes, for at most the acknowledgement delay from
+    /// <paramref name="since"/>. After a successful commit, the verdict is always Committed.
     /// </summary>
     internal async ValueTask<AcceptVerdict> AcceptAsync(
         AcceptedMessage message,
@@ -121,7 +121,9 @@ public sealed class Spool
         return AcceptVerdict.Committed;
     }
 
-    /// <summary>Mail of the server's own; false: it was not written, and nobody is worse off.</summary>
+    /// <summary>
+    /// Queues mail that the server generated itself. Returns false if it was not written, which is harmless.
+    /// </summary>
     internal async ValueTask<bool> AcceptAsync(ReportMail mail)
     {
         if (mail.Operations.IsEmpty)
@@ -140,7 +142,9 @@ public sealed class Spool
         return true;
     }
 
-    /// <summary>These rows, of whatever message, are committed; nobody waits for them.</summary>
+    /// <summary>
+    /// Triggers delivery of committed rows that no session is waiting for. They may belong to any message.
+    /// </summary>
     internal void Committed(ImmutableArray<SpoolRow> rows)
     {
         ImmutableArray<MailboxId> mailboxes =
@@ -153,7 +157,9 @@ public sealed class Spool
         _elsewhere?.Committed(rows);
     }
 
-    /// <param name="count">Counts the user's recipients at other hosts; null: they are not counted.</param>
+    /// <param name="count">
+    /// The operation that counts the user's remote recipients, or null if they are not counted.
+    /// </param>
     private Task<CommitOutcome> CommitAsync(
         AcceptedMessage message, ImmutableArray<SpoolRow> rows, StoreOperation.CountSent? count)
     {
@@ -174,7 +180,9 @@ public sealed class Spool
 
     private void WakeHere(ImmutableArray<MailboxId> mailboxes) => _actor.Tell(new SpoolProtocol.Arrived(mailboxes));
 
-    /// <summary>Two recipients that lead to one mailbox are one row, under the name of the first.</summary>
+    /// <summary>
+    /// Creates one row per mailbox. If two recipients resolve to the same mailbox, the row names the first.
+    /// </summary>
     private ImmutableArray<SpoolRow> Rows(AcceptedMessage message, ImmutableArray<MailboxId> mailboxes)
     {
         var envelope = message.Envelope;
@@ -198,7 +206,7 @@ public sealed class Spool
                 },
                 now,
                 0,
-                // Due at once, whatever the clock of the mailbox's home says.
+                // The row is due immediately, regardless of the clock on the node that owns the mailbox.
                 DateTimeOffset.UnixEpoch,
                 null,
                 message.Traits));
@@ -207,12 +215,13 @@ public sealed class Spool
         return rows.MoveToImmutable();
     }
 
-    /// <summary>The recipient is an alias with more than one target.</summary>
+    /// <summary>Returns whether the recipient is an alias with more than one target.</summary>
     internal static bool IsExpanded(SmtpRecipient recipient) =>
         recipient.Mailboxes.Length + recipient.Elsewhere.Length > 1;
 
     /// <summary>
-    /// The targets of such an alias do not report success: the alias reports "expanded" (RFC 3461 §5.2.7.3 (c)).
+    /// Returns the DSN options for one copy. The targets of an expanded alias do not report success, because the alias
+    /// itself reports "expanded" (RFC 3461 §5.2.7.3 (c)).
     /// </summary>
     internal static ReportWishes WishesOfCopy(SmtpTransaction envelope, SmtpRecipient recipient)
     {

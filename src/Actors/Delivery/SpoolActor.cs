@@ -7,10 +7,10 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Says which mailbox is visited next: those it was told of, those whose back-off is short, those that the sweep finds.
-/// Each mailbox is visited by one at a time, takes a few rows and queues again behind the others, so that one with
-/// very many rows costs the others nothing. It holds names of mailboxes only; the rows stay in the store. Mailboxes
-/// whose home is another node are left to that.
+/// Schedules delivery from the spool. It picks the mailboxes that it was notified about, those whose short backoff has
+/// ended, and those that the periodic sweep finds. A mailbox has at most one visit at a time. A visit delivers a few
+/// rows and then requeues the mailbox, so a large backlog does not delay other mailboxes. The actor holds only mailbox
+/// ids; the rows stay in the store. Mailboxes owned by other nodes are ignored.
 /// </summary>
 internal sealed class SpoolActor : UntypedActor, IWithTimers
 {
@@ -23,7 +23,7 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
     private readonly Queue<(MailboxId Mailbox, bool Works)> _ready = [];
     private readonly HashSet<MailboxId> _queued = [];
 
-    // Told of while under way; true: comes again at its end.
+    // The visits in progress. True means that new rows arrived meanwhile, so another visit must follow.
     private readonly Dictionary<MailboxId, bool> _visited = [];
     private readonly PriorityQueue<MailboxId, long> _resting = new();
     private bool _isSweeping;
@@ -52,7 +52,7 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
         Timers.StartPeriodicTimer("tick", SpoolProtocol.Tick.Instance, _options.MinBackoff);
     }
 
-    /// <summary>Whatever it is told, there may be room for another visit then.</summary>
+    /// <summary>Handles a message, then starts as many visits as the limit allows.</summary>
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -119,7 +119,7 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
         else if (visited.End == VisitEnd.Failed && visited.RetryAfter < _options.SweepInterval
             && _resting.Count < _options.ReadyMax)
         {
-            // Sooner than a sweep would find it; longer waits are the sweep's.
+            // The retry is due before the next sweep. Longer backoffs are left to the sweep.
             var rest = visited.RetryAfter.TotalSeconds * _time.TimestampFrequency;
             _resting.Enqueue(visited.Mailbox, _time.GetTimestamp() + (long)rest);
         }
@@ -154,14 +154,16 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Goes on where the last sweep stopped; with a full queue the next tick goes on there.</summary>
+    /// <summary>
+    /// Continues the scan where the last one stopped. If the ready queue is full, a later tick continues it.
+    /// </summary>
     private void Sweep()
     {
         _isSweeping = true;
         _swept = _time.GetTimestamp();
         SweepAsync(_sweepFrom, _time.GetUtcNow()).PipeTo(Self, useConfigureAwait: true, failure: failure =>
         {
-            // It sweeps again.
+            // A later tick repeats the sweep.
             _courier.ReadFailed(failure);
             return new SpoolProtocol.Swept(null, _metrics.Oldest);
         });
@@ -205,7 +207,7 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
             _visited.Add(next.Mailbox, false);
             _courier.VisitAsync(next.Mailbox, next.Works).PipeTo(Self, useConfigureAwait: true, failure: failure =>
             {
-                // The mailbox is still in the store and due; the sweep comes back to it.
+                // The mailbox's rows are still stored and due, so the sweep will find them again.
                 _courier.ReadFailed(failure);
                 return new SpoolProtocol.Visited(next.Mailbox, VisitEnd.Failed, _options.SweepInterval);
             });

@@ -1,14 +1,16 @@
 namespace MailCluster.Actors.Storage;
 
-/// <summary>How a body lies in the store: a head in the body's own row, then full chunks.</summary>
+/// <summary>
+/// How a message body is stored: its first part (the head) in the body's own row, the rest in chunks.
+/// </summary>
 public static class BodyLayout
 {
-    /// <summary>A body up to this size travels whole inside the final commit.</summary>
+    /// <summary>A body up to this size is written entirely by the final commit, without staged chunks.</summary>
     public const int HeadOctetsMax = 64 * 1024;
 
     /// <summary>
-    /// Octets of each staged chunk but the last. Half of what design arithmetic would allow: a connection holds a head
-    /// and one chunk while a large body arrives, and both together with its pipes have to stay within 256 KiB (I8).
+    /// The size of every staged chunk but the last. It is half of the theoretical maximum: while a large body arrives,
+    /// a connection holds the head and one chunk, and these plus its pipes must fit in 256 KiB (I8).
     /// </summary>
     public const int ChunkOctets = 128 * 1024;
 }

@@ -3,19 +3,22 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>How a unit ended.</summary>
+/// <summary>The result of a commit unit.</summary>
 public enum CommitOutcome
 {
-    /// <summary>Durable: it survives power loss.</summary>
+    /// <summary>The unit is durable and survives a power loss.</summary>
     Committed,
 
-    /// <summary>Its own fault: a row was not there, a count did not match. Never retried.</summary>
+    /// <summary>
+    /// The unit itself was invalid, for example because a row was missing or a count did not match. The store never
+    /// retries it.
+    /// </summary>
     Refused,
 
-    /// <summary>The lane was at its bound; nothing was written (451 4.3.0).</summary>
+    /// <summary>The commit queue was full. Nothing was written (451 4.3.0).</summary>
     LaneFull,
 
-    /// <summary>The store failed or the epoch was lost; nothing was written.</summary>
+    /// <summary>The store failed, or this node no longer owns the shard. Nothing was written.</summary>
     StoreFailed,
 
     /// <summary>The disk is full; nothing was written (452 4.3.1).</summary>
@@ -23,7 +26,8 @@ public enum CommitOutcome
 }
 
 /// <summary>
-/// Is told the end of a unit, on the committer's thread: hand over (a tell) and return.
+/// Is notified when a unit ends. The callback runs on the store writer's thread, so it must only send an actor message
+/// and return.
 /// </summary>
 public interface ICommitParticipant
 {
@@ -31,9 +35,10 @@ public interface ICommitParticipant
 }
 
 /// <summary>
-/// All-or-nothing group of operations from one or several actors. It takes its place in the lane with the first
-/// contribution, so that each mailbox's writes commit in the order of its turns; it may commit when the last one is in.
-/// Contributors never wait for each other, so a place at the head of the lane is always filled soon.
+/// An atomic group of store operations from one or more actors. The unit enters the commit queue with its first
+/// contribution, so each mailbox's writes commit in the order in which its actor made them. It can commit once the last
+/// contribution is in. Contributors never wait for each other, so an incomplete unit blocks the head of the queue only
+/// briefly.
 /// </summary>
 public sealed class CommitUnit
 {
@@ -50,9 +55,9 @@ public sealed class CommitUnit
     private bool _ended;
 
     /// <param name="contributors">
-    /// How many calls of <see cref="Contribute"/> or <see cref="Withdraw"/> make it complete; at least 1.
+    /// The number of <see cref="Contribute"/> or <see cref="Withdraw"/> calls that complete the unit; at least 1.
     /// </param>
-    /// <param name="first">Operations that stand before those of the contributors, such as the body.</param>
+    /// <param name="first">Operations that precede those of the contributors, such as the insert of the body.</param>
     public CommitUnit(int contributors, params ReadOnlySpan<StoreOperation> first)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(contributors, 1);
@@ -68,15 +73,15 @@ public sealed class CommitUnit
 
     public Task<CommitOutcome> Completion => _completion.Task;
 
-    /// <summary>Octets that count against the lane's bound.</summary>
+    /// <summary>The number of bytes that count against the limit of the commit queue.</summary>
     public long Weight { get; private set; }
 
     /// <summary>
-    /// True: the only contribution is its first, so that <see cref="ICommitter.TryEnqueue"/> sees all of it.
+    /// True if the unit has a single contributor, so <see cref="ICommitter.TryEnqueue"/> sees all its operations.
     /// </summary>
     public bool HasOneContributor => _contributors == 1;
 
-    /// <summary>True when every contributor has spoken. Read by the committer only.</summary>
+    /// <summary>True once every contributor has contributed or withdrawn. Only the committer reads it.</summary>
     public bool IsComplete
     {
         get
@@ -106,15 +111,15 @@ public sealed class CommitUnit
     public IReadOnlyList<StoreOperation> Operations => _operations;
 
     /// <summary>
-    /// What has to hold for it to be written, each shard once: a store that several nodes write to fails it (<see
-    /// cref="CommitOutcome.StoreFailed"/>) when one of these shards is not this node's under that epoch any more (I3).
-    /// Stable once <see cref="IsComplete"/>.
+    /// The shard epochs that must still be current when the unit is written, one per shard. A store shared by several
+    /// nodes fails the unit (<see cref="CommitOutcome.StoreFailed"/>) if this node no longer owns one of the shards
+    /// under that epoch (I3). The list is stable once <see cref="IsComplete"/> is true.
     /// </summary>
     public IReadOnlyList<ShardEpoch> Guards => _guards;
 
     /// <summary>
-    /// Adds one contributor's writes. False when the lane was full or the unit has already failed: nothing will be
-    /// written.
+    /// Adds one contributor's writes. Returns false if the commit queue was full or the unit has already failed;
+    /// nothing is written in that case.
     /// </summary>
     public bool Contribute(
         ICommitter committer, ICommitParticipant? participant, params ReadOnlySpan<StoreOperation> operations)
@@ -143,7 +148,7 @@ public sealed class CommitUnit
                 _placed = committer.TryEnqueue(this);
                 if (!_placed)
                 {
-                    // The participant hears of it by this return; the others by Ended.
+                    // The return value informs this participant. Any others are notified through Ended.
                     if (participant is not null)
                     {
                         _participants.RemoveAt(_participants.Count - 1);
@@ -167,8 +172,9 @@ public sealed class CommitUnit
     }
 
     /// <summary>
-    /// Before the contribution that needs it: the epoch under which the contributor loaded what it decided on, never
-    /// the one that its node has by now. Of two for one shard the lower one stays, so that the store refuses.
+    /// Adds a shard epoch that must still be current at the commit. Call it before the contribution that depends on it.
+    /// Pass the epoch under which the contributor loaded its state, never the node's current one. If a shard is given
+    /// twice, the lower epoch is kept, so that the store rejects the write.
     /// </summary>
     public void Guard(ShardEpoch guard)
     {
@@ -187,7 +193,7 @@ public sealed class CommitUnit
         }
     }
 
-    /// <summary>A contributor cannot take part: the whole unit will be refused.</summary>
+    /// <summary>Records that a contributor cannot take part. The whole unit will be refused.</summary>
     public void Withdraw(ICommitter committer)
     {
         bool complete;

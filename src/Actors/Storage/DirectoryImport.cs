@@ -3,32 +3,35 @@ using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>Users and aliases of another server. Domains that are not there are made.</summary>
+/// <summary>Users and aliases to import from another server. Missing domains are created.</summary>
 /// <param name="Tenant">
-/// Owner of all domains; null: the tenant of the first domain, or one of that domain's name when it is new.
+/// The tenant that owns all the domains. If null, it is the tenant of the first domain or, if that domain is new, a
+/// tenant named after it.
 /// </param>
 public sealed record DirectoryImport(
     string? Tenant, ImmutableArray<ImportedUser> Users, ImmutableArray<ImportedAlias> Aliases)
 {
-    /// <summary>Users and aliases that are there already are left as they are, and are no fault.</summary>
+    /// <summary>If true, existing users and aliases are left unchanged and are not reported as errors.</summary>
     public bool KeepsExisting { get; init; }
 
-    /// <summary>Everything is looked at, nothing written.</summary>
+    /// <summary>If true, everything is validated but nothing is written.</summary>
     public bool IsDryRun { get; init; }
 }
 
-/// <param name="Line">Where it stands in the file; several may have one line.</param>
-/// <param name="Keys">Null with a null hash: nobody can log in.</param>
-/// <param name="ForeignHash">Instead of keys.</param>
+/// <param name="Line">The line number in the import file. Several users may share a line.</param>
+/// <param name="Keys">The SCRAM credentials. If both these and the hash are null, the user cannot log in.</param>
+/// <param name="ForeignHash">An imported password hash, given instead of SCRAM credentials.</param>
 public sealed record ImportedUser(
     int Line, string LocalPart, string Domain, ScramKeys? Keys, string? ForeignHash, bool Suspended = false);
 
 public sealed record ImportedAlias(int Line, string LocalPart, string Domain, ImmutableArray<string> Targets);
 
-/// <param name="Reason">What is wrong, for the administrator.</param>
+/// <param name="Reason">The error message for the administrator.</param>
 public sealed record ImportFault(int Line, string Reason);
 
-/// <summary>What was written, or would be; with faults nothing is.</summary>
-/// <param name="Kept">Users and aliases that were there already.</param>
+/// <summary>
+/// Counts what the import wrote or, in a dry run, would write. If there are errors, nothing is written.
+/// </summary>
+/// <param name="Kept">The number of users and aliases that already existed.</param>
 public sealed record ImportResult(
     int Domains, int Users, int Aliases, int Kept, ImmutableArray<ImportFault> Faults);

@@ -3,31 +3,34 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>What a user who is away has his mail answered with (RFC 3834).</summary>
-/// <param name="Subject">Empty: "Automatic reply" and the subject of what is answered.</param>
-/// <param name="From">Not before; null: at once.</param>
-/// <param name="Until">Not from then on; null: until it is removed.</param>
+/// <summary>A user's out-of-office reply (RFC 3834).</summary>
+/// <param name="Subject">
+/// If empty, the subject is "Automatic reply" followed by the subject of the incoming message.
+/// </param>
+/// <param name="From">When replies start. Null means immediately.</param>
+/// <param name="Until">When replies stop (exclusive). Null means that they continue until the reply is removed.</param>
 public sealed record AutoReply(string Subject, string Text, DateTimeOffset? From, DateTimeOffset? Until);
 
-/// <summary>Vacation replies of users, and whom they have reached.</summary>
+/// <summary>Stores out-of-office replies and the senders who have already received them.</summary>
 public interface IAutoReplyStore
 {
     ValueTask<AutoReply?> FindAsync(MailboxId mailbox, CancellationToken cancellationToken);
 
-    /// <summary>Mailboxes whose reply has not ended.</summary>
+    /// <summary>Lists the mailboxes whose out-of-office reply has not expired.</summary>
     ValueTask<ImmutableArray<MailboxId>> ListMailboxesAsync(
         DateTimeOffset now, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Null: no replies any more. Whoever had one gets the new one again. False: there is no such mailbox.
+    /// Sets the reply, or removes it if null. Senders who received the old reply will receive the new one too. Returns
+    /// false if the mailbox does not exist.
     /// </summary>
     Task<bool> SetAsync(MailboxId mailbox, AutoReply? reply, CancellationToken cancellationToken);
 
     /// <summary>
-    /// True when nobody has answered this sender for the mailbox since <paramref name="since"/>; then now somebody has.
-    /// What is older is forgotten.
+    /// Returns true, and records a reply, if this sender has had no reply from the mailbox since
+    /// <paramref name="since"/>. Older records are deleted.
     /// </summary>
-    /// <param name="sender">An address, folded.</param>
+    /// <param name="sender">The sender's case-folded address.</param>
     Task<bool> TryTakeTurnAsync(
         MailboxId mailbox, string sender, DateTimeOffset since, DateTimeOffset now,
         CancellationToken cancellationToken);

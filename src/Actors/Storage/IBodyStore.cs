@@ -4,49 +4,49 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Actors.Storage;
 
 /// <summary>
-/// Reads immutable bodies in short reads; nothing is held between two of them. Writing goes through the committer.
+/// Reads immutable message bodies. Each read is short, and no resources are held between reads. Writes go through the
+/// committer.
 /// </summary>
 public interface IBodyStore
 {
     /// <summary>
-    /// An id that no body has and none will get again. Does not block and needs no commit (ids are taken in leased
-    /// blocks).
+    /// Returns a body id that has never been used. It does not block and needs no commit, because ids are reserved in
+    /// blocks.
     /// </summary>
     BodyId NextId();
 
     /// <summary>
-    /// Reads from <paramref name="offset"/> into <paramref name="destination"/>; the number of octets read is less than
-    /// its length only at the end of the body, 0 beyond it.
+    /// Reads from <paramref name="offset"/> into <paramref name="destination"/> and returns the number of bytes read.
+    /// The buffer is filled completely except at the end of the body. Beyond the end, the result is 0.
     /// </summary>
     ValueTask<int> ReadAsync(BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Fills <paramref name="destination"/> from the chunks that were staged for a body that is not live yet.
+    /// Fills <paramref name="destination"/> from the staged chunks of a body that is not committed yet.
     /// </summary>
-    /// <param name="offset">Counted from the first octet of the first chunk.</param>
-    /// <exception cref="StoreUnavailableException">
-    /// Not so many octets are staged, or the store cannot be asked.
-    /// </exception>
+    /// <param name="offset">The offset from the start of the first chunk.</param>
+    /// <exception cref="StoreUnavailableException">Too few bytes are staged, or the store is unavailable.</exception>
     ValueTask ReadStagedAsync(
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Whether the body has become live, by whatever node, and was not swept since: only one commit can do that.
+    /// Returns whether any node has committed the body and it has not been deleted since. A body can be committed only
+    /// once.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
     ValueTask<bool> ExistsAsync(BodyId body, CancellationToken cancellationToken);
 
     /// <summary>
-    /// The first read of RETR and TOP: as <see cref="ReadAsync"/> at offset 0, but -1 when the message is no longer in
-    /// its mailbox (STANXPOP3-C0004).
+    /// Performs the first read of RETR and TOP. It works like <see cref="ReadAsync"/> at offset 0, but returns -1 if
+    /// the message is no longer in its mailbox (STANXPOP3-C0004).
     /// </summary>
     ValueTask<int> ReadMessageAsync(
         MailboxId mailbox, MessageNumber number, BodyId body, Memory<byte> destination,
         CancellationToken cancellationToken);
 
     /// <summary>
-    /// Reads ahead: whole messages, one behind the other, as many of the first ones as are still there and fit. Returns
-    /// how many. 0 from a store that does not read ahead.
+    /// Reads whole messages ahead, back to back, up to the first one that is missing or does not fit. Returns how many
+    /// were read, or 0 if the store does not support read-ahead.
     /// </summary>
     ValueTask<int> ReadMessagesAsync(
         MailboxId mailbox, ReadOnlyMemory<MessageEntry> entries, Memory<byte> destination,
@@ -54,31 +54,32 @@ public interface IBodyStore
         ValueTask.FromResult(0);
 
     /// <summary>
-    /// Reads ahead without asking for messages: the beginnings of bodies, one behind the other, as many of the first
-    /// ones as are there. Returns how many. 0 from a store that does not read ahead.
+    /// Reads the beginnings of bodies ahead, back to back, without checking that their messages still exist. Returns
+    /// how many were read before the first missing one, or 0 if the store does not support read-ahead.
     /// </summary>
     ValueTask<int> ReadBeginningsAsync(
         ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>
         ValueTask.FromResult(0);
 
     /// <summary>
-    /// <see cref="ReadBeginningsAsync"/> for a caller that only sends the octets and reads the next. It may continue on
-    /// the store's thread, so it must not block.
+    /// A variant of <see cref="ReadBeginningsAsync"/> for a caller that only sends the bytes and reads on. The caller
+    /// may be resumed on the store's thread, so it must not block.
     /// </summary>
     ValueTask<int> ReadToSendAsync(
         ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>
         ReadBeginningsAsync(beginnings, destination, cancellationToken);
 
     /// <summary>
-    /// While it is the same as before <see cref="ReadMessagesAsync"/> was called, every message that was read is still
-    /// in its mailbox. It may change for no reason; it has changed before a removal is acknowledged to anyone.
+    /// Returns a stamp that changes before any removal from the mailbox is acknowledged. If it is the same as before a
+    /// call of <see cref="ReadMessagesAsync"/>, all messages read by that call are still in the mailbox. It may also
+    /// change when nothing was removed.
     /// </summary>
     long RemovalStamp(MailboxId mailbox) => 0;
 }
 
-/// <param name="Octets">How many are wanted; at most what the body has.</param>
+/// <param name="Octets">The number of bytes to read; at most the size of the body.</param>
 public readonly record struct BodyBeginning(BodyId Body, int Octets)
 {
-    /// <summary>Octets of the destination that are left as they are before this body.</summary>
+    /// <summary>The number of bytes to skip in the destination before this body.</summary>
     public int Gap { get; init; }
 }

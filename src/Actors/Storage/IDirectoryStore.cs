@@ -12,10 +12,11 @@ public sealed record DomainRecord(DomainId Id, TenantId Tenant, string Name)
 }
 
 /// <param name="Keys">
-/// Null: there is no password (the postmaster mailbox of a new domain), or only a <see cref="ForeignHash"/>.
+/// The SCRAM credentials. Null if the account has no password (like the postmaster of a new domain) or only a
+/// <see cref="ForeignHash"/>.
 /// </param>
 /// <param name="CredentialVersion">
-/// Rises with every change of password or state; caches of successes are bound to it.
+/// Increases whenever the password or state changes, which invalidates cached logins.
 /// </param>
 public sealed record AccountRecord(
     AccountId Id, TenantId Tenant, DomainId Domain, string LocalPart, string DomainName, ScramKeys? Keys,
@@ -24,27 +25,31 @@ public sealed record AccountRecord(
     public string Address => $"{LocalPart}@{DomainName}";
 
     /// <summary>
-    /// "{SCHEME}value" of another server (<see cref="Accounts.Foreign.ForeignHash"/>); null once there are keys.
+    /// A password hash imported from another server, as "{SCHEME}value" (<see cref="Accounts.Foreign.ForeignHash"/>).
+    /// It is null once the account has SCRAM credentials.
     /// </summary>
     public string? ForeignHash { get; init; }
 
     public ImmutableArray<AppPassword> AppPasswords { get; init; } = [];
 
-    /// <summary>Somebody can log in, unless suspended.</summary>
+    /// <summary>True if the account has any password, so the user can log in unless suspended.</summary>
     public bool HasPassword => Keys is not null || ForeignHash is not null || !AppPasswords.IsEmpty;
 }
 
-/// <param name="LocalPart"><see cref="CatchAll"/>: every name of the domain that is no user and no other alias.</param>
+/// <param name="LocalPart">
+/// The name of the alias. <see cref="CatchAll"/> matches every name in the domain that is neither a user nor another
+/// alias.
+/// </param>
 /// <param name="Targets">
-/// Full addresses; they may be aliases themselves. With <see cref="CatchAll"/> before the @: the name that was asked
-/// for, in that domain.
+/// Full addresses, which may be aliases themselves. A target with <see cref="CatchAll"/> before the @ means the
+/// recipient's own local part in that domain.
 /// </param>
 public sealed record AliasRecord(DomainId Domain, string LocalPart, string DomainName, ImmutableArray<string> Targets)
 {
     public const string CatchAll = "*";
 }
 
-/// <summary>Totals of a mailbox for an administrator.</summary>
+/// <summary>A mailbox's totals, as shown to an administrator.</summary>
 public sealed record MailboxTotals(long Messages, long Octets, DateTimeOffset? Oldest, DateTimeOffset? Newest);
 
 public enum DirectoryChange
@@ -53,19 +58,22 @@ public enum DirectoryChange
     AlreadyExists,
     NotFound,
 
-    /// <summary>A domain with users, an alias onto itself.</summary>
+    /// <summary>
+    /// The change conflicts with existing data, as when a domain still has users or an alias points to itself.
+    /// </summary>
     Conflict,
 }
 
 /// <summary>
-/// Tenants, domains, users, aliases. Names are kept as given and compared folded: domains in either form of their name
-/// (<see cref="Shared.Text.DomainName"/>), local parts by invariant lower case. Every change is durable when its task
-/// completes, and raises <see cref="Changed"/> after that.
+/// Stores tenants, domains, users and aliases. Names are stored as given and compared case-folded: domains match in
+/// both their Unicode and ASCII forms (<see cref="Shared.Text.DomainName"/>), and local parts are compared in invariant
+/// lower case. Every change is durable when its task completes, and then raises <see cref="Changed"/>.
 /// </summary>
 public interface IDirectoryStore
 {
     /// <summary>
-    /// Something changed; caches drop what they hold of that domain (empty: all). Raised on any thread.
+    /// Raised on any thread after a change. Caches must drop their entries for the given domain, or all entries if it
+    /// is empty.
     /// </summary>
     event Action<string> Changed;
 
@@ -78,8 +86,8 @@ public interface IDirectoryStore
     ValueTask<AliasRecord?> FindAliasAsync(string localPart, string domain, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Pages of at most <paramref name="limit"/> in name order; <paramref name="after"/> is the last name of the page
-    /// before.
+    /// Returns a page of at most <paramref name="limit"/> domains in name order. <paramref name="after"/> is the last
+    /// name of the previous page.
     /// </summary>
     ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
         string? after, int limit, CancellationToken cancellationToken);
@@ -91,33 +99,36 @@ public interface IDirectoryStore
         string domain, string? after, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Makes the tenant when it is new, the domain, and its postmaster mailbox (no login until a password is set).
+    /// Creates the domain, its postmaster mailbox and, if needed, the tenant. The postmaster cannot log in until a
+    /// password is set.
     /// </summary>
     Task<DirectoryChange> AddDomainAsync(string tenant, string domain, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Refused with Conflict while it has users other than the postmaster mailbox, unless <paramref name="withUsers"/>.
+    /// Removes a domain. Returns Conflict if it has users other than the postmaster, unless
+    /// <paramref name="withUsers"/> is true.
     /// </summary>
     Task<DirectoryChange> RemoveDomainAsync(string domain, bool withUsers, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Adds users with their mailboxes (INBOX, UIDVALIDITY) in one commit; those that exist are left as they are.
-    /// Returns how many were new.
+    /// Adds users with their mailboxes (INBOX, UIDVALIDITY) in one commit and returns how many were new. Existing users
+    /// are left unchanged.
     /// </summary>
     Task<int> AddAccountsAsync(
         string domain, ImmutableArray<(string LocalPart, ScramKeys? Keys)> accounts,
         CancellationToken cancellationToken);
 
     /// <summary>
-    /// Conflict: the account has app passwords, and these keys another salt or count than they have.
+    /// Sets the SCRAM credentials. Returns Conflict if the account has app passwords with a different salt or iteration
+    /// count.
     /// </summary>
     Task<DirectoryChange> SetKeysAsync(
         string localPart, string domain, ScramKeys keys, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Puts keys of the same password in the place of what is there: those that also have its normal form (<see
-    /// cref="ScramKeys.ServerKey"/>), or the first ones after a hash of another server. NotFound when the password or
-    /// state has changed since the record was read.
+    /// Upgrades the stored credentials without changing the password. The new ones either also cover the password's
+    /// normalized form (<see cref="ScramKeys.ServerKey"/>) or replace an imported hash. Returns NotFound if the
+    /// password or state has changed since the record was read.
     /// </summary>
     Task<DirectoryChange> CompleteKeysAsync(
         AccountRecord account, ScramKeys keys, CancellationToken cancellationToken);
@@ -125,9 +136,7 @@ public interface IDirectoryStore
     Task<DirectoryChange> SetSuspendedAsync(
         string localPart, string domain, bool suspended, CancellationToken cancellationToken);
 
-    /// <summary>
-    /// Removes the user with the mailbox and its messages. The account's number is never given again.
-    /// </summary>
+    /// <summary>Removes the user with the mailbox and its messages. The account id is never reused.</summary>
     Task<DirectoryChange> RemoveAccountAsync(string localPart, string domain, CancellationToken cancellationToken);
 
     Task<DirectoryChange> AddAliasAsync(

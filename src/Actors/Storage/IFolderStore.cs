@@ -4,11 +4,13 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>Folders as committed, for readers on any node. Their changes go through the home of the mailbox.</summary>
-/// <exception cref="StoreUnavailableException">From every task: the store cannot be read.</exception>
+/// <summary>
+/// Reads the committed state of folders, from any node. Changes go through the node that owns the mailbox.
+/// </summary>
+/// <exception cref="StoreUnavailableException">Thrown by any method if the store cannot be read.</exception>
 public interface IFolderStore
 {
-    /// <summary>Null: there is no such mailbox.</summary>
+    /// <summary>Lists the folders of a mailbox. Returns null if the mailbox does not exist.</summary>
     /// <param name="withCounts">Fills in <see cref="FolderRow.Counts"/>.</param>
     ValueTask<MailboxFolders?> ListAsync(MailboxId mailbox, bool withCounts, CancellationToken cancellationToken);
 
@@ -21,17 +23,23 @@ public interface IFolderStore
         MailboxId mailbox, string name, CancellationToken cancellationToken) =>
         ListAsync(mailbox, withCounts: false, cancellationToken);
 
-    /// <summary>All zero for a folder that is not there.</summary>
+    /// <summary>Returns a folder's counts, which are all zero if it does not exist.</summary>
     ValueTask<FolderCounts> CountAsync(MailboxId mailbox, FolderId folder, CancellationToken cancellationToken);
 
-    /// <summary>Null: there is no such folder.</summary>
+    /// <summary>Loads a view of the folder. Returns null if the folder does not exist.</summary>
     ValueTask<FolderView?> LoadAsync(MailboxId mailbox, FolderId folder, CancellationToken cancellationToken);
 
-    /// <summary>UIDs of messages that have gone since; null: that is not known any more.</summary>
+    /// <summary>
+    /// Returns the UIDs of the messages removed since the given MODSEQ, or null if the history no longer goes back that
+    /// far.
+    /// </summary>
     ValueTask<ImmutableArray<Uid>?> FindRemovedAsync(
         MailboxId mailbox, FolderId folder, ModSeq since, CancellationToken cancellationToken);
 
-    /// <summary>Null: it cannot be told any more what was removed, or the folder is gone: load it anew.</summary>
+    /// <summary>
+    /// Returns the changes since the view was read. Returns null if the removals are no longer known or the folder is
+    /// gone; the caller must then reload the folder.
+    /// </summary>
     ValueTask<FolderDelta?> ReadChangesAsync(
         MailboxId mailbox, FolderView since, CancellationToken cancellationToken);
 

@@ -1,6 +1,8 @@
 namespace MailCluster.Actors.Storage;
 
-/// <summary>One store, two engines (SQLite, PostgreSQL), one test suite.</summary>
+/// <summary>
+/// The whole store. It has two implementations (SQLite and PostgreSQL), which pass the same test suite.
+/// </summary>
 public interface IMailStore : IAsyncDisposable
 {
     ICommitter Committer { get; }
@@ -37,15 +39,20 @@ public interface IMailStore : IAsyncDisposable
 
     IAutoReplyStore AutoReplies { get; }
 
-    /// <summary>Null while the store takes writes; otherwise why not, for /health/ready and the log.</summary>
+    /// <summary>
+    /// The reason why the store cannot accept writes, for /health/ready and the log. Null while it can.
+    /// </summary>
     string? Fault { get; }
 
     /// <summary>
-    /// The database is not there at all: new transactions are refused at their first command (451 4.3.0). A store in
-    /// the process is never away. Costs no lock and no I/O.
+    /// True while the database is unreachable. New SMTP transactions are then refused at their first command (451
+    /// 4.3.0). Always false for an embedded store. Reading it needs no lock and no I/O.
     /// </summary>
     bool IsAway => false;
 
-    /// <summary>Octets that the store has of the disk, holds nothing in and fills again first; of late.</summary>
+    /// <summary>
+    /// A recent measurement of the free bytes inside the database, which the store reuses before it takes more disk
+    /// space.
+    /// </summary>
     long ReusableOctets { get; }
 }

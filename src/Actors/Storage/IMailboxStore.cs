@@ -6,17 +6,19 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Storage;
 
 /// <summary>A folder's counters as committed.</summary>
-/// <param name="Octets">Sum of the sizes of its messages, as stored.</param>
+/// <param name="Octets">The total stored size of the folder's messages.</param>
 /// <param name="SpecialUse">As in <see cref="Shared.Mailboxes.Folders.FolderRow"/>.</param>
 public sealed record FolderImage(
     FolderId Folder, string Name, UidValidity UidValidity, Uid UidNext, ModSeq HighestModSeq, long Octets = 0,
     string? SpecialUse = null);
 
-/// <summary>A mailbox as committed: what its actor starts from.</summary>
+/// <summary>The committed state of a mailbox, which its actor loads at startup.</summary>
 /// <param name="Inbox">The messages of INBOX, ascending by number.</param>
-/// <param name="ForeignUniqueIds">Imported unique-ids in INBOX; null: there are none.</param>
-/// <param name="TakenNumbers">Those that foreign unique-ids look like, removed messages' included.</param>
-/// <param name="IsWarned">It has had the notice of its present fullness.</param>
+/// <param name="ForeignUniqueIds">The imported POP3 unique-ids in INBOX, or null if there are none.</param>
+/// <param name="TakenNumbers">
+/// Message numbers to skip because their unique-id would equal an imported one, including those of removed messages.
+/// </param>
+/// <param name="IsWarned">True if the quota warning has been delivered and must not be repeated yet.</param>
 public sealed record MailboxImage(
     MailboxId Mailbox,
     TenantId Tenant,
@@ -28,10 +30,12 @@ public sealed record MailboxImage(
     ImmutableArray<MessageNumber> TakenNumbers = default,
     bool IsWarned = false)
 {
-    /// <summary>Names of the mailbox's keywords; their places are their bits.</summary>
+    /// <summary>The names of the mailbox's keywords, indexed by bit number.</summary>
     public ImmutableArray<string> Keywords { get; init; } = [];
 
-    /// <summary>Keyword bits that no message has; 0 while there are so few keywords that it does not matter.</summary>
+    /// <summary>
+    /// The keyword bits that no message uses. It is 0 while there are too few keywords for that to matter.
+    /// </summary>
     public long UnusedKeywords { get; init; }
 
     /// <summary>The keywords beyond the first 63 that no message has, not even a removed one.</summary>
@@ -42,7 +46,8 @@ public sealed record MailboxImage(
     public UidValidity NextUidValidity { get; init; } = new(2);
 
     /// <summary>
-    /// True if it comes from <see cref="IMailboxStore.LoadBriefAsync"/>: <see cref="UnusedKeywords"/> is not computed.
+    /// True if the image comes from <see cref="IMailboxStore.LoadBriefAsync"/>, which does not compute
+    /// <see cref="UnusedKeywords"/>.
     /// </summary>
     internal bool IsBrief { get; init; }
 
@@ -58,23 +63,23 @@ public sealed record MailboxImage(
 /// <param name="Octets">Their total size, which is included in <see cref="FolderImage.Octets"/>.</param>
 internal sealed record UnfinishedCopy(FolderId Folder, Uid UidEnd, ImmutableArray<MessageNumber> Numbers, long Octets);
 
-/// <summary>What the store knows of a message that is to be imported.</summary>
+/// <summary>Whether a message to be imported is already known to the store.</summary>
 public enum ImportStanding
 {
     New,
 
-    /// <summary>It was imported: it is in the mailbox, or was removed from it since.</summary>
+    /// <summary>The message was imported before. It may have been removed from the mailbox since.</summary>
     Imported,
 
-    /// <summary>Another message has, or had, its foreign unique-id.</summary>
+    /// <summary>Another message has, or had, the same imported unique-id.</summary>
     UniqueIdTaken,
 }
 
 public interface IMailboxStore
 {
     /// <summary>
-    /// Null when there is no such mailbox. Throws <see cref="StoreUnavailableException"/> when the store cannot be
-    /// read.
+    /// Loads a mailbox, or returns null if it does not exist. Throws <see cref="StoreUnavailableException"/> if the
+    /// store cannot be read.
     /// </summary>
     ValueTask<MailboxImage?> LoadAsync(MailboxId mailbox, CancellationToken cancellationToken);
 
@@ -87,12 +92,13 @@ public interface IMailboxStore
 
     /// <summary>Looks up a committed import. Throws as <see cref="LoadAsync"/>.</summary>
     /// <param name="key">The key given to <see cref="StoreOperation.RecordImport"/>.</param>
-    /// <param name="foreignUniqueId">Null: it brings none.</param>
+    /// <param name="foreignUniqueId">The message's unique-id on the source server, or null if it has none.</param>
     ValueTask<ImportStanding> FindImportAsync(
         MailboxId mailbox, string key, string? foreignUniqueId, CancellationToken cancellationToken);
 }
 
 /// <summary>
-/// The store cannot answer now: a temporary failure (4yz, -ERR [SYS/TEMP]), never the client's fault.
+/// The store is temporarily unavailable. This is never the client's fault, and it gets a temporary failure (4yz, -ERR
+/// [SYS/TEMP]).
 /// </summary>
 public sealed class StoreUnavailableException(string message, Exception? inner = null) : Exception(message, inner);

@@ -4,8 +4,8 @@ using MailCluster.Shared;
 namespace MailCluster.Actors.Storage;
 
 /// <summary>
-/// What is kept of a message's text. The numbers are stored: what is worked out in another way gets a new one, which
-/// none had before (1 to 12 were), and a migration removes the old rows.
+/// The kinds of parsed message data that are cached. The numbers are stored. When the way of computing a kind changes,
+/// it gets an unused number (1 to 12 have been used), and a migration removes the old rows.
 /// </summary>
 public enum CachedText
 {
@@ -27,19 +27,19 @@ public enum CachedText
 public readonly record struct CachedOctets(BodyId Body, CachedText Kind, byte[] Octets);
 
 /// <summary>
-/// What was worked out of the texts of messages, for all nodes. It may be lost, and goes with its body.
+/// A cache of parsed message data that all nodes share. An entry may be lost at any time, and is deleted with its body.
 /// </summary>
 public interface IMessageCache
 {
-    /// <summary>Those that are there, in any order; of at most <see cref="ReadMost"/> bodies.</summary>
+    /// <summary>Returns the cached entries for up to <see cref="ReadMost"/> bodies, in any order.</summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     ValueTask<ImmutableArray<CachedOctets>> ReadAsync(
         CachedText kind, IReadOnlyList<BodyId> bodies, CancellationToken cancellationToken);
 
-    /// <summary>What is there already stays; of bodies that are gone nothing is kept.</summary>
-    /// <exception cref="StoreUnavailableException">Some was not written, or nobody knows.</exception>
+    /// <summary>Adds entries. Existing entries are kept, and entries for deleted bodies are ignored.</summary>
+    /// <exception cref="StoreUnavailableException">Some entries were not written, or the result is unknown.</exception>
     Task WriteAsync(IReadOnlyList<CachedOctets> texts, CancellationToken cancellationToken);
 
-    /// <summary>Bodies that are looked up at once.</summary>
+    /// <summary>The maximum number of bodies in one lookup.</summary>
     const int ReadMost = 64;
 }

@@ -5,35 +5,35 @@ using MailCluster.Shared.Accounts;
 namespace MailCluster.Actors.Storage;
 
 /// <summary>
-/// What users of other servers bring along, and passwords for single devices. Every change is durable when its task
-/// completes and raises <see cref="IDirectoryStore.Changed"/> after that, but for a use that is noted.
+/// Stores imported password hashes and app passwords. Every change is durable when its task completes. It then raises
+/// <see cref="IDirectoryStore.Changed"/>, except when it only records the use of an app password.
 /// </summary>
 public interface IPasswordStore
 {
     /// <summary>
-    /// Addresses of users, not suspended, who have a hash of another server and so no SCRAM keys yet.
+    /// Lists the addresses of active users who have an imported password hash and therefore no SCRAM credentials yet.
     /// </summary>
     ValueTask<ImmutableArray<string>> ListWithoutKeysAsync(int limit, CancellationToken cancellationToken);
 
-    /// <summary>Instead of the password that the user has; app passwords stay.</summary>
+    /// <summary>Replaces the user's password with an imported hash. App passwords are kept.</summary>
     Task<DirectoryChange> SetForeignHashAsync(
         AccountRecord account, string hash, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Conflict when the account has changed since the record was read: then the keys may have another salt than its
-    /// own. AlreadyExists: one of that name, in whatever case, is there.
+    /// Adds an app password. Returns Conflict if the account has changed since the record was read, because the salts
+    /// might then differ. Returns AlreadyExists if the name is in use, ignoring case.
     /// </summary>
-    /// <param name="password">Its number is the store's to give; the one that it has is not looked at.</param>
+    /// <param name="password">The app password. Its number is ignored; the store assigns one.</param>
     Task<DirectoryChange> AddAppPasswordAsync(
         AccountRecord account, AppPassword password, CancellationToken cancellationToken);
 
     Task<DirectoryChange> RemoveAppPasswordAsync(
         AccountRecord account, string name, CancellationToken cancellationToken);
 
-    /// <summary>Nothing when the password is gone.</summary>
+    /// <summary>Records when an app password was used. Does nothing if it has been removed.</summary>
     Task NoteAppPasswordUseAsync(
         AccountId account, int number, DateTimeOffset now, CancellationToken cancellationToken);
 
-    /// <summary>All of it in one commit, or nothing when it has a fault.</summary>
+    /// <summary>Imports everything in one commit, or nothing if there is any error.</summary>
     Task<ImportResult> ImportAsync(DirectoryImport import, CancellationToken cancellationToken);
 }

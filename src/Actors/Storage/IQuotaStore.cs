@@ -5,7 +5,7 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>What limits apply to: a customer, a domain, one mailbox by address or number.</summary>
+/// <summary>The object that limits apply to: a tenant, a domain, or a mailbox given by address or id.</summary>
 public abstract record LimitTarget
 {
     private LimitTarget()
@@ -21,36 +21,38 @@ public abstract record LimitTarget
     public sealed record Mailbox(MailboxId Id) : LimitTarget;
 }
 
-/// <summary>What the levels above a target and the target itself say; nothing at the levels below it.</summary>
-/// <param name="Name">The name given at its creation: a tenant's or domain's name, an address.</param>
-/// <param name="Id">Null: of a tenant or domain.</param>
-/// <param name="Total">The total limit of a mailbox's tenant; null: it has none.</param>
+/// <summary>The limits set on a target and on the levels above it. The levels below the target are empty.</summary>
+/// <param name="Name">The tenant name, domain name or address, as spelled when it was created.</param>
+/// <param name="Id">The mailbox id, or null if the target is a tenant or domain.</param>
+/// <param name="Total">The total quota of the mailbox's tenant, or null if it has none.</param>
 public sealed record LimitLevels(
     string Name, MailboxLimits Tenant, MailboxLimits Domain, MailboxLimits Mailbox, MailboxId? Id,
     TenantTotal? Total = null);
 
-/// <param name="Octets">What all mailboxes of the tenant may hold together.</param>
+/// <param name="Octets">The limit on the combined size of all the tenant's mailboxes.</param>
 public sealed record TenantTotal(TenantId Tenant, long Octets);
 
-/// <summary>A mailbox that may hold messages older than it keeps them.</summary>
+/// <summary>A mailbox that may contain messages older than its retention period.</summary>
 /// <param name="Before">Messages older than this are removed.</param>
 public sealed record RetentionCandidate(MailboxId Mailbox, DateTimeOffset Before);
 
-/// <param name="Next">Where the next page goes on; null: this was the last.</param>
+/// <param name="Next">Where the next page starts, or null if this is the last page.</param>
 public sealed record RetentionPage(ImmutableArray<RetentionCandidate> Candidates, MailboxId? Next);
 
 /// <summary>Messages of INBOX that are older than a date.</summary>
-/// <param name="Numbers">Ascending.</param>
-/// <param name="IsAll">There are no more of them.</param>
-/// <param name="OldestKept">When all: the date of the oldest one that is not; null: there is none.</param>
-/// <param name="LastNumber">The mailbox's last number when this was read.</param>
+/// <param name="Numbers">The message numbers in ascending order.</param>
+/// <param name="IsAll">True if the list is complete.</param>
+/// <param name="OldestKept">
+/// If the list is complete, the date of the oldest message that has not expired, or null if there is none.
+/// </param>
+/// <param name="LastNumber">The mailbox's last message number at the time of the read.</param>
 public sealed record ExpiredMessages(
     ImmutableArray<MessageNumber> Numbers, bool IsAll, DateTimeOffset? OldestKept, MessageNumber LastNumber);
 
-/// <summary>Limits of tenants, domains and mailboxes, and what is measured against them.</summary>
+/// <summary>Stores the limits of tenants, domains and mailboxes, and reads the usage that they apply to.</summary>
 public interface IQuotaStore
 {
-    /// <summary>Limits changed; whoever holds some drops them. Raised after the commit, on any thread.</summary>
+    /// <summary>Raised on any thread after a change of limits is committed, so that caches can drop them.</summary>
     event Action Changed;
 
     /// <summary>Null when there is no such tenant, domain or mailbox.</summary>
@@ -61,19 +63,23 @@ public interface IQuotaStore
         LimitTarget target, Func<MailboxLimits, MailboxLimits> change, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Octets of all messages of a mailbox as committed: a counter, whatever the mailbox holds. What has been
-    /// acknowledged is in it. 0 when there is no such mailbox.
+    /// Returns the committed size of all messages in a mailbox, or 0 if the mailbox does not exist. It includes every
+    /// acknowledged write. The value is a counter, so the cost does not depend on the size of the mailbox.
     /// </summary>
     ValueTask<long> UsedOctetsAsync(MailboxId mailbox, CancellationToken cancellationToken);
 
-    /// <summary>Size of all messages of a tenant as committed: a counter, whatever its size.</summary>
+    /// <summary>
+    /// Returns the committed size of all messages of a tenant. The value is a counter, so the cost is constant.
+    /// </summary>
     ValueTask<long> UsedByTenantAsync(TenantId tenant, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Mailboxes in the order of their numbers, from <paramref name="after"/> on, of which at most <paramref
-    /// name="limit"/> are looked at. A mailbox without old messages is not named again before it has some.
+    /// Examines up to <paramref name="limit"/> mailboxes after <paramref name="after"/>, in id order. A mailbox that
+    /// was found to have no expired messages is not returned again until it has some.
     /// </summary>
-    /// <param name="presetDays">Retention of mailboxes for which no level sets one; null: they keep everything.</param>
+    /// <param name="presetDays">
+    /// The retention for mailboxes that have none set at any level. If null, they keep messages forever.
+    /// </param>
     ValueTask<RetentionPage> ListRetentionAsync(
         MailboxId after, int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken);
 
@@ -98,7 +104,7 @@ public interface IQuotaStore
         }
     }
 
-    /// <summary>The least retention in days that any level sets; null: none does.</summary>
+    /// <summary>Returns the shortest retention in days that is set at any level, or null if none is set.</summary>
     ValueTask<int?> ShortestRetentionAsync(CancellationToken cancellationToken);
 
     ValueTask<ExpiredMessages> ListExpiredAsync(

@@ -5,20 +5,24 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>What a store keeps of what was removed; the same for both engines.</summary>
-/// <param name="MessagesFor">Zero: a message that is removed is gone.</param>
-/// <param name="AccountsFor">Zero: a user who is removed is gone, with the mailbox.</param>
-/// <param name="OctetsMax">Most octets of removed messages kept per mailbox: beyond it the oldest go.</param>
+/// <summary>How long removed messages and users are kept for restoring. It applies to both engines.</summary>
+/// <param name="MessagesFor">How long removed messages are kept. Zero deletes them immediately.</param>
+/// <param name="AccountsFor">
+/// How long removed users are kept. Zero deletes them and their mailboxes immediately.
+/// </param>
+/// <param name="OctetsMax">
+/// The maximum bytes of removed messages kept per mailbox. Beyond it, the oldest are deleted.
+/// </param>
 public sealed record RemovedKeeping(
     TimeSpan MessagesFor = default, TimeSpan AccountsFor = default, long OctetsMax = 1024 * 1024 * 1024);
 
-/// <summary>A message that can still be brought back.</summary>
-/// <param name="Number">It had; none is given twice, so it comes back under another one (I4).</param>
+/// <summary>A removed message that can still be restored.</summary>
+/// <param name="Number">Its former number. Numbers are never reused, so it gets a new one when restored (I4).</param>
 public sealed record RemovedMessage(
     MessageNumber Number, BodyId Body, uint Octets, uint WireOctets, MessageTraits Traits, DateTimeOffset Received,
     DateTimeOffset Removed)
 {
-    /// <summary>With the number after it, this is the import mark that the commit of a restore writes.</summary>
+    /// <summary>The prefix of the import key that a restore commits. The message number follows it.</summary>
     internal const string MarkPrefix = "removed ";
 
     internal FolderId FolderId { get; init; } = FolderId.Inbox;
@@ -30,42 +34,46 @@ public sealed record RemovedMessage(
 
     internal ImmutableArray<string> Keywords { get; init; } = [];
 
-    /// <summary>A restore has put it back, but was interrupted before it took it off this list.</summary>
+    /// <summary>
+    /// True if a restore has put the message back but was interrupted before taking it off this list.
+    /// </summary>
     internal bool IsRestored { get; init; }
 
     internal static StoreOperation Mark(MailboxId mailbox, MessageNumber number) =>
         new StoreOperation.RecordImport(mailbox, FormattableString.Invariant($"{MarkPrefix}{number.Value}"));
 }
 
-/// <summary>A user who can still be brought back, with the mailbox as it was.</summary>
+/// <summary>A removed user who can still be restored, together with the mailbox.</summary>
 public sealed record RemovedAccount(AccountId Id, string Address, DateTimeOffset Removed);
 
 /// <summary>
-/// Removed messages and users that are kept for a while. Nothing else of the program sees them, and no quota counts
-/// them.
+/// Keeps removed messages and users for a limited time. They are invisible to the rest of the program and count against
+/// no quota.
 /// </summary>
 public interface IRemovedStore
 {
-    /// <summary>Ascending by the number that they had.</summary>
+    /// <summary>Lists removed messages in ascending order of their former numbers.</summary>
     ValueTask<ImmutableArray<RemovedMessage>> ListMessagesAsync(
         MailboxId mailbox, MessageNumber after, int limit, CancellationToken cancellationToken);
 
-    /// <summary>These are back, or not wanted.</summary>
+    /// <summary>Drops removed messages that have been restored or are no longer wanted.</summary>
     Task ForgetMessagesAsync(
         MailboxId mailbox, ImmutableArray<MessageNumber> numbers, CancellationToken cancellationToken);
 
-    /// <summary>The latest first.</summary>
+    /// <summary>Lists the removed users of a domain, most recently removed first.</summary>
     ValueTask<ImmutableArray<RemovedAccount>> ListAccountsAsync(
         string domain, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Restores the user of this name that was removed last, with its id, mailbox, forwarding and all settings.
-    /// If its domain was removed and added again, the domain's aliases, signing keys and limits return too.
-    /// AlreadyExists if a user or an alias has the name by now. NotFound also if the domain belongs to another tenant
-    /// by now (I9). Conflict if the tenant has as many users as it may have.
+    /// Restores the most recently removed user of this name, with its id, mailbox, forwarding and all settings. If its
+    /// domain was removed and added again, the domain's aliases, signing keys and limits are restored too. Returns
+    /// AlreadyExists if a user or alias now has the name, and Conflict if the tenant is at its user limit. Returns
+    /// NotFound also if the domain now belongs to another tenant (I9).
     /// </summary>
     Task<DirectoryChange> RestoreAccountAsync(string localPart, string domain, CancellationToken cancellationToken);
 
-    /// <summary>All of this name that are removed are gone, with their mail. Returns how many.</summary>
+    /// <summary>
+    /// Permanently deletes all removed users of this name, with their mail, and returns how many there were.
+    /// </summary>
     Task<int> EraseAccountsAsync(string localPart, string domain, CancellationToken cancellationToken);
 }

@@ -4,17 +4,18 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>Which rows an administrator asks for; what is null is not asked.</summary>
-/// <param name="Recipient">The whole address, letters of ASCII compared without case.</param>
+/// <summary>An administrator's filter for spool rows. A null field matches every row.</summary>
+/// <param name="Recipient">The full recipient address. ASCII letters are compared case-insensitively.</param>
 /// <param name="Domain">The recipient's domain, compared the same way.</param>
-/// <param name="User">Who logged in to send them.</param>
-/// <param name="IsHeld">False: held or not.</param>
+/// <param name="User">The authenticated user who submitted the message.</param>
+/// <param name="IsHeld">If true, only held rows match. If false, all rows do.</param>
 public sealed record SpoolFilter(
     MailboxId? Mailbox = null, string? Recipient = null, string? Domain = null, string? User = null,
     bool IsHeld = false)
 {
     /// <summary>
-    /// The recipient with the other form of the domain's name, which a client may have used; null: none.
+    /// The recipient with its domain in the other form (Unicode or ASCII), which a client may have used. Null if there
+    /// is no other form.
     /// </summary>
     public string? OtherRecipient =>
         Recipient?.LastIndexOf('@') is { } at && OtherForm(Recipient[(at + 1)..]) is { } other
@@ -25,43 +26,45 @@ public sealed record SpoolFilter(
     private static string? OtherForm(string domain) => DomainName.OtherForm(DomainName.Fold(domain));
 }
 
-/// <summary>Mailboxes that something waits for.</summary>
-/// <param name="Due">Those with a row that is due, in the order of shard and number.</param>
-/// <param name="Next">Where to go on; null: these were the last.</param>
+/// <summary>A page of mailboxes that have spooled messages.</summary>
+/// <param name="Due">The mailboxes with a row that is due, ordered by shard and id.</param>
+/// <param name="Next">Where the next page starts, or null if this is the last page.</param>
 public readonly record struct SpoolMailboxes(ImmutableArray<MailboxId> Due, MailboxId? Next);
 
 /// <summary>
-/// Reads of what waits for delivery; writing goes through the committer. A row belongs to its mailbox's shard and to no
-/// node. No read takes more than its limit into memory, whatever waits.
+/// Reads the spool, which holds the messages that await delivery. Writes go through the committer. A row belongs to its
+/// mailbox's shard, not to a node. No read loads more than its limit into memory, however long the spool is.
 /// </summary>
 public interface ISpoolStore
 {
-    /// <summary>Rows in the store, those that were given up too. Costs no read.</summary>
+    /// <summary>The number of rows in the spool, including given-up ones. It needs no database read.</summary>
     long Count { get; }
 
-    /// <summary>As <see cref="IBodyStore.NextId"/>.</summary>
+    /// <summary>Returns a new id, in the same way as <see cref="IBodyStore.NextId"/>.</summary>
     SpoolId NextId();
 
     /// <summary>
-    /// Looks at the next <paramref name="limit"/> mailboxes that rows wait for, from <paramref name="from"/> on (null:
-    /// from the first). One with many rows costs no more than one with a single row.
+    /// Examines the next <paramref name="limit"/> mailboxes that have spool rows, starting at <paramref name="from"/>,
+    /// or at the beginning if that is null. The cost does not depend on the number of rows per mailbox.
     /// </summary>
     ValueTask<SpoolMailboxes> ListMailboxesAsync(
         MailboxId? from, DateTimeOffset now, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// The first rows of a mailbox that are due at <paramref name="until"/>, those that wait longest first. None that
-    /// was given up.
+    /// Lists the rows of a mailbox that are due by <paramref name="until"/>, longest waiting first. Given-up rows are
+    /// omitted.
     /// </summary>
     ValueTask<ImmutableArray<SpoolRow>> ListDueAsync(
         MailboxId mailbox, DateTimeOffset until, int limit, CancellationToken cancellationToken);
 
-    /// <summary>A page in the order of ids.</summary>
+    /// <summary>Returns a page of matching rows in id order.</summary>
     ValueTask<ImmutableArray<SpoolRow>> ListAsync(
         SpoolFilter filter, SpoolId after, int limit, CancellationToken cancellationToken);
 
     ValueTask<SpoolRow?> FindAsync(SpoolId id, CancellationToken cancellationToken);
 
-    /// <summary>When the oldest row for a mailbox that was not given up was queued; null: there is none.</summary>
+    /// <summary>
+    /// Returns when the oldest row for a local mailbox was queued, or null if there is none. Given-up rows are ignored.
+    /// </summary>
     ValueTask<DateTimeOffset?> FindOldestAsync(CancellationToken cancellationToken);
 }

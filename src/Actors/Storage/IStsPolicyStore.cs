@@ -4,11 +4,13 @@ namespace MailCluster.Actors.Storage;
 /// <param name="Text">The policy in the form of RFC 8461 §3.2.</param>
 public sealed record StoredStsPolicy(string Domain, string Id, string Text, DateTimeOffset Fetched);
 
-/// <summary>Keeps MTA-STS policies for all nodes, so that they outlive restarts and moves of a domain's home.</summary>
-/// <exception cref="StoreUnavailableException">From every task: the store cannot be asked.</exception>
+/// <summary>
+/// Stores MTA-STS policies for all nodes, so that they survive restarts and a domain's move to another node.
+/// </summary>
+/// <exception cref="StoreUnavailableException">Thrown by any method if the store is unavailable.</exception>
 public interface IStsPolicyStore
 {
-    /// <summary>The policy that was saved last, even if it has expired; null: there is none.</summary>
+    /// <summary>Returns the most recently saved policy, even if it has expired, or null if there is none.</summary>
     ValueTask<StoredStsPolicy?> FindAsync(string domain, CancellationToken cancellationToken);
 
     /// <summary>Replaces the domain's policy.</summary>

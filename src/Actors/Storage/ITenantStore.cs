@@ -4,24 +4,24 @@ using MailCluster.Shared;
 namespace MailCluster.Actors.Storage;
 
 /// <summary>
-/// What becomes of a message whose author's domain asks by DMARC to quarantine or reject it, mildest first. Kept by
-/// number.
+/// How to treat a message that the DMARC policy of its author's domain says to quarantine or reject. The values are
+/// ordered from mildest to strictest, and their numbers are stored.
 /// </summary>
 public enum DmarcAction
 {
-    /// <summary>Its result stands in Authentication-Results: only.</summary>
+    /// <summary>The result is only recorded in the Authentication-Results header.</summary>
     None = 0,
 
-    /// <summary>It is delivered as junk.</summary>
+    /// <summary>The message is delivered as junk.</summary>
     Junk = 1,
 
-    /// <summary>What is to be rejected is refused, what is to be quarantined is delivered as junk.</summary>
+    /// <summary>The policy is followed: "reject" refuses the message, and "quarantine" delivers it as junk.</summary>
     Refuse = 2,
 }
 
-/// <summary>What a customer may have, all mailboxes together, and wants done.</summary>
-/// <param name="TotalOctets">Limit on the size of all messages; null: no limit.</param>
-/// <param name="UsersMax">Without the postmaster of each domain; null: no limit.</param>
+/// <summary>A tenant's settings and its limits across all mailboxes.</summary>
+/// <param name="TotalOctets">The limit on the total size of all messages, or null for no limit.</param>
+/// <param name="UsersMax">The maximum number of users, not counting postmasters, or null for no limit.</param>
 /// <param name="HasSearchIndex">See <see cref="ITextIndex"/>.</param>
 public sealed record TenantTerms(
     bool IsSuspended = false, long? TotalOctets = null, int? UsersMax = null, DmarcAction Dmarc = DmarcAction.Junk,
@@ -29,7 +29,7 @@ public sealed record TenantTerms(
 
 public sealed record TenantState(TenantId Id, string Name, TenantTerms Terms, long Domains);
 
-/// <summary>What a listing of usage covers.</summary>
+/// <summary>The scope of a usage listing.</summary>
 public abstract record UsageScope
 {
     private UsageScope()
@@ -42,50 +42,58 @@ public abstract record UsageScope
     /// <summary>A row for each domain of a tenant.</summary>
     public sealed record DomainsOf(string Tenant) : UsageScope;
 
-    /// <summary>A row for each user of a domain, its postmaster too.</summary>
+    /// <summary>A row for each user of a domain, including the postmaster.</summary>
     public sealed record UsersOf(string Domain) : UsageScope;
 }
 
-/// <param name="Name">A tenant's, a domain's, or what stands before a user's @.</param>
-/// <param name="Octets">Size of the messages that are there, as stored.</param>
-/// <param name="Traffic">Traffic in the month that was asked for.</param>
+/// <param name="Name">The tenant name, the domain name or the user's local part.</param>
+/// <param name="Octets">The stored size of the existing messages.</param>
+/// <param name="Traffic">The traffic in the requested month.</param>
 public sealed record UsageRow(string Name, long Users, long Messages, long Octets, MailTraffic Traffic);
 
-/// <summary>Customers: what they may have and what they use. Names compare by invariant lower case.</summary>
+/// <summary>Stores tenants with their limits and usage. Names are compared in invariant lower case.</summary>
 public interface ITenantStore
 {
-    /// <summary>Null: there is none of that name.</summary>
+    /// <summary>Returns the tenant of that name, or null if there is none.</summary>
     ValueTask<TenantState?> FindAsync(string name, CancellationToken cancellationToken);
 
-    /// <summary>One read by key. <see cref="DmarcAction.Junk"/> when there is no such tenant.</summary>
+    /// <summary>
+    /// Returns the tenant's DMARC action, or <see cref="DmarcAction.Junk"/> if the tenant does not exist. Costs one key
+    /// lookup.
+    /// </summary>
     ValueTask<DmarcAction> DmarcActionOfAsync(TenantId tenant, CancellationToken cancellationToken);
 
-    /// <summary>Whether the mailbox's tenant has an index of texts kept for searches. One read by key.</summary>
+    /// <summary>
+    /// Returns whether the full-text index is enabled for the mailbox's tenant. Costs one key lookup.
+    /// </summary>
     ValueTask<bool> HasSearchIndexAsync(MailboxId mailbox, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Takes its mailboxes out of the index of texts, those of removed users too, in small writes. If this is
-    /// interrupted and the tenant's index is off, the store finishes it in the background.
+    /// Removes the tenant's mailboxes from the full-text index in small writes, including those of removed users. If
+    /// this is interrupted and the tenant's index is off, the store finishes it in the background.
     /// </summary>
     Task ForgetWordsAsync(TenantId tenant, CancellationToken cancellationToken);
 
-    /// <summary>Lists tenants by name, from behind <paramref name="after"/>.</summary>
+    /// <summary>Lists tenants by name, starting after <paramref name="after"/>.</summary>
     ValueTask<ImmutableArray<TenantState>> ListAsync(string? after, int limit, CancellationToken cancellationToken);
 
     Task<DirectoryChange> AddAsync(string name, TenantTerms terms, CancellationToken cancellationToken);
 
-    /// <summary>Suspended, all its users are: nobody logs in, new mail for them is refused.</summary>
+    /// <summary>
+    /// Changes a tenant's settings. Suspending a tenant suspends all its users: they cannot log in, and new mail for
+    /// them is refused.
+    /// </summary>
     Task<DirectoryChange> ChangeAsync(
         string name, Func<TenantTerms, TenantTerms> change, CancellationToken cancellationToken);
 
-    /// <summary>Refused with Conflict while it has domains.</summary>
+    /// <summary>Removes a tenant. Returns Conflict if it still has domains.</summary>
     Task<DirectoryChange> RemoveAsync(string name, CancellationToken cancellationToken);
 
-    /// <summary>Names of its domains, at most <paramref name="limit"/>.</summary>
+    /// <summary>Lists the names of up to <paramref name="limit"/> of the tenant's domains.</summary>
     ValueTask<ImmutableArray<string>> ListDomainsAsync(
         TenantId tenant, int limit, CancellationToken cancellationToken);
 
-    /// <param name="after">The last name of the page before.</param>
+    /// <param name="after">The last name of the previous page.</param>
     /// <param name="month">The month whose traffic is listed, such as 202612.</param>
     ValueTask<ImmutableArray<UsageRow>> ListUsageAsync(
         UsageScope scope, string? after, int month, int limit, CancellationToken cancellationToken);

@@ -4,37 +4,37 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>What the index of texts says of a message.</summary>
+/// <summary>The result of looking up a message in the full-text index.</summary>
 public enum IndexVerdict
 {
     NotIndexed,
 
-    /// <summary>It may match: only its text tells.</summary>
+    /// <summary>The message may match. Its text must be searched to be sure.</summary>
     Candidate,
 
     RuledOut,
 }
 
-/// <param name="Terms">As <see cref="TextTerms.Of"/> gives them.</param>
+/// <param name="Terms">The terms that <see cref="TextTerms.Of"/> returns.</param>
 public readonly record struct IndexedText(BodyId Body, ImmutableArray<int> Terms);
 
 /// <summary>
-/// The database's full-text index, by mailbox and body, so that copies and moves need no new entry. An entry may be
-/// lost at any time, and goes when its mailbox has no message with that body any more.
+/// The database's full-text index. It is keyed by mailbox and body, so copies and moves need no new entry. An entry may
+/// be lost at any time, and is deleted once its mailbox has no message with that body.
 /// </summary>
 public interface ITextIndex
 {
-    /// <summary>A verdict for each of the bodies, in their order.</summary>
-    /// <param name="query">Not <see cref="TermQuery.Any"/>.</param>
+    /// <summary>Returns a verdict for each body, in the same order.</summary>
+    /// <param name="query">Must not be <see cref="TermQuery.Any"/>.</param>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     ValueTask<IndexVerdict[]> FindAsync(
         MailboxId mailbox, TermQuery query, IReadOnlyList<BodyId> bodies, CancellationToken cancellationToken);
 
     /// <summary>
-    /// One transaction, which deliveries may wait for. What is there already stays; of bodies that the mailbox does not
-    /// have nothing is kept.
+    /// Adds entries in one transaction, which may delay deliveries. Existing entries are kept, and bodies that are not
+    /// in the mailbox are ignored.
     /// </summary>
-    /// <returns>False: the mailbox is gone, or its tenant wants no index.</returns>
-    /// <exception cref="StoreUnavailableException">Nothing was written, or nobody knows.</exception>
+    /// <returns>False if the mailbox is gone or its tenant has turned the index off.</returns>
+    /// <exception cref="StoreUnavailableException">Nothing was written, or the result is unknown.</exception>
     Task<bool> AddAsync(MailboxId mailbox, IReadOnlyList<IndexedText> texts, CancellationToken cancellationToken);
 }

@@ -4,42 +4,46 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>What was said in MAIL and RCPT about one copy of a message.</summary>
-/// <param name="Sender">The reverse-path; empty for the null one (RFC 5321 §4.5.5).</param>
+/// <summary>The SMTP envelope (MAIL and RCPT) of one copy of a message.</summary>
+/// <param name="Sender">The reverse-path, which is empty for the null sender (RFC 5321 §4.5.5).</param>
 /// <param name="Recipient">The address that RCPT named, which may be an alias of the mailbox.</param>
-/// <param name="AuthenticatedUser">Null: the client was nobody in particular.</param>
+/// <param name="AuthenticatedUser">
+/// The user who submitted the message, or null if the client was not authenticated.
+/// </param>
 public sealed record SpoolEnvelope(
     string Sender, string Recipient, SmtpBodyKind Body, bool SmtpUtf8, string? AuthenticatedUser)
 {
     public ReportWishes Wishes { get; init; } = ReportWishes.None;
 }
 
-/// <summary>What is noted of a copy for a host elsewhere. The numbers are stored.</summary>
+/// <summary>The flags of a queued copy for a remote recipient. The numbers are stored.</summary>
 [Flags]
 public enum SpoolMarks
 {
     None = 0,
 
-    /// <summary>The sender has been told that it is late.</summary>
+    /// <summary>The sender has been sent a delay notification.</summary>
     DelayTold = 1,
 
-    /// <summary>Only over verified TLS (RFC 8689).</summary>
+    /// <summary>The copy may be sent only over verified TLS (REQUIRETLS, RFC 8689).</summary>
     RequiresTls = 2,
 
-    /// <summary>Its user has sent to more recipients than he may: it waits for an operator.</summary>
+    /// <summary>The copy is held for an administrator because its sender exceeded the recipient limit.</summary>
     HeldByLimit = 4,
 
-    /// <summary>An operator holds it, or it is junk and waits for one.</summary>
+    /// <summary>An administrator has put the copy on hold, or it is held as junk.</summary>
     HeldByOperator = 8,
 
-    /// <summary>It has failed for good and only waits for its report; its last error says why.</summary>
+    /// <summary>
+    /// Delivery has failed permanently, and the copy only waits for its bounce. Its last error gives the reason.
+    /// </summary>
     Failed = 16,
 }
 
-/// <summary>Where a copy for a host elsewhere waits.</summary>
+/// <summary>The outbound queue and the state of a copy for a remote recipient.</summary>
 /// <param name="ForwardedBy">
-/// The alias of ours that leads there, which ORCPT names: the copy leaves with a sender of its domain. Null: it was
-/// sent there.
+/// The local alias that forwarded the copy, or null if it was addressed directly. ORCPT names the alias, and the copy
+/// is sent with an envelope sender in the alias's domain.
 /// </param>
 public sealed record RemoteCopy(QueueKey Queue, SpoolMarks Marks = SpoolMarks.None, string? ForwardedBy = null)
 {
@@ -48,15 +52,19 @@ public sealed record RemoteCopy(QueueKey Queue, SpoolMarks Marks = SpoolMarks.No
     public bool IsHeld => (Marks & (SpoolMarks.HeldByLimit | SpoolMarks.HeldByOperator)) != 0;
 }
 
-/// <summary>One copy of an acknowledged message that is not in its mailbox, or at the host elsewhere, yet.</summary>
-/// <param name="Mailbox">0 of a copy for a host elsewhere.</param>
+/// <summary>
+/// One copy of an acknowledged message that has not yet been delivered to its mailbox or to the remote server.
+/// </summary>
+/// <param name="Mailbox">The recipient's mailbox, or 0 for a remote recipient.</param>
 /// <param name="Octets">Size as stored.</param>
 /// <param name="WireOctets">Size with every line ended by CRLF.</param>
 /// <param name="Queued">When the message was accepted.</param>
 /// <param name="Attempts">Number of failed attempts.</param>
-/// <param name="NextAttempt">Null: given up, until an administrator asks for another one.</param>
-/// <param name="LastError">Why the last attempt failed; null before one has.</param>
-/// <param name="Traits">What the message's octets were found to contain.</param>
+/// <param name="NextAttempt">
+/// When the next attempt is due. Null if delivery was given up, until an administrator requests a retry.
+/// </param>
+/// <param name="LastError">Why the last attempt failed, or null if none has failed.</param>
+/// <param name="Traits">The properties that were detected in the message's content.</param>
 public sealed record SpoolRow(
     SpoolId Id,
     MailboxId Mailbox,
@@ -70,17 +78,17 @@ public sealed record SpoolRow(
     string? LastError,
     MessageTraits Traits = MessageTraits.None)
 {
-    /// <summary>Null: it is for a mailbox of ours.</summary>
+    /// <summary>The outbound state, or null if the copy is for a local mailbox.</summary>
     public RemoteCopy? Remote { get; init; }
 
-    /// <summary>The shard whose home delivers it.</summary>
+    /// <summary>The shard whose owning node delivers the copy.</summary>
     public int Shard => Remote?.Queue.Shard ?? Mailbox.Shard;
 
     public bool IsParked => NextAttempt is null;
 
     /// <summary>
-    /// When it became due. New rows are stored as due in 1970, so that no clock delays them; for those this is
-    /// the time of acceptance.
+    /// When the row became due. New rows are stored as due in 1970, so that clock differences cannot delay them; for
+    /// those rows this is the time of acceptance.
     /// </summary>
     public DateTimeOffset? DueSince => NextAttempt == DateTimeOffset.UnixEpoch ? Queued : NextAttempt;
 }

@@ -5,20 +5,22 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>One write of a commit. The store turns it into rows; it never sees a mailbox's rules.</summary>
+/// <summary>
+/// One write within a commit. The store turns it into row changes and knows nothing of the mailbox rules.
+/// </summary>
 public abstract record StoreOperation
 {
     private StoreOperation()
     {
     }
 
-    /// <summary>Octets that count against the lane's bound.</summary>
+    /// <summary>The number of bytes that count against the limit of the commit queue.</summary>
     public virtual long Weight => 256;
 
     /// <summary>
-    /// Makes a body live. <paramref name="Head"/> is its beginning (all of it up to <see
-    /// cref="BodyLayout.HeadOctetsMax"/>), which travels in this commit; the rest was staged before as chunks
-    /// 1..<paramref name="Chunks"/>.
+    /// Commits a body. <paramref name="Head"/> is its first part, which this commit writes; it is the whole body up to
+    /// a size of <see cref="BodyLayout.HeadOctetsMax"/>. The rest was staged earlier as chunks 1 to
+    /// <paramref name="Chunks"/>.
     /// </summary>
     public sealed record InsertBody(BodyId Body, ReadOnlyMemory<byte> Head, long Octets, int Chunks) : StoreOperation
     {
@@ -34,13 +36,13 @@ public abstract record StoreOperation
         public override long Weight => 256 + Octets.Length;
     }
 
-    /// <summary>Drops the staged chunks of a body that will never be live.</summary>
+    /// <summary>Deletes the staged chunks of a body that will never be committed.</summary>
     public sealed record DiscardStaged(BodyId Body) : StoreOperation;
 
     /// <summary>
-    /// Adds a message to a folder and advances the counters of mailbox and folder to what the row carries
-    /// (last number, MODSEQ, UIDNEXT = Uid + 1). The unit is refused when a message of the mailbox has, or had, the
-    /// same <paramref name="ForeignUniqueId"/> (STANXPOP3-C0008).
+    /// Adds a message to a folder and advances the mailbox and folder counters to match it (last number, MODSEQ,
+    /// UIDNEXT = Uid + 1). The unit is refused if a message in the mailbox has, or had, the same
+    /// <paramref name="ForeignUniqueId"/> (STANXPOP3-C0008).
     /// </summary>
     public sealed record InsertMessage(
         MailboxId Mailbox,
@@ -58,16 +60,18 @@ public abstract record StoreOperation
         long Keywords = 0) : StoreOperation, IFolderWrite;
 
     /// <summary>
-    /// Remembers that the source's message <paramref name="Key"/> is in the mailbox, in the commit that puts it there.
-    /// The unit is refused when it is there already, so that nothing is imported twice.
+    /// Records that the source message <paramref name="Key"/> was imported, in the same commit that adds the message.
+    /// The unit is refused if the key is already recorded, so nothing is imported twice.
     /// </summary>
     public sealed record RecordImport(MailboxId Mailbox, string Key) : StoreOperation;
 
     /// <summary>
-    /// Removes exactly these messages and leaves tombstones under <paramref name="ModSeq"/>. When the number of rows
-    /// removed is not the number named, the unit is refused: nothing else may go (I5).
+    /// Removes exactly these messages and leaves tombstones with <paramref name="ModSeq"/>. The unit is refused if the
+    /// number of removed rows differs from the number of messages listed, so that no other message can be lost (I5).
     /// </summary>
-    /// <param name="IsMove">They are in another folder by the same unit: not to be brought back.</param>
+    /// <param name="IsMove">
+    /// True if the same unit adds the messages to another folder, so they are not kept for restoring.
+    /// </param>
     public sealed record DeleteMessages(
         MailboxId Mailbox, FolderId Folder, ImmutableArray<MessageNumber> Numbers, ModSeq ModSeq, bool IsMove = false)
         : StoreOperation, IFolderWrite
@@ -76,8 +80,9 @@ public abstract record StoreOperation
     }
 
     /// <summary>
-    /// Changes flags of those that are there and no later than <paramref name="UnchangedSince"/>; a message whose flags
-    /// are so already keeps its MODSEQ. Keywords are bits.
+    /// Changes the flags of those listed messages that exist and whose MODSEQ is at most
+    /// <paramref name="UnchangedSince"/>. A message whose flags do not change keeps its MODSEQ. Keywords are given as
+    /// bit masks.
     /// </summary>
     public sealed record SetFlags(
         MailboxId Mailbox,
@@ -120,21 +125,21 @@ public abstract record StoreOperation
 
     public sealed record Subscribe(MailboxId Mailbox, string Name, bool IsSubscribed) : StoreOperation, IFolderWrite;
 
-    /// <summary>The name of a keyword that the mailbox had not yet.</summary>
-    /// <param name="Replaced">The keyword that has this bit so far, and is on no message; null: the bit is new.</param>
+    /// <summary>Assigns a bit to a keyword that is new to the mailbox.</summary>
+    /// <param name="Replaced">The unused keyword that had this bit until now, or null if the bit is new.</param>
     public sealed record InsertKeyword(MailboxId Mailbox, int Bit, string Name, string? Replaced = null)
         : StoreOperation, IFolderWrite;
 
-    /// <summary>Messages below this UID are not \Recent any more.</summary>
+    /// <summary>Clears \Recent from the messages below this UID.</summary>
     public sealed record RaiseRecent(MailboxId Mailbox, FolderId Folder, Uid UidNext) : StoreOperation, IFolderWrite;
 
-    /// <summary>The folder's UIDVALIDITY from now on, and what its UIDNEXT is at least.</summary>
+    /// <summary>Sets the folder's UIDVALIDITY and raises its UIDNEXT to at least the given value.</summary>
     public sealed record SetUids(MailboxId Mailbox, FolderId Folder, UidValidity UidValidity, Uid UidNext)
         : StoreOperation, IFolderWrite;
 
     /// <summary>
-    /// Part of each commit of a large COPY but the last. The first one hides the messages that are added to the folder
-    /// from now on: readers see the folder as it is now, until <see cref="EndCopy"/>.
+    /// Is included in every commit of a large COPY except the last. From the first such commit until
+    /// <see cref="EndCopy"/>, messages added to the folder are hidden from readers.
     /// </summary>
     /// <param name="UidEnd">The folder's real UIDNEXT after this commit.</param>
     internal sealed record HideCopy(MailboxId Mailbox, FolderId Folder, Uid UidEnd) : StoreOperation, IFolderWrite;
@@ -142,61 +147,64 @@ public abstract record StoreOperation
     /// <summary>Ends <see cref="HideCopy"/>: the hidden messages that are left become visible at once.</summary>
     internal sealed record EndCopy(MailboxId Mailbox) : StoreOperation, IFolderWrite;
 
-    /// <summary>The mailbox has had the notice that it is nearly full.</summary>
+    /// <summary>Records that the mailbox has received the quota warning.</summary>
     public sealed record MarkWarned(MailboxId Mailbox) : StoreOperation;
 
     /// <summary>
-    /// Behind a removal: when the mailbox, as it is at this place of the lane, holds fewer octets than <paramref
-    /// name="Below"/>, the next notice may come.
+    /// Follows a removal. It allows another quota warning if, at this point in the commit order, the mailbox holds
+    /// fewer bytes than <paramref name="Below"/>.
     /// </summary>
     public sealed record RearmWarning(MailboxId Mailbox, long Below) : StoreOperation;
 
     /// <summary>
-    /// No message of the folder is older than <paramref name="Oldest"/> (null: it has none). Nothing when a message has
-    /// arrived since <paramref name="LastNumber"/>, which may be older.
+    /// Records that no message in the folder is older than <paramref name="Oldest"/>, which is null if the folder is
+    /// empty. It does nothing if a message has arrived after <paramref name="LastNumber"/>, because that message may
+    /// have an older date.
     /// </summary>
     public sealed record RaiseOldest(
         MailboxId Mailbox, FolderId Folder, DateTimeOffset? Oldest, MessageNumber LastNumber) : StoreOperation;
 
-    /// <summary>Adds a copy that waits for its mailbox; its body is in this unit or in the store.</summary>
+    /// <summary>Adds a copy to the spool. Its body must be in this unit or already in the store.</summary>
     public sealed record InsertSpool(SpoolRow Row) : StoreOperation
     {
         public override long Weight => 1024;
     }
 
     /// <summary>
-    /// Removes a copy, in the unit that puts it into its mailbox. When it is gone already the unit is refused: nothing
-    /// arrives twice (I2).
+    /// Removes a copy from the spool, in the same unit that adds it to its mailbox. The unit is refused if the copy is
+    /// already gone, so nothing is delivered twice (I2).
     /// </summary>
     public sealed record TakeSpooled(SpoolId Id) : StoreOperation;
 
     /// <summary>
-    /// Notes an attempt that failed and when the next one is due; null: never, until somebody asks for it. Of a copy
-    /// that has arrived meanwhile there is nothing to note.
+    /// Records a failed attempt and when the next one is due. A null time means no retry until one is requested. It
+    /// does nothing if the copy has been delivered in the meantime.
     /// </summary>
     public sealed record DeferSpooled(SpoolId Id, int Attempts, DateTimeOffset? NextAttempt, string? LastError)
         : StoreOperation;
 
     /// <summary>
-    /// Removes, then adds marks of a copy for a host elsewhere; its other marks stay. Nothing when it is gone.
+    /// Removes and then adds marks on a copy for a remote recipient, and keeps its other marks. It does nothing if the
+    /// copy is gone.
     /// </summary>
     public sealed record MarkSpooled(SpoolId Id, SpoolMarks Added, SpoolMarks Removed = SpoolMarks.None)
         : StoreOperation;
 
     /// <summary>
-    /// A domain whose hosts cannot be reached: all that waits for it rests until then. Replaces what was noted before.
+    /// Records that a domain's servers are unreachable, which defers all its mail until the next attempt. It replaces
+    /// any earlier record.
     /// </summary>
     public sealed record NoteTrouble(DomainTrouble Trouble) : StoreOperation;
 
-    /// <summary>The domain takes mail again. Nothing when nothing was noted.</summary>
+    /// <summary>Ends a domain's backoff, if it has one, because it accepts mail again.</summary>
     public sealed record ClearTrouble(string Domain) : StoreOperation;
 
     /// <summary>
-    /// Counts recipients elsewhere to which a user sends. The unit is refused when this makes more than <paramref
-    /// name="PerHour"/> in this clock hour, or more than <paramref name="PerDay"/> in it and the 23 before.
+    /// Adds to a user's count of remote recipients. The unit is refused if the count would exceed
+    /// <paramref name="PerHour"/> in this clock hour, or <paramref name="PerDay"/> in this hour plus the 23 before it.
     /// </summary>
-    /// <param name="PerHour">0: no limit.</param>
-    /// <param name="PerDay">0: no limit.</param>
+    /// <param name="PerHour">0 means no limit.</param>
+    /// <param name="PerDay">0 means no limit.</param>
     public sealed record CountSent(AccountId User, DateTimeOffset Now, int Recipients, int PerHour, int PerDay)
         : StoreOperation;
 }

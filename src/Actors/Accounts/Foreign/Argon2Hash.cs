@@ -6,15 +6,18 @@ using Org.BouncyCastle.Crypto.Parameters;
 namespace MailCluster.Actors.Accounts.Foreign;
 
 /// <summary>
-/// $argon2id$v=19$m=65536,t=3,p=1$salt$digest (RFC 9106; the form of its reference implementation, without "v" before
-/// version 1.3).
+/// Parses Argon2 hashes (RFC 9106) in the format of the reference implementation:
+/// $argon2id$v=19$m=65536,t=3,p=1$salt$digest. Versions before 1.3 have no "v" field.
 /// </summary>
 internal static class Argon2Hash
 {
-    /// <summary>libsodium's "moderate" limit; its "interactive" one, which Dovecot takes, is a quarter.</summary>
+    /// <summary>
+    /// The memory limit, equal to libsodium's "moderate" level. Dovecot uses the "interactive" level, which is a
+    /// quarter of it.
+    /// </summary>
     public const int KibibytesMax = 256 * 1024;
 
-    /// <summary>Memory times passes: a few seconds.</summary>
+    /// <summary>The limit on memory times passes. It corresponds to a few seconds of CPU time.</summary>
     private const long WorkMax = 4L * KibibytesMax;
 
     private const int LanesMax = 16;

@@ -4,13 +4,14 @@ using System.Text;
 namespace MailCluster.Actors.Accounts.Foreign;
 
 /// <summary>
-/// What another server has stored of a password, good for one thing: to tell whether a password is right. It is kept
-/// until its user logs in with the password itself, which gives SCRAM keys.
+/// A password hash imported from another server. It can only verify a password. It is kept until the user logs in with
+/// the plaintext password, from which SCRAM credentials are then derived.
 /// </summary>
 public sealed class ForeignHash
 {
     /// <summary>
-    /// UTF-8 octets of a password that is compared; above any that is typed, and a bound for who makes them up.
+    /// The maximum length of a password in UTF-8 bytes. It exceeds any real password and limits the work that an
+    /// attacker can cause.
     /// </summary>
     public const int PasswordOctetsMax = 512;
 
@@ -23,16 +24,16 @@ public sealed class ForeignHash
         _matches = matches;
     }
 
-    /// <summary>Dovecot's name of it, such as "SHA512-CRYPT".</summary>
+    /// <summary>Dovecot's name for the scheme, such as "SHA512-CRYPT".</summary>
     public string Scheme { get; }
 
-    /// <summary>"{SCHEME}value": how it is kept.</summary>
+    /// <summary>The stored form, "{SCHEME}value".</summary>
     public string Text { get; }
 
-    /// <summary>Argon2, whose derivations take up to 256 MiB each.</summary>
+    /// <summary>True for Argon2, which needs up to 256 MiB per check.</summary>
     public bool NeedsMuchMemory { get; init; }
 
-    /// <summary>Milliseconds to seconds of a core.</summary>
+    /// <summary>Verifies a password. This takes between milliseconds and seconds of CPU time.</summary>
     public bool Matches(string password)
     {
         var octets = Encoding.UTF8.GetBytes(password);

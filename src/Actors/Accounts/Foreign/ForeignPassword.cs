@@ -10,7 +10,7 @@ namespace MailCluster.Actors.Accounts.Foreign;
 /// </summary>
 public abstract record ForeignPassword
 {
-    /// <summary>UTF-16 code units of an export's value.</summary>
+    /// <summary>The maximum length of an exported value, in UTF-16 code units.</summary>
     public const int LengthMax = 1024;
 
     private ForeignPassword()
@@ -20,18 +20,22 @@ public abstract record ForeignPassword
     /// <summary>{PLAIN}: the password itself.</summary>
     public sealed record Clear(string Password) : ForeignPassword;
 
-    /// <summary>{SCRAM-SHA-256}: the same keys that we keep.</summary>
+    /// <summary>{SCRAM-SHA-256}: the same credentials that this server stores.</summary>
     public sealed record Keys(ScramKeys Value) : ForeignPassword;
 
     public sealed record Hash(ForeignHash Value) : ForeignPassword;
 
     /// <summary>
-    /// It begins as hashes do. What is no hash may be a password; "{PLAIN}" before it says so in any case.
+    /// Returns whether the text starts like a hash. Other text may be a plaintext password, and a "{PLAIN}" prefix
+    /// always marks one.
     /// </summary>
     public static bool LooksLikeHash(string text) =>
         TrySplit(text, out _, out _) || HashSchemes.OfCrypt(text) is not null;
 
-    /// <summary>Null with what is wrong, for the administrator; the value itself is not repeated.</summary>
+    /// <summary>
+    /// Parses an exported password. On failure, returns null and an error message for the administrator, which never
+    /// includes the value.
+    /// </summary>
     public static ForeignPassword? Parse(string text, out string fault)
     {
         fault = "";

@@ -9,7 +9,9 @@ using Org.BouncyCastle.Crypto.Generators;
 
 namespace MailCluster.Actors.Accounts.Foreign;
 
-/// <summary>The schemes that are taken, by Dovecot's names (doveadm pw -l), and how each is checked.</summary>
+/// <summary>
+/// The supported password schemes, under their Dovecot names (doveadm pw -l), and how to verify each.
+/// </summary>
 internal static class HashSchemes
 {
     public const string Scram = "SCRAM-SHA-256";
@@ -20,14 +22,14 @@ internal static class HashSchemes
     private static readonly SearchValues<char> CryptDigits =
         SearchValues.Create("./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
 
-    /// <summary>2^14 rounds are about two seconds; each step doubles them.</summary>
+    /// <summary>2^14 rounds take about two seconds, and each step of the cost doubles that.</summary>
     private const int BlowfishCostMax = 14;
 
     private const int Pbkdf2IterationsMax = 1_000_000;
 
     private static readonly FrozenSet<string> Clear = FrozenSet.Create("PLAIN", "CLEAR", "CLEARTEXT");
 
-    /// <summary>The beginnings of crypt(3)'s hashes.</summary>
+    /// <summary>The prefixes of crypt(3) hashes.</summary>
     private static readonly (string Start, string Scheme)[] CryptStarts =
     [
         ("$1$", "MD5-CRYPT"),
@@ -71,7 +73,10 @@ internal static class HashSchemes
         name is Scram or "CRYPT" or "MD5" or "PBKDF2" || IsClear(name) || Digests.ContainsKey(name)
         || Array.Exists(CryptStarts, start => start.Scheme == name);
 
-    /// <summary>Null: no hash of crypt(3), or its DES, which has no such beginning.</summary>
+    /// <summary>
+    /// Returns the scheme of a crypt(3) hash, or null if the prefix is unknown. DES hashes have no prefix, so they also
+    /// give null.
+    /// </summary>
     public static string? OfCrypt(string text)
     {
         foreach (var (start, scheme) in CryptStarts)
@@ -85,7 +90,9 @@ internal static class HashSchemes
         return null;
     }
 
-    /// <summary>What a value may break although its form is right; begins a clause.</summary>
+    /// <summary>
+    /// Returns a clause for an error message that names the cost limit that a well-formed value may have exceeded.
+    /// </summary>
     public static string BoundOf(string name) => name switch
     {
         "BLF-CRYPT" => Text($", or its cost is above {BlowfishCostMax}"),
@@ -96,7 +103,7 @@ internal static class HashSchemes
         _ => "",
     };
 
-    /// <summary>Null: the value is not of this scheme, or too expensive to check.</summary>
+    /// <summary>Parses a hash. Returns null if the value is invalid for the scheme or too expensive to check.</summary>
     public static ForeignHash? Make(string name, string encoding, string value, string text)
     {
         if (name is "CRYPT" || (name is "MD5" && value.StartsWith("$1$", StringComparison.Ordinal)))
@@ -126,7 +133,10 @@ internal static class HashSchemes
         };
     }
 
-    /// <summary>Null: not in that encoding. Padding may be missing, as some exports drop it.</summary>
+    /// <summary>
+    /// Decodes hex or base64, or returns null if the value is invalid. Padding is optional because some exports omit
+    /// it.
+    /// </summary>
     public static byte[]? Decode(string value, string encoding)
     {
         try
@@ -144,7 +154,7 @@ internal static class HashSchemes
         (Func<byte[], byte[]> Digest, int Octets, bool IsSalted) row, string name, string encoding, string value,
         string text)
     {
-        // As Dovecot does: without a word on it, twice as many digits as octets are hexadecimal.
+        // As in Dovecot, a value with no explicit encoding is hexadecimal if it has two characters per digest byte.
         var form = encoding.Length > 0 ? encoding : !row.IsSalted && value.Length == row.Octets * 2 ? "HEX" : "B64";
         if (Decode(value, form) is not { } octets
             || (row.IsSalted ? octets.Length <= row.Octets : octets.Length != row.Octets))
@@ -188,7 +198,7 @@ internal static class HashSchemes
             : null;
     }
 
-    /// <summary>Windows' own hash, from exports of an Active Directory: MD4 of the password in UTF-16LE.</summary>
+    /// <summary>Computes the NT hash found in Active Directory exports: MD4 of the password in UTF-16LE.</summary>
     private static byte[] NtDigest(byte[] password)
     {
         var digest = new MD4Digest();

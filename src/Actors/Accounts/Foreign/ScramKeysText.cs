@@ -4,15 +4,17 @@ using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Actors.Accounts.Foreign;
 
-/// <summary>SCRAM keys as Dovecot writes them: iterations,salt,StoredKey,ServerKey; the last three in base64.</summary>
+/// <summary>
+/// Dovecot's format for SCRAM credentials: iterations,salt,StoredKey,ServerKey, with the last three in base64.
+/// </summary>
 public static class ScramKeysText
 {
-    /// <summary>A count above it would keep a core busy for seconds at each login.</summary>
+    /// <summary>A higher iteration count would keep a core busy for seconds at each login.</summary>
     private const int IterationsMax = 10_000_000;
 
     private const int SaltOctetsMax = 256;
 
-    /// <summary>Also keys with the forms of a password that normalization changes.</summary>
+    /// <summary>Formats credentials, including the extra keys of a password that changes under normalization.</summary>
     public static string Write(ScramKeys keys) => string.Create(
         CultureInfo.InvariantCulture,
         $"{{{HashSchemes.Scram}}}{keys.Iterations},{Text(keys.Salt)},{Text(keys.StoredKey)},{Text(keys.ServerKey)}");
