@@ -75,12 +75,12 @@ public sealed class AccountDirectory : IDisposable
         }
     }
 
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<bool> IsOursAsync(string domain, CancellationToken cancellationToken) =>
         await FindDomainAsync(DomainName.Fold(domain), cancellationToken) is not null;
 
     /// <summary>Returns the tenant that owns the domain, or null if the domain is not hosted here.</summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<TenantId?> FindTenantAsync(string domain, CancellationToken cancellationToken) =>
         (await FindDomainAsync(DomainName.Fold(domain), cancellationToken))?.Tenant;
 
@@ -89,7 +89,7 @@ public sealed class AccountDirectory : IDisposable
     /// domain is hosted, because it is unambiguous then. Aliases and tagged addresses cannot log in. A suspended user
     /// is returned, and the caller must refuse the login.
     /// </summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<AccountRecord?> FindLoginAsync(string user, CancellationToken cancellationToken)
     {
         if (!user.Contains('@'))
@@ -131,19 +131,19 @@ public sealed class AccountDirectory : IDisposable
         }
     }
 
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<bool> IsTenantSuspendedAsync(string domain, CancellationToken cancellationToken) =>
         await FindDomainAsync(DomainName.Fold(domain), cancellationToken) is { IsTenantSuspended: true };
 
     /// <summary>Whether the address belongs to a suspended user or tenant. The postmaster counts too.</summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<bool> IsSuspendedAsync(SmtpPath address, CancellationToken cancellationToken) =>
         AddressName.TryFold(address.LocalPart, address.Domain ?? "", out var name)
         && await IsSuspendedAsync(name, await FindRecipientAsync(name, cancellationToken), cancellationToken);
 
     /// <summary>Looks for a suspended or nonexistent address among those that an address expands to.</summary>
     /// <returns>Disabled, Unknown, or null if there is none.</returns>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<RecipientVerdict?> FindBrokenLinkAsync(
         SmtpPath address, CancellationToken cancellationToken)
     {

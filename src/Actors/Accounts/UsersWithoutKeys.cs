@@ -39,7 +39,7 @@ public sealed class UsersWithoutKeys : IDisposable
     }
 
     /// <summary>Call before clients are served.</summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async Task LoadAsync(CancellationToken cancellationToken) =>
         _names = (await _store.ListWithoutKeysAsync(NamesMax, cancellationToken))
             .Select(DomainName.FoldAddress).ToFrozenSet();

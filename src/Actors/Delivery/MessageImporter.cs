@@ -55,7 +55,7 @@ public sealed class MessageImporter
     /// Checks a message before its content is read. Returns <see cref="ImportVerdict.Stored"/> if it should be
     /// uploaded, and otherwise the reason why not.
     /// </summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<ImportVerdict> LookAsync(
         MailboxId mailbox, string key, string? uniqueId, CancellationToken cancellationToken) =>
         _region.Homes.Find(ShardId.Of(mailbox)).Kind is not (HomeKind.Here or HomeKind.There) ? ImportVerdict.NotHere

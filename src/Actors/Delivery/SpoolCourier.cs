@@ -15,9 +15,9 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Carries rows of the spool into their mailbox: each is one unit of the mailbox's actor that adds the message and
-/// takes the row, or neither (I2). What does not arrive is noted, all rows of a visit in one unit; by the home only, so
-/// that one which has lost its shard puts nothing off.
+/// Delivers spool rows to their mailbox. For each row, the mailbox actor commits one unit that adds the message and
+/// removes the row atomically (I2). The failed rows of a visit are recorded together in one unit. Only the owning node
+/// can write that unit, so a node that has lost the shard cannot defer anything.
 /// </summary>
 internal sealed class SpoolCourier(
     MailboxRegion region,
@@ -36,7 +36,9 @@ internal sealed class SpoolCourier(
     private const string Refused = "the mailbox could not take the message";
     private static readonly RemoteReply Delivered = new(0, "2.0.0", "Delivered to the mailbox");
 
-    /// <param name="works">It took messages just now: what would wait for a later attempt goes with them.</param>
+    /// <param name="works">
+    /// True if the mailbox has just accepted messages. Rows that are still in backoff are then delivered too.
+    /// </param>
     /// <exception cref="StoreUnavailableException">The rows cannot be read.</exception>
     public async Task<SpoolProtocol.Visited> VisitAsync(MailboxId mailbox, bool works)
     {
@@ -83,10 +85,12 @@ internal sealed class SpoolCourier(
 
     public void ReadFailed(Exception failure) => DeliveryLog.SpoolNotRead(log, failure);
 
-    /// <summary>Result for a mailbox whose home is another node, which delivers to it.</summary>
+    /// <summary>Returns the result for a mailbox that another node owns and delivers to.</summary>
     private SpoolProtocol.Visited Elsewhere(MailboxId mailbox) => new(mailbox, VisitEnd.Failed, options.SweepInterval);
 
-    /// <summary>Rows that had arrived before this node was told who waits for them.</summary>
+    /// <summary>
+    /// Notifies other nodes about rows that were delivered before this node learned that they wait for them.
+    /// </summary>
     private async ValueTask TellOfGoneAsync(MailboxId mailbox)
     {
         foreach (var row in tells.ForeignRows(mailbox))
@@ -157,7 +161,7 @@ internal sealed class SpoolCourier(
 
         if (failed.Count > 0)
         {
-            // A store that does not write cannot note it either, and the mailbox is not to blame.
+            // A failing store cannot record the attempt either, and the mailbox is not at fault.
             return isOfStore
                 ? new(mailbox, VisitEnd.Failed, options.MinBackoff)
                 : await DeferAsync(mailbox, failed.ToImmutable(), isLate ? Silent : Refused, guard);
@@ -175,7 +179,7 @@ internal sealed class SpoolCourier(
             row.Body,
             row.Octets,
             row.WireOctets,
-            // A node of the version before knew of this one only by the envelope.
+            // Nodes of the previous version recorded the binary trait only in the envelope.
             row.Traits | (row.Envelope.Body == SmtpBodyKind.BinaryMime ? MessageTraits.Binary : MessageTraits.None)));
 
     private async Task<SpoolProtocol.Visited> DeferAsync(
@@ -208,7 +212,9 @@ internal sealed class SpoolCourier(
         return new(mailbox, VisitEnd.Failed, soonest);
     }
 
-    /// <summary>Numbers of mailboxes are never given again: it will not come back.</summary>
+    /// <summary>
+    /// Gives up the rows of a deleted mailbox. Mailbox ids are never reused, so a retry cannot succeed.
+    /// </summary>
     private async Task<SpoolProtocol.Visited> ParkAsync(
         MailboxId mailbox, ImmutableArray<SpoolRow> rows, ShardEpoch guard)
     {
@@ -257,7 +263,10 @@ internal sealed class SpoolCourier(
         DeliveryLog.Parked(log, row.Id.Value, row.Mailbox.Value, error);
     }
 
-    /// <summary>When it cannot be noted the rows are due again at once; the sweep's pace bounds that.</summary>
+    /// <summary>
+    /// Records failed attempts. If this write fails, the rows stay due, and the sweep interval limits how often they
+    /// are retried.
+    /// </summary>
     private Task<CommitOutcome> NoteAsync(StoreOperation[] notes, ShardEpoch guard)
     {
         var unit = new CommitUnit(1);

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>How an attempt to put a spooled message into its mailbox ended.</summary>
+/// <summary>The result of an attempt to deliver a spooled message to its mailbox.</summary>
 internal enum SpoolVerdict
 {
     Delivered,
@@ -51,7 +51,7 @@ public sealed class SpoolMetrics
             .WithSeries(("end", ["delivered", "delay", "hurried", "not_waited"]));
     }
 
-    /// <summary>When the oldest row that waits was queued; null: none does. As of the last sweep.</summary>
+    /// <summary>When the oldest waiting row was queued, as of the last sweep. Null if there is none.</summary>
     internal DateTimeOffset? Oldest
     {
         get => Volatile.Read(ref _oldest) is var ticks and not 0 ? new(ticks, TimeSpan.Zero) : null;

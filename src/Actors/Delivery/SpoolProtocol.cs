@@ -7,23 +7,23 @@ namespace MailCluster.Actors.Delivery;
 /// <summary>How a visit to a mailbox ended.</summary>
 internal enum VisitEnd
 {
-    /// <summary>Nothing is left that could go now.</summary>
+    /// <summary>No deliverable rows are left.</summary>
     Empty,
 
-    /// <summary>All that was looked at has arrived; there may be more.</summary>
+    /// <summary>All rows that were read have been delivered, and there may be more.</summary>
     More,
 
-    /// <summary>Something did not arrive.</summary>
+    /// <summary>At least one row was not delivered.</summary>
     Failed,
 }
 
-/// <summary>What <see cref="SpoolActor"/> receives.</summary>
+/// <summary>The messages that <see cref="SpoolActor"/> receives.</summary>
 internal static class SpoolProtocol
 {
-    /// <summary>Rows of these have been committed, or are due because somebody said so.</summary>
+    /// <summary>These mailboxes have newly committed rows, or rows that an administrator has made due.</summary>
     public sealed record Arrived(ImmutableArray<MailboxId> Mailboxes);
 
-    /// <summary>There may be rows for mailboxes that had their home elsewhere.</summary>
+    /// <summary>This node has taken over shards, whose mailboxes may have spool rows.</summary>
     public sealed record HomesArrived
     {
         public static readonly HomesArrived Instance = new();
@@ -34,10 +34,10 @@ internal static class SpoolProtocol
         public static readonly Tick Instance = new();
     }
 
-    /// <param name="Mailboxes">Null: the store could not be read.</param>
-    /// <param name="Oldest">When the oldest of all rows that wait was queued.</param>
+    /// <param name="Mailboxes">Null if the store could not be read.</param>
+    /// <param name="Oldest">When the oldest waiting row was queued.</param>
     public sealed record Swept(SpoolMailboxes? Mailboxes, DateTimeOffset? Oldest);
 
-    /// <param name="RetryAfter">Pause before the next visit when this one has failed.</param>
+    /// <param name="RetryAfter">The delay before the next visit, if this one failed.</param>
     public sealed record Visited(MailboxId Mailbox, VisitEnd End, TimeSpan RetryAfter);
 }

@@ -7,9 +7,10 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// What nodes tell each other of the spool: who accepted a message tells the homes of its mailboxes which rows are
-/// there, and they tell back which have ended, so that the 250 waits no longer than it must: not at all for a home that
-/// cannot be told. A tell that is lost costs only that wait, for homes sweep.
+/// Exchanges spool notifications between nodes. The node that accepted a message notifies the owners of its mailboxes
+/// about the new rows, and they report back when the rows have ended. The 250 reply therefore waits no longer than
+/// necessary, and not at all for an unreachable owner. A lost notification only prolongs that wait, because each owner
+/// also sweeps the spool.
 /// </summary>
 internal sealed class SpoolTells
 {
@@ -24,8 +25,8 @@ internal sealed class SpoolTells
     private readonly SpoolMetrics _metrics;
     private readonly Action<ImmutableArray<MailboxId>> _wake;
 
-    /// <param name="asks">Null: a lone node.</param>
-    /// <param name="wake">Has these mailboxes of this node visited.</param>
+    /// <param name="asks">Null on a single node.</param>
+    /// <param name="wake">Triggers delivery to the given mailboxes on this node.</param>
     public SpoolTells(
         ShardAsks? asks,
         AcknowledgementWaits waits,
@@ -48,7 +49,7 @@ internal sealed class SpoolTells
         }
     }
 
-    /// <summary>Rows of these are due; nobody waits for them.</summary>
+    /// <summary>Triggers delivery to mailboxes that have due rows for which no session waits.</summary>
     public void Wake(ImmutableArray<MailboxId> mailboxes)
     {
         if (_asks is null)
@@ -62,7 +63,8 @@ internal sealed class SpoolTells
     }
 
     /// <summary>
-    /// This node has become the home of mailboxes: rows that other nodes wait for may have ended at the home before.
+    /// Rechecks the rows that other nodes wait for after this node has taken over mailboxes. The previous owner may
+    /// already have delivered them.
     /// </summary>
     public void HomesArrived()
     {
@@ -76,8 +78,8 @@ internal sealed class SpoolTells
         }
     }
 
-    /// <summary>These rows are committed.</summary>
-    /// <param name="isAwaited">A session waits for their end.</param>
+    /// <summary>Notifies the owners of the mailboxes about newly committed rows.</summary>
+    /// <param name="isAwaited">True if a session waits for their delivery.</param>
     public void Committed(ImmutableArray<SpoolId> rows, ImmutableArray<MailboxId> mailboxes, bool isAwaited)
     {
         if (_asks is null)
@@ -101,7 +103,7 @@ internal sealed class SpoolTells
         Tell(told, _asks.Homes.Self, hops: 0);
     }
 
-    /// <summary>Nobody waits for these any more.</summary>
+    /// <summary>Stops tracking rows for which no session waits any more.</summary>
     public void Forget(ImmutableArray<SpoolId> rows)
     {
         if (_asks is null)
@@ -118,7 +120,7 @@ internal sealed class SpoolTells
         }
     }
 
-    /// <summary>These rows of one mailbox are gone from the spool, or given up.</summary>
+    /// <summary>Notifies the waiting sessions that these rows of a mailbox were delivered or given up.</summary>
     public void Ended(MailboxId mailbox, ReadOnlySpan<SpoolId> rows)
     {
         foreach (var row in rows)
@@ -139,10 +141,10 @@ internal sealed class SpoolTells
         }
     }
 
-    /// <summary>Rows of a mailbox whose end other nodes wait for.</summary>
+    /// <summary>Returns the rows of a mailbox that other nodes wait for.</summary>
     public ImmutableArray<SpoolId> ForeignRows(MailboxId mailbox) => _foreign.Of(mailbox);
 
-    /// <summary>Tells each mailbox's home, which may be this node, that rows wait for it.</summary>
+    /// <summary>Notifies each mailbox's owner, which may be this node, about waiting rows.</summary>
     private void Tell(ImmutableArray<(MailboxId Mailbox, long Row)> rows, NodePeer acceptor, uint hops)
     {
         List<MailboxId> here = [];
@@ -157,7 +159,7 @@ internal sealed class SpoolTells
                 continue;
             }
 
-            // Also when the mailbox is only on its way here: its acceptor knows that already, and tells once.
+            // Record the wait even if the mailbox is still moving here: the accepting node notifies only once.
             if (acceptor != _asks.Homes.Self && row != 0)
             {
                 _foreign.Add(new SpoolId(row), mailbox, acceptor);
@@ -210,7 +212,7 @@ internal sealed class SpoolTells
             return;
         }
 
-        // Who cannot be told cannot tell back either: the message is durable, and its 250 would wait for nothing.
+        // An unreachable node cannot report back. The message is durable, so do not delay its 250.
         foreach (var row in arrived.Rows)
         {
             _waits.Ended(new SpoolId(row));
@@ -248,7 +250,9 @@ internal sealed class SpoolTells
         }
     }
 
-    /// <summary>A new home knows nothing of who waits.</summary>
+    /// <summary>
+    /// Repeats the notifications for mailboxes that have moved, because a new owner does not know who is waiting.
+    /// </summary>
     private void OnHomesChanged()
     {
         List<(MailboxId Mailbox, long Row)> moved = [];

@@ -6,33 +6,36 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>What a mailbox's part in a delivery has come to.</summary>
+/// <summary>The result of a mailbox joining a delivery.</summary>
 internal enum DeliveryJoin
 {
-    /// <summary>The delivery was given up, or the lane is full: nothing of it will be written.</summary>
+    /// <summary>The delivery was cancelled or the commit queue is full. Nothing will be written.</summary>
     Over,
 
     /// <summary>
-    /// Joined; the next mailbox has it now. Until it is placed, this one must contribute to nothing else.
+    /// The mailbox has joined, and the delivery moves on to the next one. This mailbox must make no other write until
+    /// the delivery is queued for commit.
     /// </summary>
     Held,
 
-    /// <summary>Joined, as the last: the unit stands in the lane.</summary>
+    /// <summary>The last mailbox has joined, and the unit is queued for commit.</summary>
     Placed,
 }
 
 /// <summary>A mailbox that takes part in deliveries.</summary>
 internal interface IDeliveryParticipant : ICommitParticipant
 {
-    /// <summary>The delivery that it holds stands in the lane. On any thread.</summary>
+    /// <summary>
+    /// Signals that the delivery that this mailbox has joined is queued for commit. Called on any thread.
+    /// </summary>
     void Placed(Deliver delivery);
 }
 
 /// <summary>
-/// A message for one or several mailboxes: one unit, all or nothing. It goes from mailbox to mailbox in ascending
-/// order; each takes its numbers and holds back other writes until the last one puts the whole unit into the lane. So
-/// every mailbox's writes stand in the lane in the order of its numbers (the store takes no others), the lane never
-/// waits for a mailbox, and because all go up the same order nobody waits in a circle.
+/// The atomic delivery of a message to one or more mailboxes, in one commit unit. It passes from mailbox to mailbox in
+/// ascending order. Each mailbox assigns its ids and holds back its other writes until the last mailbox queues the
+/// whole unit. As a result, each mailbox's writes are queued in id order, as the store requires, and the commit queue
+/// never waits for a mailbox. All deliveries use the same order, so they cannot deadlock.
 /// </summary>
 internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
 {
@@ -46,9 +49,11 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     private bool _isOver;
     private bool _isElsewhere;
 
-    /// <param name="mailboxes">At least one, strictly ascending.</param>
-    /// <param name="first">Where the message comes from: its body, or its row in the spool.</param>
-    /// <param name="more">What is to be written with it.</param>
+    /// <param name="mailboxes">At least one mailbox, in strictly ascending order.</param>
+    /// <param name="first">
+    /// The operation that supplies the message: it inserts the body or removes the spool row.
+    /// </param>
+    /// <param name="more">Further operations to write in the same unit.</param>
     public Deliver(
         MailboxRegion region,
         ImmutableArray<MailboxId> mailboxes,
@@ -70,10 +75,10 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
 
     public bool IsShared => _mailboxes.Length > 1;
 
-    /// <summary>Why a mailbox did not take it. Read after the unit has ended.</summary>
+    /// <summary>The reason why a mailbox refused the message. Read it after the unit has ended.</summary>
     public MailboxRefusal Refusal => (MailboxRefusal)Volatile.Read(ref _refusal);
 
-    /// <summary>A mailbox's home is not this node any more. Read after the unit has ended.</summary>
+    /// <summary>True if this node no longer owns one of the mailboxes. Read it after the unit has ended.</summary>
     public bool IsElsewhere => Volatile.Read(ref _isElsewhere);
 
     public void Begin() => _region.Tell(_mailboxes[0], this);
@@ -95,7 +100,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
                 return DeliveryJoin.Held;
             }
 
-            // Under the lock: who gives the delivery up and finds it over must find it in the lane.
+            // Queue the unit under the lock, so that it is in the queue whenever TryGiveUp sees _isOver.
             var isPlaced = Unit.Contribute(_region.Committer, IsShared ? this : participant, _operations);
             _isOver = true;
             if (isPlaced)
@@ -108,7 +113,10 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
         return DeliveryJoin.Over;
     }
 
-    /// <summary>After <see cref="Join"/>, in the same turn: hands it on, or tells those who hold it.</summary>
+    /// <summary>
+    /// Passes the delivery to the next mailbox or, after the last one, releases the earlier ones. Call it right after
+    /// <see cref="Join"/>, while handling the same actor message.
+    /// </summary>
     public void Continue(DeliveryJoin join)
     {
         if (join == DeliveryJoin.Held)
@@ -125,7 +133,8 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     }
 
     /// <summary>
-    /// Nothing when it stands in the lane already; else it is refused, and those who joined are told. Any thread.
+    /// Cancels the delivery and notifies the mailboxes that have joined. It does nothing if the unit is already queued
+    /// for commit. It can be called from any thread.
     /// </summary>
     public bool TryGiveUp(MailboxRefusal refusal = MailboxRefusal.None)
     {
@@ -145,7 +154,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
         return true;
     }
 
-    /// <summary>The unit's one participant is the delivery: it tells all mailboxes.</summary>
+    /// <summary>Passes the outcome on to all mailboxes. The delivery is the unit's only participant.</summary>
     public void Ended(CommitUnit unit, CommitOutcome outcome) => EndFor(_participants.Length, outcome);
 
     public void Refuse(AskFailure why, IActorRef sender)

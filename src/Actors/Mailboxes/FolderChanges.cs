@@ -7,11 +7,15 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>What a change comes to: writes of one unit, and what the mailbox's state has of it.</summary>
+/// <summary>
+/// The decision on a change: the operations of one commit unit and their effect on the mailbox's state.
+/// </summary>
 /// <param name="Reply">The reply to send after the commit.</param>
-/// <param name="Then">What the book of folders has of it after the commit.</param>
-/// <param name="IsCertain">It can only be refused when this mailbox is wrong about itself.</param>
-/// <param name="Undone">What becomes of the book when it could not be placed.</param>
+/// <param name="Then">Updates the in-memory folder state after the commit.</param>
+/// <param name="IsCertain">
+/// True if the store can refuse the change only when the mailbox's in-memory state is wrong.
+/// </param>
+/// <param name="Undone">Reverts the in-memory folder state if the unit could not be queued.</param>
 internal sealed record FolderDecision(
     MailboxChanged Reply,
     ImmutableArray<StoreOperation> Operations = default,
@@ -21,8 +25,9 @@ internal sealed record FolderDecision(
     Action? Undone = null);
 
 /// <summary>
-/// Decides on changes that IMAP asks for. It knows only the counters of a folder, except for an INBOX that is listed in
-/// the mailbox's state. The store refuses a change that names a message that is gone, and the asker looks again.
+/// Decides on the changes that IMAP requests. It knows only each folder's counters, except when the mailbox's state
+/// lists the messages of INBOX. If a change names a message that is gone, the store refuses it, and the caller rereads
+/// the folder.
 /// </summary>
 /// <param name="unlistedOctets">The size of INBOX if it is not listed; null if it is.</param>
 internal sealed class FolderChanges(MailboxState state, FolderBook book, long? unlistedOctets)
@@ -32,7 +37,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
 
     private long? _unlistedOctets = unlistedOctets;
 
-    /// <summary>False: the mailbox's state gives out ids, but holds no messages.</summary>
+    /// <summary>If false, the mailbox's state assigns ids but does not hold the list of messages.</summary>
     public bool IsInboxListed => _unlistedOctets is null;
 
     /// <summary>The size of all folders that the mailbox's state does not list.</summary>
@@ -52,7 +57,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
     /// <summary>As <see cref="FolderBook.Junk"/>.</summary>
     public FolderPlace? Junk => book.Junk;
 
-    /// <summary>A delivery's ids are taken: in a folder other than INBOX nobody else gets its UID.</summary>
+    /// <summary>Reserves a delivery's UID in a folder other than INBOX.</summary>
     public void Apply(MailboxEvent.MessageAdded added)
     {
         if (added.Folder != FolderId.Inbox && book.Find(added.Folder) is { } folder)
@@ -61,23 +66,25 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
         }
     }
 
-    /// <summary>The message is committed.</summary>
+    /// <summary>Adds a committed message to its folder's size.</summary>
     public void Publish(MailboxEvent.MessageAdded added) => Grow(added.Folder, added.Octets);
 
-    /// <summary>Counts a committed change in size. A listed INBOX is counted by the mailbox's state.</summary>
+    /// <summary>
+    /// Applies a committed change in size. The size of a listed INBOX is kept by the mailbox's state.
+    /// </summary>
     public void Grow(FolderId folder, long octets)
     {
         book.Grow(folder, octets);
         _unlistedOctets += folder == FolderId.Inbox ? octets : 0;
     }
 
-    /// <summary>Null if there is no such folder.</summary>
+    /// <summary>Returns the folder's UIDNEXT, or null if the folder does not exist.</summary>
     public Uid? UidNext(FolderId folder) => folder == FolderId.Inbox ? state.UidNext : book.Find(folder)?.UidNext;
 
-    /// <summary>A decision that named keywords could not be placed.</summary>
+    /// <summary>Restores the given keyword list after a decision that added keywords could not be queued.</summary>
     public void Undo(ImmutableArray<string> keywords) => book.Unname(keywords);
 
-    /// <param name="bodies">As of <see cref="MailboxProtocol.Change"/>.</param>
+    /// <param name="bodies">As in <see cref="MailboxProtocol.Change"/>.</param>
     public FolderDecision Decide(
         MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies, DateTimeOffset now) => change switch
     {
@@ -128,8 +135,8 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
     }
 
     /// <summary>
-    /// Takes a MODSEQ, so that sessions in the folder hear of it (RFC 2180 §3.3). A change of no flags stores that
-    /// MODSEQ: it must not be given again after a restart.
+    /// Deletes a folder. It uses a new MODSEQ, so that sessions in the folder are notified (RFC 2180 §3.3). An empty
+    /// flag change stores that MODSEQ, because it must not be reused after a restart.
     /// </summary>
     private FolderDecision Delete(FolderId folder) => new(
         new MailboxChanged(ChangeOutcome.Done, NextModSeq),
@@ -150,7 +157,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
             : Conflict;
     }
 
-    /// <summary>Null: INBOX has not all of them.</summary>
+    /// <summary>Returns the event for a removal, or null if INBOX does not contain all the messages.</summary>
     private MailboxEvent? Removed(FolderId folder, ImmutableArray<MessageNumber> numbers, ModSeq modSeq) =>
         folder != FolderId.Inbox || !IsInboxListed ? new MailboxEvent.Elsewhere(state.LastNumber, modSeq)
         : numbers.All(number => state.Contains(number) && !state.IsLeaving(number))
@@ -195,7 +202,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
             events.Add(removed is MailboxEvent.Elsewhere ? new MailboxEvent.Elsewhere(number, modSeq) : removed);
         }
 
-        // From here on nobody else gets these UIDs.
+        // Reserve these UIDs.
         folder.UidNext = isInbox ? folder.UidNext : new Uid(first.Value + (uint)put.Messages.Length);
         var octets = put.Messages.Sum(static message => (long)message.Octets);
         return new(
@@ -212,7 +219,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
             isCertain);
     }
 
-    /// <returns>The last number given.</returns>
+    /// <returns>The last message number assigned.</returns>
     private MessageNumber Insert(
         MailboxChange.Put put, Uid first, ModSeq modSeq, DateTimeOffset now,
         ImmutableArray<StoreOperation>.Builder operations, ImmutableArray<MailboxEvent>.Builder events)
@@ -355,7 +362,9 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
         };
     }
 
-    /// <summary>As <see cref="MailboxDecider"/> gives them to deliveries.</summary>
+    /// <summary>
+    /// Returns the next message number, in the same way as <see cref="MailboxDecider"/> does for deliveries.
+    /// </summary>
     private MessageNumber Next(MessageNumber last, DateTimeOffset now)
     {
         var number = MessageNumber.After(last, now);
@@ -367,7 +376,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
         return number;
     }
 
-    /// <summary>False: the mailbox has as many keywords as it can have.</summary>
+    /// <summary>Assigns bits to new keywords. Returns false if the mailbox is at its keyword limit.</summary>
     private bool TryName(ImmutableArray<string> keywords, ImmutableArray<StoreOperation>.Builder operations)
     {
         var known = book.FindKeywords(keywords);

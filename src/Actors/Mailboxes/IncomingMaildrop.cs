@@ -6,8 +6,8 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// A snapshot that comes in parts. They come on the link's thread; the answer that says how many messages there are may
-/// come before or after any of them.
+/// Receives a mailbox snapshot that another node sends in parts. The parts arrive on the link's thread. The reply with
+/// the message count may arrive before or after any of them.
 /// </summary>
 internal sealed class IncomingMaildrop(ulong stream, NodePeer home, IActorRef end)
 {
@@ -21,7 +21,7 @@ internal sealed class IncomingMaildrop(ulong stream, NodePeer home, IActorRef en
 
     public MaildropPartReader Reader { get; } = new();
 
-    /// <summary>The answer is here. All parts may be, too.</summary>
+    /// <summary>Records the message count from the reply. All parts may have arrived already.</summary>
     public void Expect(int messages)
     {
         lock (_gate)
@@ -36,7 +36,7 @@ internal sealed class IncomingMaildrop(ulong stream, NodePeer home, IActorRef en
         }
     }
 
-    /// <returns>How many parts have come; 0: no more are wanted.</returns>
+    /// <returns>The number of parts received so far, or 0 if no more are needed.</returns>
     public int Add(ReadOnlySpan<byte> part)
     {
         lock (_gate)

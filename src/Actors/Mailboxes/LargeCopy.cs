@@ -25,14 +25,14 @@ internal sealed class LargeCopy
     private bool _hasBegun;
     private int _written;
 
-    /// <summary>Copies the messages.</summary>
+    /// <summary>Starts a COPY.</summary>
     public LargeCopy(MailboxState state, FolderChanges folders, int perCommit, MailboxChange.Put put, IActorRef asker)
     {
         (_state, _folders, _perCommit, _put) = (state, folders, perCommit, put);
         (Folder, Asker) = (put.Folder, asker);
     }
 
-    /// <summary>Rolls back the COPY that a load has found.</summary>
+    /// <summary>Starts the rollback of an interrupted COPY that was found when the mailbox was loaded.</summary>
     public LargeCopy(MailboxState state, FolderChanges folders, int perCommit, UnfinishedCopy unfinished)
     {
         (_state, _folders, _perCommit, _unfinished) = (state, folders, perCommit, unfinished);
@@ -50,8 +50,9 @@ internal sealed class LargeCopy
     public bool IsAtLastCommit { get; private set; }
 
     /// <summary>
-    /// Returns the next commit; call it after the previous one has succeeded. Its ids are taken at once, so the mailbox
-    /// must be loaded again if the commit is not made. A decision without operations means that the COPY has failed.
+    /// Returns the next commit. Call it after the previous one has succeeded. Its ids are assigned immediately, so the
+    /// mailbox must be reloaded if the commit is not made. A decision without operations means that the COPY has
+    /// failed.
     /// </summary>
     public FolderDecision Next(DateTimeOffset now) => _unfinished is null ? Copy(_put!, now) : RollBack(_unfinished);
 
@@ -59,7 +60,7 @@ internal sealed class LargeCopy
     {
         if (!_hasBegun)
         {
-            // A commit of its own, because the store saves the folder's counters before any message is added.
+            // This needs its own commit, because the store saves the folder's counters before any message is added.
             _hasBegun = true;
             return _folders.UidNext(Folder) is { } first
                 ? new(Done, [Hide(first)]) : new(new MailboxChanged(ChangeOutcome.Conflict));
@@ -84,7 +85,9 @@ internal sealed class LargeCopy
         return part with { Operations = part.Operations.Add(Hide(_folders.UidNext(Folder)!.Value)), Event = null };
     }
 
-    /// <summary>Takes a new MODSEQ, so that sessions that have the folder open read it again.</summary>
+    /// <summary>
+    /// Makes the copies visible. It uses a new MODSEQ, so that sessions that have the folder open reread it.
+    /// </summary>
     private FolderDecision Show()
     {
         IsAtLastCommit = true;
@@ -111,7 +114,7 @@ internal sealed class LargeCopy
         IsAtLastCommit = _written == copy.Numbers.Length;
         var removed = TakeModSeq();
 
-        // Removed like moved messages, because they must not be restorable.
+        // Delete them as if they were moved, because they must not be restorable.
         var delete = new StoreOperation.DeleteMessages(_state.Mailbox, Folder, numbers, removed.ModSeq, IsMove: true);
         return IsAtLastCommit
             ? new(

@@ -10,8 +10,9 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The one writer of a mailbox (I3). A turn decides on speculative state, contributes to a commit unit and goes on;
-/// what is committed comes back as a message, and only then is it shown and answered for.
+/// The single writer of a mailbox (I3). It decides each request on speculative state, contributes to a commit unit and
+/// continues without waiting. The outcome comes back as a message. Only then does the change become visible and the
+/// request get its reply.
 /// </summary>
 internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticipant
 {
@@ -43,7 +44,9 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
 
     private TimeSpan Elapsed => _parts.Time.GetElapsedTime(_since);
 
-    /// <summary>One for all: each actor is called by the number of its mailbox.</summary>
+    /// <summary>
+    /// Returns the Props that all mailbox actors share. Each actor gets its mailbox id from its own name.
+    /// </summary>
     public static Props Props(MailboxParts parts) => Akka.Actor.Props.Create<MailboxActor>(parts)
         .WithDispatcher(NodeActors.AskedDispatcher).WithMailbox("mailcluster.requests")
         .WithStashCapacity(parts.Options.StashCapacity);
@@ -51,7 +54,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     public static MailboxId MailboxOf(IActorRef actor) =>
         new(long.Parse(actor.Path.Name, NumberStyles.None, CultureInfo.InvariantCulture));
 
-    /// <summary>On the committer's thread.</summary>
+    /// <summary>Runs on the store writer's thread.</summary>
     public void Ended(CommitUnit unit, CommitOutcome outcome)
     {
         _parts.News.Tell(_mailbox, MailboxNews.Committed);
@@ -59,7 +62,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         _parts.Outstanding.End(_mailbox, unit);
     }
 
-    /// <summary>On the thread of the last mailbox of the delivery.</summary>
+    /// <summary>Runs on the thread of the delivery's last mailbox.</summary>
     public void Placed(Deliver delivery)
     {
         _parts.Outstanding.Release(_mailbox, delivery);
@@ -74,7 +77,9 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         base.PreRestart(reason, message);
     }
 
-    /// <summary>Also before a restart. What is put aside goes back to the mailbox, to be refused at its end.</summary>
+    /// <summary>
+    /// Also runs before a restart. Requeues the stashed requests; if the actor stops, they are refused.
+    /// </summary>
     protected override void PostStop()
     {
         _ledger?.GiveUp(AskFailure.Failed);
@@ -139,7 +144,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         }
     }
 
-    /// <summary>The store has no such mailbox.</summary>
+    /// <summary>The state in which the mailbox does not exist in the store.</summary>
     private void Missing(object message)
     {
         if (message is not MailboxProtocol.IRequest request)
@@ -152,7 +157,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         }
     }
 
-    /// <summary>The store could not be asked; the next request after a while tries again.</summary>
+    /// <summary>The state after a store failure. The first request after a short delay tries to load again.</summary>
     private void Unavailable(object message)
     {
         if (message is not MailboxProtocol.IRequest request)
@@ -161,7 +166,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         }
         else if (!IsLoadedHere(request))
         {
-            // Answered, or put aside for the load that has begun.
+            // The request was refused, or stashed for the load that has just started.
         }
         else if (Elapsed < _parts.Options.RetryAfter)
         {
@@ -174,7 +179,9 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         }
     }
 
-    /// <summary>This node was not its home when it looked; the next request looks again.</summary>
+    /// <summary>
+    /// The state in which this node does not own the mailbox. Each request checks the ownership again.
+    /// </summary>
     private void Away(object message)
     {
         if (message is not MailboxProtocol.IRequest request)
@@ -203,15 +210,15 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     }
 
     /// <summary>
-    /// False: this node is not its home, and the request is refused; or it is anew, and the request waits for the load
-    /// that has begun.
+    /// Checks that this node owns the mailbox under the epoch of the last load. Otherwise it returns false, and the
+    /// request is either refused (this node is not the owner) or stashed for a reload (the epoch is new).
     /// </summary>
     private bool IsLoadedHere(MailboxProtocol.IRequest request)
     {
         var home = _parts.Homes.Find(_row);
         if (home.Kind != HomeKind.Here)
         {
-            // What is loaded stays for as long as nobody else has become its home.
+            // Keep the loaded state, which stays valid unless another node becomes the owner.
             request.Refuse(AskFailure.NotHere, Sender);
             return false;
         }
@@ -221,7 +228,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
             return true;
         }
 
-        // Others may have written meanwhile.
+        // Other nodes may have written in the meantime.
         _ledger?.GiveUp(AskFailure.Interrupted);
         Stash.PutAside(request, Context);
         Load();
@@ -236,8 +243,8 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
             return;
         }
 
-        // Pending writes end before the full load, which would leave their askers without an answer. During a large
-        // COPY new writes go on, and the request is tried again when the COPY has ended.
+        // Wait for pending writes before the full load, which would leave their callers without a reply. During a large
+        // COPY, new writes continue, and the request is retried when the COPY has ended.
         Stash.StashOrRefuse(request, Context);
         _loading.LoadsAll = true;
         _waitsForQuiet = !ledger.IsCopying;
@@ -255,7 +262,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         }
     }
 
-    /// <summary>The state in memory is in doubt after a failed write.</summary>
+    /// <summary>Discards the in-memory state, which is unreliable after a failed write.</summary>
     private void Discard(MailboxLedger ledger)
     {
         var wasRollingBack = ledger.IsRollingBack;
@@ -300,7 +307,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         ContinueCopy(ledger);
     }
 
-    /// <summary>It writes under the epoch of now: what another home writes after the load fences it off.</summary>
+    /// <summary>Loads the mailbox under the current epoch, so the store rejects its writes after a takeover.</summary>
     private void Load()
     {
         _ledger = null;
@@ -325,7 +332,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     {
         if (!IsStillHome())
         {
-            // Who waits is told, or has it loaded again.
+            // The stashed requests are refused or trigger a new load.
             GoAway();
             return;
         }
@@ -343,12 +350,12 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         _ledger = _loading.NewLedger(image, loaded.Quota, new ShardEpoch(_row, _epoch));
         if (!_isAfterFailure)
         {
-            // Makes up for a quota warning lost in a crash. After a store failure the next write brings it.
+            // Send a quota warning that a crash may have lost. After a store failure, the next write sends it.
             _ledger.WarnIfDue(Now);
         }
         else if (image.ModSeq != MailboxNews.Committed)
         {
-            // Writes behind the failed one may have been committed without a notification.
+            // Writes queued after the failed one may have been committed without a notification.
             _parts.News.Tell(_mailbox, image.ModSeq);
         }
 
@@ -371,7 +378,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         BecomeUnavailable();
     }
 
-    /// <summary>Under the epoch under which the load began.</summary>
+    /// <summary>Returns whether this node still owns the mailbox under the epoch in which the load began.</summary>
     private bool IsStillHome() =>
         _parts.Homes.Find(_row) is { Kind: HomeKind.Here } home && home.Epoch == _epoch;
 

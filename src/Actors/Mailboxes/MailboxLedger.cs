@@ -11,10 +11,11 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// A loaded mailbox and its writes under way: decides, contributes to units, and makes the state follow their ends.
-/// Owned by one instance of the actor; when its knowledge is in doubt, it is thrown away and loaded again.
+/// The state of a loaded mailbox and its pending writes. It decides on requests, contributes to commit units and
+/// applies their outcomes. It belongs to one actor instance, which discards it and reloads the mailbox whenever the
+/// state may be wrong.
 /// </summary>
-/// <param name="home">Under which it was loaded, and so the only one that it may write under (I3).</param>
+/// <param name="home">The shard epoch under which the mailbox was loaded. All writes use this epoch (I3).</param>
 internal sealed class MailboxLedger(
     MailboxState state, FolderChanges folders, QuotaWatch watch, ShardEpoch home, MailboxParts parts,
     IDeliveryParticipant participant)
@@ -24,21 +25,22 @@ internal sealed class MailboxLedger(
     private LargeCopy? _copy;
     private bool _isCopyCommitting;
 
-    /// <summary>A full load may find unused keywords that this ledger does not know of.</summary>
+    /// <summary>True if a full load may find unused keywords that this ledger does not know about.</summary>
     private bool _mayHaveFreedKeywords;
 
     public bool IsQuiet => _pending.IsEmpty && _copy is null;
 
-    /// <summary>False: requests that need the messages of INBOX have to wait for a full load.</summary>
+    /// <summary>If false, requests that need the messages of INBOX must wait for a full load.</summary>
     public bool IsInboxListed => folders.IsInboxListed;
 
-    /// <summary>A large COPY is running or being rolled back.</summary>
+    /// <summary>True while a large COPY is running or being rolled back.</summary>
     public bool IsCopying => _copy is not null;
 
     public bool IsRollingBack => _copy is { IsRollback: true };
 
     /// <summary>
-    /// Something is committed, and perhaps acknowledged, that cannot be shown before an earlier write has ended.
+    /// True if a write is committed, and perhaps acknowledged, but cannot become visible until an earlier write has
+    /// ended.
     /// </summary>
     public bool IsOutOfOrder => _pending.IsOutOfOrder;
 
@@ -60,20 +62,23 @@ internal sealed class MailboxLedger(
 
     public MaildropTotals Totals() => new(state.Count, state.Octets);
 
-    /// <summary>Octets in all folders, as far as they are committed.</summary>
+    /// <summary>The committed size of all folders, in bytes.</summary>
     private long Octets => state.Octets + folders.OtherOctets;
 
-    /// <summary>A delivery of this mailbox is not in the lane yet, so nothing else may go there before it.</summary>
+    /// <summary>
+    /// True while this mailbox has joined a delivery that is not in the commit queue yet. No other write may be queued
+    /// before it.
+    /// </summary>
     public bool IsHeld => _held is not null;
 
     /// <summary>
-    /// Looked at after a write has been counted as outstanding: who hands the shard over first says that it moves and
-    /// then looks for outstanding writes, so one of the two sees the other.
+    /// Whether this node still owns the mailbox. Check it after counting a write as outstanding. A handoff first marks
+    /// the shard as moving and then looks for outstanding writes, so at least one side sees the other.
     /// </summary>
     public bool IsAtHome => home.Epoch == 0
         || (parts.Homes.Find(home.Shard) is { Kind: HomeKind.Here } now && now.Epoch == home.Epoch);
 
-    /// <summary>Takes over what the load has left to do.</summary>
+    /// <summary>Picks up the unfinished work that the load has found.</summary>
     public void Begin(MailboxImage image)
     {
         _mayHaveFreedKeywords = image.IsBrief;
@@ -88,7 +93,7 @@ internal sealed class MailboxLedger(
         || (target == folders.Junk?.Id && (deliver.Command.Traits & MessageTraits.Junk) != 0));
 
     /// <summary>Queues the next commit of a large COPY, if one is due.</summary>
-    /// <returns>False: the COPY has failed, and the mailbox must be loaded again to roll it back.</returns>
+    /// <returns>False if the COPY has failed. The mailbox must then be reloaded to roll it back.</returns>
     public bool TryContinueCopy(DateTimeOffset now)
     {
         if (_copy is not { } copy || _isCopyCommitting || IsHeld)
@@ -165,7 +170,9 @@ internal sealed class MailboxLedger(
         deliver.Continue(join);
     }
 
-    /// <summary>True: what was put aside may go on.</summary>
+    /// <summary>
+    /// Releases the hold if this unit is the held delivery. Returns true if stashed requests may continue.
+    /// </summary>
     public bool TryRelease(CommitUnit unit)
     {
         if (!ReferenceEquals(_held?.Unit, unit))
@@ -177,7 +184,7 @@ internal sealed class MailboxLedger(
         return true;
     }
 
-    /// <param name="asker">Is told <see cref="MailboxProtocol.Removed"/> after the commit.</param>
+    /// <param name="asker">Receives <see cref="MailboxProtocol.Removed"/> after the commit.</param>
     public void Remove(MailboxCommand.Remove remove, IActorRef asker, DateTimeOffset now)
     {
         var removed = MailboxDecider.Decide(state, remove, now).Event;
@@ -189,7 +196,7 @@ internal sealed class MailboxLedger(
 
         _mayHaveFreedKeywords = true;
 
-        // With nothing left to remove, the removal may still be on its way: an empty unit ends after it.
+        // If nothing is left to remove, an earlier removal may still be pending. An empty unit ends after it.
         var rearmBelow = removed is null ? null : watch.RearmBelow;
         var write = new PendingWrite(new CommitUnit(1), removed, asker) { RearmBelow = rearmBelow };
         var isPlaced = (removed, rearmBelow) switch
@@ -213,8 +220,10 @@ internal sealed class MailboxLedger(
         }
     }
 
-    /// <param name="asker">Is told <see cref="MailboxProtocol.Changed"/> after the commit.</param>
-    /// <returns>False: not answered. There is no room for its keywords, and a new load may find some.</returns>
+    /// <param name="asker">Receives <see cref="MailboxProtocol.Changed"/> after the commit.</param>
+    /// <returns>
+    /// False if no reply was sent because the keyword limit is reached and a reload may find unused keywords.
+    /// </returns>
     public bool TryChange(MailboxProtocol.Change change, IActorRef asker, DateTimeOffset now)
     {
         if (change is { Value: MailboxChange.Put { From: null } copy, Bodies.IsEmpty: true }
@@ -241,8 +250,8 @@ internal sealed class MailboxLedger(
                 return true;
             }
 
-            // The asker cannot see a removal before its commit, and would ask the same again. An empty unit delays
-            // the answer until then.
+            // The caller cannot see a removal before its commit and would repeat the same request. An empty unit delays
+            // the reply until then.
             decision = decision with { Operations = [] };
         }
 
@@ -271,8 +280,9 @@ internal sealed class MailboxLedger(
     }
 
     /// <summary>
-    /// Puts the notice into a mailbox that is nearly full. Not while a removal is under way: at its place in the lane
-    /// the mailbox holds at least what it holds now, and the removal that makes room comes behind it.
+    /// Delivers the quota warning if the mailbox is nearly full. It waits while a removal is pending. This ensures that
+    /// the mailbox is at least this full when the warning commits, and that any removal that frees space commits after
+    /// it.
     /// </summary>
     public void WarnIfDue(DateTimeOffset now)
     {
@@ -300,12 +310,15 @@ internal sealed class MailboxLedger(
         }
     }
 
-    /// <summary>False: the state is in doubt. The store alone knows now, and no reply may be given from here.</summary>
+    /// <summary>
+    /// Applies the outcome of a unit. Returns false if the state may now be wrong; no further reply may then be based
+    /// on it.
+    /// </summary>
     public bool TryEnd(CommitUnit unit, CommitOutcome outcome)
     {
         if (!_pending.TryEnd(unit, outcome))
         {
-            // The unit belongs to an earlier instance or was given up: the load that followed has seen it.
+            // The unit belongs to an earlier instance or was given up. The load that followed already includes it.
             return true;
         }
 
@@ -327,7 +340,7 @@ internal sealed class MailboxLedger(
         return true;
     }
 
-    /// <summary>Askers of what is still under way are told that nobody knows.</summary>
+    /// <summary>Fails all pending requests, whose outcome is unknown.</summary>
     public void GiveUp(AskFailure why)
     {
         _pending.GiveUp(why);
@@ -369,7 +382,7 @@ internal sealed class MailboxLedger(
             state.Publish(write.Event);
         }
 
-        // Mirrors the store: this commit cleared the quota warning's mark if usage fell below the threshold.
+        // Mirror the store: this commit cleared the quota warning's mark if usage fell below the threshold.
         watch.IsMarked &= !(Octets < write.RearmBelow);
         if (write.IsNotice)
         {
@@ -379,7 +392,7 @@ internal sealed class MailboxLedger(
         write.Then?.Invoke();
         if (write.Event is not null)
         {
-            // Before the asker, so that it finds its own change.
+            // Notify the listeners before replying, so that the caller sees its own change.
             parts.News.Tell(state.Mailbox, write.Event.ModSeq);
         }
 
@@ -418,8 +431,8 @@ internal sealed class MailboxLedger(
     }
 
     /// <summary>
-    /// False for what this mailbox may be wrong about: a row that was not as it thought, a store that failed. What
-    /// another mailbox declined leaves a gap in the numbers and nothing else.
+    /// Reverts a failed write. Returns false if the state may now be wrong, because a row was not as expected or the
+    /// store failed. A delivery that another mailbox declined only leaves a gap in the ids.
     /// </summary>
     private bool TryAbandon(PendingWrite write)
     {
@@ -431,7 +444,7 @@ internal sealed class MailboxLedger(
 
         if (write.Outcome == CommitOutcome.StoreFailed && !IsAtHome)
         {
-            // Nothing was written; the new home does it.
+            // Nothing was written. The caller retries at the new owner.
             write.Asker.Refuse(AskFailure.NotHere);
         }
         else
@@ -442,7 +455,7 @@ internal sealed class MailboxLedger(
 
         if (write is { Reply: MailboxProtocol.Changed, MayConflict: false })
         {
-            // Keywords and UIDVALIDITY that it gave are in memory and not in the store.
+            // The keywords and UIDVALIDITY that the write assigned are in memory but not in the store.
             return false;
         }
 

@@ -7,10 +7,10 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// How an instance comes to its state: not before all writes that its mailbox has in the lane have ended, those of
-/// earlier instances too, because a load that misses one would give its numbers again (I4). When there are any, an
-/// empty unit takes its place behind them, and the load begins when that has ended. Nothing here waits: both ends come
-/// as messages.
+/// Loads the state of a mailbox actor. The load must wait until all of the mailbox's queued writes have ended,
+/// including those of earlier actor instances, because a load that missed one would reuse its ids (I4). If there are
+/// such writes, an empty unit (the fence) is queued after them, and the load starts when it ends. Nothing blocks: the
+/// ends of the fence and of the load arrive as messages.
 /// </summary>
 internal sealed class MailboxLoading(MailboxId mailbox, MailboxParts parts, IDeliveryParticipant participant)
 {
@@ -19,10 +19,10 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxParts parts, IDel
 
     public bool IsRunning => _fence is not null || _ticket is not null;
 
-    /// <summary>Set once a request has needed more than a brief load gives.</summary>
+    /// <summary>Is set once a request needs more than a brief load provides.</summary>
     public bool LoadsAll { get; set; }
 
-    /// <summary>False: there is no place in the lane; later perhaps.</summary>
+    /// <summary>Starts the load. Returns false if the commit queue has no room for the fence.</summary>
     public bool TryBegin(IActorRef self)
     {
         _ticket = null;
@@ -32,7 +32,7 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxParts parts, IDel
             return true;
         }
 
-        // A delivery that is still on its way through other mailboxes would come into the lane behind the fence.
+        // Cancel a delivery that is still passing through other mailboxes. It would be queued after the fence.
         parts.Outstanding.Held(mailbox)?.TryGiveUp();
         parts.Metrics.Fenced();
         parts.Outstanding.Begin(mailbox);
@@ -47,7 +47,7 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxParts parts, IDel
         return false;
     }
 
-    /// <summary>When this was the fence, all before it in the lane has ended too, however it did.</summary>
+    /// <summary>Starts the load if this unit was the fence. All units queued before it have then ended too.</summary>
     public void Pass(CommitUnit unit, IActorRef self)
     {
         if (ReferenceEquals(unit, _fence))

@@ -3,12 +3,12 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>Who wants to know that a mailbox has changed. Told after each commit, on the mailbox's turn.</summary>
+/// <summary>Notifies listeners of changes to a mailbox. The mailbox's actor calls it after each commit.</summary>
 internal sealed class MailboxNews
 {
     /// <summary>
-    /// Sent in place of a MODSEQ on the committer's thread. A delivery can be acknowledged before the mailbox's actor
-    /// handles its commit, and views on this node must be out of date by then (I11).
+    /// Is sent in place of a MODSEQ, on the store writer's thread. A delivery can be acknowledged before the mailbox's
+    /// actor handles its commit, and views on this node must be marked stale by then (I11).
     /// </summary>
     public static readonly ModSeq Committed = new(0);
 

@@ -2,46 +2,54 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>Bounds and deadlines of mailbox actors.</summary>
+/// <summary>Limits and timeouts of mailbox actors.</summary>
 public sealed record MailboxOptions
 {
-    /// <summary>Messages put aside while a mailbox loads. Default 1024, as many as can wait.</summary>
+    /// <summary>
+    /// The maximum number of requests stashed while a mailbox loads. The default is 1024, the same as the actor's
+    /// queue.
+    /// </summary>
     public int StashCapacity { get; init; } = 1024;
 
     /// <summary>
-    /// Default 5 minutes: a client that polls finds its mailbox loaded, one that left does not hold memory.
+    /// How long an idle mailbox stays in memory. With the default of 5 minutes, a polling client finds its mailbox
+    /// loaded, and one that has left holds no memory.
     /// </summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Mailboxes in memory. Default 50,000; each takes about 1 KiB and 32 octets per message of INBOX. At the bound the
-    /// longest idle one makes room.
+    /// The maximum number of mailboxes in memory. The default is 50,000. Each takes about 1 KiB plus 32 bytes per
+    /// message in INBOX. At the limit, the longest idle mailbox is unloaded.
     /// </summary>
     public int AliveMax { get; init; } = 50_000;
 
     /// <summary>
-    /// After a load that failed, requests are refused for this long. Default 1 s: a store that is away is not stormed.
+    /// How long requests are refused after a failed load. The default is 1 s, so that an unavailable store is not
+    /// flooded.
     /// </summary>
     public TimeSpan RetryAfter { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Opening, which may load first. Default 10 s.</summary>
+    /// <summary>The timeout for opening a mailbox, including its load. The default is 10 s.</summary>
     public TimeSpan OpenDeadline { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Removal, which ends with a commit. Default 30 s: at a QUIT the client waits for nothing else.</summary>
+    /// <summary>
+    /// The timeout for a removal or another change, including its commit. The default is 30 s, since at QUIT the client
+    /// waits for nothing else.
+    /// </summary>
     public TimeSpan DeleteDeadline { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The most messages that one commit copies, moves, flags or removes; a larger command takes several commits.
-    /// Default 1,000, which holds up other mail for some tens of milliseconds.
+    /// The maximum number of messages that one commit copies, moves, flags or removes. A larger command takes several
+    /// commits. The default of 1,000 delays other mail by some tens of milliseconds.
     /// </summary>
     internal int MessagesPerCommit { get; init; } = 1000;
 
     /// <summary>
-    /// An INBOX with more messages is listed only when POP3 needs it. Default 100, so that a small maildrop is opened
-    /// with one load.
+    /// An INBOX with more messages than this is listed only when POP3 needs it. The default is 100, so that a small
+    /// maildrop is opened with one load.
     /// </summary>
     internal int InboxListedMax { get; init; } = 100;
 
-    /// <summary>The shards' mailboxes differ little in number, so each has its part of the bound.</summary>
+    /// <summary>Each shard's equal share of the limit. The shards have about the same number of mailboxes.</summary>
     internal int AliveMaxOfShard => Math.Max((AliveMax + ShardGroup.Count - 1) / ShardGroup.Count, 1);
 }

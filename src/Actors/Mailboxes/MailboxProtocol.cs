@@ -7,30 +7,29 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>Can a mailbox take part in a commit at once?</summary>
+/// <summary>Whether a mailbox can join a commit immediately.</summary>
 internal enum MailboxReadiness
 {
     Ready,
 
-    /// <summary>There is no such mailbox (any more).</summary>
+    /// <summary>The mailbox does not exist.</summary>
     Gone,
 }
 
-/// <summary>What the actor of a mailbox is asked, told and answers; deliveries are <see cref="Deliver"/>.</summary>
+/// <summary>The messages that a mailbox actor receives and sends, except for <see cref="Deliver"/>.</summary>
 internal static class MailboxProtocol
 {
     /// <summary>
-    /// From outside, and always answered: in its turn, when it is refused, or by <see cref="Missing"/>.
+    /// An external request. It always gets a reply: a result, a refusal, or the one that <see cref="Missing"/> sends.
     /// </summary>
     public interface IRequest : IRefusable
     {
-        /// <summary>There is no such mailbox.</summary>
+        /// <summary>Replies that the mailbox does not exist.</summary>
         void Missing(IActorRef sender);
     }
 
     /// <summary>
-    /// Answered by <see cref="Prepared"/> once the mailbox is loaded: the next delivery will be contributed in its
-    /// turn.
+    /// Loads the mailbox, so that it can join the next delivery immediately. The reply is <see cref="Prepared"/>.
     /// </summary>
     public sealed record Prepare : IRequest
     {
@@ -41,7 +40,7 @@ internal static class MailboxProtocol
 
     public sealed record Prepared(MailboxReadiness Readiness);
 
-    /// <summary>Answered by <see cref="Snapshot"/>.</summary>
+    /// <summary>Requests a snapshot of INBOX. The reply is <see cref="Snapshot"/>.</summary>
     public sealed record TakeSnapshot : IRequest
     {
         public void Refuse(AskFailure why, IActorRef sender) => sender.Refuse(why);
@@ -49,10 +48,10 @@ internal static class MailboxProtocol
         public void Missing(IActorRef sender) => sender.Answer(new Snapshot(null));
     }
 
-    /// <param name="Maildrop">Null: no such mailbox.</param>
+    /// <param name="Maildrop">Null if the mailbox does not exist.</param>
     public sealed record Snapshot(MaildropSnapshot? Maildrop);
 
-    /// <summary>Answered by <see cref="Removed"/> after the commit.</summary>
+    /// <summary>Removes messages from INBOX. The reply is <see cref="Removed"/>, sent after the commit.</summary>
     public sealed record Remove(MailboxCommand.Remove Command) : IRequest
     {
         public void Refuse(AskFailure why, IActorRef sender) => sender.Refuse(why);
@@ -60,15 +59,17 @@ internal static class MailboxProtocol
         public void Missing(IActorRef sender) => sender.Answer(Removed.No);
     }
 
-    /// <param name="IsRemoved">False: nothing was.</param>
+    /// <param name="IsRemoved">False if nothing was removed.</param>
     public sealed record Removed(bool IsRemoved)
     {
         public static readonly Removed Yes = new(true);
         public static readonly Removed No = new(false);
     }
 
-    /// <summary>Answered by <see cref="Changed"/> after the commit.</summary>
-    /// <param name="Bodies">Texts of the messages that are put, in their order; empty: the store has them.</param>
+    /// <summary>Applies an IMAP change. The reply is <see cref="Changed"/>, sent after the commit.</summary>
+    /// <param name="Bodies">
+    /// The bodies of the added messages, in the same order. Empty if they are already stored.
+    /// </param>
     public sealed record Change(MailboxChange Value, ImmutableArray<StoreOperation.InsertBody> Bodies) : IRequest
     {
         public void Refuse(AskFailure why, IActorRef sender) => sender.Refuse(why);
@@ -82,7 +83,7 @@ internal static class MailboxProtocol
             new(new MailboxChanged(isConflict ? ChangeOutcome.Conflict : ChangeOutcome.Unavailable));
     }
 
-    /// <summary>Answered by <see cref="Totals"/>.</summary>
+    /// <summary>Requests the totals of INBOX. The reply is <see cref="Totals"/>.</summary>
     public sealed record Show : IRequest
     {
         public void Refuse(AskFailure why, IActorRef sender) => sender.Refuse(why);
@@ -90,28 +91,32 @@ internal static class MailboxProtocol
         public void Missing(IActorRef sender) => sender.Answer(new Totals(null));
     }
 
-    /// <param name="Maildrop">Null: no such mailbox.</param>
+    /// <param name="Maildrop">Null if the mailbox does not exist.</param>
     public sealed record Totals(MaildropTotals? Maildrop);
 
-    /// <summary>A shared delivery that this mailbox holds stands in the lane: other writes may follow it.</summary>
+    /// <summary>
+    /// A multi-mailbox delivery that this mailbox has joined is now queued for commit, so other writes may follow.
+    /// </summary>
     public sealed record Released(Deliver Delivery);
 
-    /// <summary>This node is not the home any more that it was under this epoch.</summary>
+    /// <summary>This node has lost the shard that it owned under this epoch.</summary>
     public sealed record Left(long Epoch);
 
-    /// <summary>From the committer, for every contribution of this mailbox, of earlier instances too.</summary>
+    /// <summary>
+    /// The committer sends this for every contribution of the mailbox, including those of earlier actor instances.
+    /// </summary>
     public sealed record CommitEnded(CommitUnit Unit, CommitOutcome Outcome);
 
-    /// <param name="Ticket">Which load this is the end of: that of an earlier instance is not wanted any more.</param>
-    /// <param name="Image">Null: no such mailbox.</param>
-    /// <param name="Quota">Null: its limits are not watched.</param>
+    /// <param name="Ticket">Identifies the load, so that the result of an earlier load can be ignored.</param>
+    /// <param name="Image">Null if the mailbox does not exist.</param>
+    /// <param name="Quota">Null if quotas are not monitored.</param>
     public sealed record Loaded(object Ticket, MailboxImage? Image, MailboxQuota? Quota);
 
     /// <inheritdoc cref="Loaded"/>
     public sealed record LoadFailed(object Ticket, Exception Failure);
 }
 
-/// <summary>What a mailbox holds now.</summary>
+/// <summary>The current totals of a mailbox's INBOX.</summary>
 /// <param name="Messages">Number of messages in INBOX.</param>
 /// <param name="Octets">Total stored size of the messages in INBOX.</param>
 public sealed record MaildropTotals(int Messages, long Octets);

@@ -10,31 +10,32 @@ namespace MailCluster.Actors.Mailboxes;
 public sealed record QuotaPolicy
 {
     /// <summary>
-    /// For mailboxes of which no level says otherwise. Default: no quota, a warning at 90 %, everything is kept.
+    /// The limits that apply where no level sets any. The default is no quota, a warning at 90 %, and unlimited
+    /// retention.
     /// </summary>
     public MailboxLimits Preset { get; init; } =
         new(MailboxLimits.None, 90, MailboxLimits.None);
 
     /// <summary>
-    /// Whether a full mailbox is 552 5.2.2 at once. Default false: 452 4.2.2, since room may be made while the client
-    /// waits.
+    /// Whether a full mailbox is refused permanently (552 5.2.2). The default is false (452 4.2.2), because the user
+    /// may free space before the sender retries.
     /// </summary>
     public bool IsPermanent { get; init; }
 
-    /// <summary>Mailboxes whose limits are held. Default 100,000, about 20 MB.</summary>
+    /// <summary>The number of mailboxes whose limits are cached. The default of 100,000 takes about 20 MB.</summary>
     public int CacheEntries { get; init; } = 100_000;
 
-    /// <summary>Default 60 s, as other answers of the directory.</summary>
+    /// <summary>How long limits are cached. The default is 60 s, as for other directory lookups.</summary>
     public TimeSpan CacheLifetime { get; init; } = TimeSpan.FromSeconds(60);
 }
 
 /// <param name="Address">Address of the mailbox's user.</param>
-/// <param name="Total">What its tenant may hold in all; null: no limit.</param>
+/// <param name="Total">The tenant's total quota, or null if it has none.</param>
 public sealed record MailboxQuota(string Address, EffectiveLimits Limits, TenantTotal? Total = null);
 
 /// <summary>
-/// The limits of mailboxes, behind a bounded cache, and whether there is room in one. What a mailbox holds is asked of
-/// the store each time, a counter, so that a removal makes room at once.
+/// Checks whether mailboxes have room. Limits are kept in a bounded cache. Usage is read from the store's counter each
+/// time, so a removal frees space immediately.
 /// </summary>
 public sealed class MailboxQuotas : IDisposable
 {
@@ -54,8 +55,8 @@ public sealed class MailboxQuotas : IDisposable
         store.Changed += _quotas.Clear;
     }
 
-    /// <summary>Null when there is no such mailbox.</summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <summary>Returns a mailbox's limits, or null if it does not exist.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<MailboxQuota?> FindAsync(MailboxId mailbox, CancellationToken cancellationToken)
     {
         if (_quotas.TryGet(mailbox, out var held))
@@ -70,16 +71,16 @@ public sealed class MailboxQuotas : IDisposable
         return quota;
     }
 
-    /// <summary>The effective limits: those of the levels, completed from the configuration.</summary>
+    /// <summary>Returns the effective limits. Values that no level sets come from the configuration.</summary>
     public EffectiveLimits Of(LimitLevels levels) =>
         EffectiveLimits.Of(_policy.Preset, levels.Tenant, levels.Domain, levels.Mailbox);
 
     /// <summary>
-    /// An address of several mailboxes is refused only when all are full: one that is full keeps no mail from the
-    /// others, and gets its copy beyond the quota rather than losing it.
+    /// Checks the quota for a recipient. An address with several mailboxes is refused only if all are full. A full
+    /// mailbox must not block mail for the others, so it gets its copy even though it is over quota.
     /// </summary>
-    /// <param name="octets">Size that the client declared; 0: none.</param>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <param name="octets">The size that the client declared, or 0 if it declared none.</param>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<RecipientVerdict> CheckAsync(
         RecipientVerdict.Local local, long octets, CancellationToken cancellationToken)
     {
@@ -99,15 +100,15 @@ public sealed class MailboxQuotas : IDisposable
         return new RecipientVerdict.OverQuota(isPermanent);
     }
 
-    /// <summary>Whether the mailbox and its tenant have room for octets that the user adds.</summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <summary>Returns whether the mailbox and its tenant both have room for this many more bytes.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<bool> HasRoomAsync(MailboxId mailbox, long octets, CancellationToken cancellationToken) =>
         await FindAsync(mailbox, cancellationToken) is not { } quota
         || (await HasRoomAsync(mailbox, quota.Limits, octets, cancellationToken)
             && (quota.Total is null || await _tenants.HasAsync(quota.Total, octets, cancellationToken)));
 
-    /// <summary>What it holds and may hold; null: as much as there is.</summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <summary>Returns the mailbox's usage and its quota, which is null if unlimited.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<(long Octets, long? Limit)> ShowAsync(
         MailboxId mailbox, CancellationToken cancellationToken) =>
         (await _store.UsedOctetsAsync(mailbox, cancellationToken),
@@ -120,6 +121,6 @@ public sealed class MailboxQuotas : IDisposable
 
     public void Dispose() => _store.Changed -= _quotas.Clear;
 
-    /// <summary>Null: not held now.</summary>
+    /// <summary>Returns the cached limits, or null if they are not in the cache.</summary>
     internal MailboxQuota? Held(MailboxId mailbox) => _quotas.TryGet(mailbox, out var held) ? held : null;
 }

@@ -13,20 +13,20 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The mailbox actors of a node, each a child of its shard's actor. What uses it is <see cref="Maildrops"/> for readers
-/// and Delivery's MessageAcceptor for writers.
+/// The mailbox actors of a node, each a child of its shard's actor. Readers use it through <see cref="Maildrops"/>, and
+/// deliveries through MessageAcceptor.
 /// </summary>
 public sealed class MailboxRegion
 {
-    /// <summary>Far longer than any commit: who leaves has a deadline of its own.</summary>
+    /// <summary>A backstop that is far longer than any commit. The caller of a handoff has its own timeout.</summary>
     private static readonly TimeSpan LongestLeave = TimeSpan.FromMinutes(1);
 
     private readonly ShardActors _shards;
     private readonly MailboxParts _parts;
     private int _count;
 
-    /// <param name="notices">Null: no mailbox is told that it is nearly full.</param>
-    /// <param name="homes">Null: a lone node.</param>
+    /// <param name="notices">If null, no quota warnings are sent.</param>
+    /// <param name="homes">Null on a single node.</param>
     public MailboxRegion(
         ShardActors shards,
         IMailboxStore store,
@@ -45,21 +45,21 @@ public sealed class MailboxRegion
         shards.Mailboxes = this;
     }
 
-    /// <summary>Mailboxes in memory.</summary>
+    /// <summary>The number of mailboxes in memory.</summary>
     public int Count => Volatile.Read(ref _count);
 
     internal MailboxOptions Options => _parts.Options;
 
     internal ICommitter Committer => _parts.Committer;
 
-    /// <summary>Who wants to hear of changes of the mailboxes whose home is here.</summary>
+    /// <summary>Change notifications for the mailboxes that this node owns.</summary>
     internal MailboxNews News => _parts.News;
 
     internal IShardHomes Homes => _parts.Homes;
 
     internal TimeProvider Time => _parts.Time;
 
-    /// <summary>For the shard actors, which start them.</summary>
+    /// <summary>The Props with which the shard actors start mailbox actors.</summary>
     internal Props MailboxProps { get; }
 
     internal bool IsHome(MailboxId mailbox) => Homes.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here;
@@ -78,7 +78,7 @@ public sealed class MailboxRegion
         where TReply : notnull =>
         _shards.AskAsync<TReply>(ShardId.Of(mailbox), new ShardProtocol.ToMailbox(mailbox, request), deadline);
 
-    /// <summary>Asks a mailbox whose home is here.</summary>
+    /// <summary>Sends the request to a mailbox that this node owns.</summary>
     internal async ValueTask<MaildropSnapshot?> SnapshotAsync(MailboxId mailbox, TimeSpan deadline) =>
         (await AskAsync<MailboxProtocol.Snapshot>(mailbox, new MailboxProtocol.TakeSnapshot(), deadline)).Maildrop;
 
@@ -89,7 +89,7 @@ public sealed class MailboxRegion
             mailbox, new MailboxProtocol.Remove(new MailboxCommand.Remove(numbers)), deadline)).IsRemoved;
 
     /// <inheritdoc cref="SnapshotAsync"/>
-    /// <param name="bodies">As of <see cref="MailboxProtocol.Change"/>.</param>
+    /// <param name="bodies">As in <see cref="MailboxProtocol.Change"/>.</param>
     internal async ValueTask<MailboxChanged> ChangeAsync(
         MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies, TimeSpan deadline) =>
         (await AskAsync<MailboxProtocol.Changed>(mailbox, new MailboxProtocol.Change(change, bodies), deadline)).Value;
@@ -99,8 +99,9 @@ public sealed class MailboxRegion
         (await AskAsync<MailboxProtocol.Totals>(mailbox, new MailboxProtocol.Show(), deadline)).Maildrop;
 
     /// <summary>
-    /// Homes say already that these rows of shards move, so nothing new begins. Deliveries that are held for other
-    /// mailboxes are given up, and who accepted them puts them into the spool; what stands in the lane ends.
+    /// Drains the writes of shards that are being handed off. The shards are already marked as moving, so no new write
+    /// starts. Deliveries that are waiting for other mailboxes are cancelled and then spooled by the accepting node.
+    /// Writes that are already queued are awaited.
     /// </summary>
     internal async Task LeaveAsync(IReadOnlySet<int> rows, CancellationToken cancellationToken)
     {
@@ -119,12 +120,12 @@ public sealed class MailboxRegion
         }
         catch (AskFailedException)
         {
-            // The fence refuses what is still under way.
+            // The store's epoch check rejects any write that is still pending.
             _parts.Outstanding.Forget(none);
         }
     }
 
-    /// <summary>What is in memory of these mailboxes goes; who waits for them asks their new home.</summary>
+    /// <summary>Drops the in-memory state of these shards' mailboxes. Waiting callers retry at the new owner.</summary>
     internal void Left(ImmutableArray<ShardEpoch> shards)
     {
         foreach (var rows in shards.GroupBy(static shard => ShardGroup.Of(shard.Shard).Number))
@@ -134,7 +135,7 @@ public sealed class MailboxRegion
     }
 }
 
-/// <summary>What the mailbox actors of a node share.</summary>
+/// <summary>The dependencies that the mailbox actors of a node share.</summary>
 internal sealed record MailboxParts(
     IMailboxStore Store,
     ICommitter Committer,

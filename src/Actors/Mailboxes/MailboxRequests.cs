@@ -5,8 +5,10 @@ namespace MailCluster.Actors.Mailboxes;
 /// <summary>Decides whether a loaded mailbox handles a request now or later, and passes it to the ledger.</summary>
 internal static class MailboxRequests
 {
-    /// <param name="waitsForQuiet">A load is due as soon as the pending writes have ended, so new writes wait.</param>
-    /// <returns>False: the request needs a full load, and is neither answered nor stashed.</returns>
+    /// <param name="waitsForQuiet">
+    /// True if a load is due as soon as the pending writes have ended, so new writes must wait.
+    /// </param>
+    /// <returns>False if the request needs a full load. It is then neither answered nor stashed.</returns>
     public static bool TryHandle(
         this MailboxLedger ledger, MailboxProtocol.IRequest request, bool waitsForQuiet, IStash stash,
         IActorContext context, DateTimeOffset now)

@@ -3,11 +3,12 @@ using MailCluster.Actors.Runtime;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>What becomes of a request that a mailbox cannot handle yet.</summary>
+/// <summary>Stashes or refuses requests that a mailbox cannot handle yet.</summary>
 internal static class MailboxStash
 {
     /// <summary>
-    /// The mailbox is not loaded yet. A delivery that others hold cannot wait for it: they would wait too.
+    /// Stashes a request until the mailbox is ready. A multi-mailbox delivery is cancelled instead, because it would
+    /// block the other mailboxes.
     /// </summary>
     public static void PutAside(this IStash stash, MailboxProtocol.IRequest request, IActorContext context)
     {

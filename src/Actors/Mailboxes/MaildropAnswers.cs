@@ -6,7 +6,7 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>Answers what other nodes ask of the mailboxes whose home is here.</summary>
+/// <summary>Handles requests from other nodes for the maildrops that this node owns.</summary>
 internal sealed class MaildropAnswers
 {
     private readonly RemovalParts _parts;
@@ -67,7 +67,7 @@ internal sealed class MaildropAnswers
         var remove = ask.Envelope.RemoveMessages;
         if (!_parts.TryTake(ask.From, remove, out var numbers))
         {
-            // Parts were lost on the way; who asks begins anew.
+            // Parts were lost in transit. The caller starts over.
             ask.Fail(AskFailure.Interrupted);
         }
         else if (numbers.IsDefault)

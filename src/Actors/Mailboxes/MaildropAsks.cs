@@ -7,7 +7,7 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>Opening, wherever the home is.</summary>
+/// <summary>A request to open a maildrop, which is routed to the node that owns it.</summary>
 internal readonly struct OpenAsk(MailboxRegion region, RemoteMaildrops remote, MailboxId mailbox)
     : IShardAsk<MaildropSnapshot?>
 {
@@ -22,8 +22,8 @@ internal readonly struct OpenAsk(MailboxRegion region, RemoteMaildrops remote, M
 }
 
 /// <summary>
-/// Removal, wherever the home is. Numbers that are gone count as done, so asking again after a lost answer does no
-/// harm.
+/// A request to remove messages, which is routed to the owning node. Messages that are already gone count as removed,
+/// so it is safe to retry after a lost reply.
 /// </summary>
 internal readonly struct RemoveAsk(
     MailboxRegion region, MaildropLinkOptions options, MailboxId mailbox, ImmutableArray<MessageNumber> numbers)
@@ -69,7 +69,7 @@ internal readonly struct RemoveAsk(
     }
 }
 
-/// <summary>What a mailbox holds, wherever its home is.</summary>
+/// <summary>A request for a maildrop's totals, which is routed to the node that owns it.</summary>
 internal readonly struct ShowAsk(MailboxRegion region, MailboxId mailbox) : IShardAsk<MaildropTotals?>
 {
     public ShardId Shard => ShardId.Of(mailbox);

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>Maildrops opened on one node that have their home on another.</summary>
+/// <summary>Metrics for maildrops that are opened on one node and owned by another.</summary>
 public sealed class MaildropMetrics
 {
     private static readonly KeyValuePair<string, object?> HeldStill = new("result", "held");

@@ -10,9 +10,9 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// Snapshots on their way to other nodes, in parts and only as fast as they are read: one stream each, in which a part
-/// goes when its reader has given credit for it. A snapshot is a value, so it goes on when its mailbox moves; bounded
-/// in number, and one that nobody reads is given up.
+/// Streams mailbox snapshots to other nodes with credit-based flow control: a part is sent only when the receiver has
+/// granted credit for it. A snapshot is immutable, so its stream continues if the mailbox moves. The number of streams
+/// is limited, and an unread stream is abandoned.
 /// </summary>
 internal sealed class MaildropStreams
 {
@@ -45,8 +45,8 @@ internal sealed class MaildropStreams
         }
     }
 
-    /// <summary>False: too many are under way.</summary>
-    /// <param name="first">The first part, written already.</param>
+    /// <summary>Starts a stream. Returns false if too many are running.</summary>
+    /// <param name="first">The first part, which is already serialized.</param>
     public bool TryBegin(NodePeer peer, OpenMaildrop open, MaildropPartWriter rest, ReadOnlyMemory<byte> first)
     {
         var stream = open.Stream;
@@ -75,7 +75,9 @@ internal sealed class MaildropStreams
         return true;
     }
 
-    /// <summary>Each in memory of its own: the next one is made while the one before is sent.</summary>
+    /// <summary>
+    /// Yields the parts. Each has its own buffer, because the next is built while the previous one is being sent.
+    /// </summary>
     private IEnumerable<PartOfMaildrop> Parts(MaildropPartWriter rest, ReadOnlyMemory<byte> first)
     {
         yield return new(first, rest.IsAtEnd);
@@ -94,7 +96,7 @@ internal sealed class MaildropStreams
         }
     }
 
-    /// <exception cref="AskFailedException">The link is gone, or takes nothing for too long.</exception>
+    /// <exception cref="AskFailedException">The link is down, or its queue has been full for too long.</exception>
     private async Task<int> SendAsync(NodePeer peer, ulong stream, ReadOnlyMemory<byte> part)
     {
         var since = _asks.Time.GetTimestamp();
@@ -120,7 +122,7 @@ internal sealed class MaildropStreams
         }
         catch (Exception)
         {
-            // Its reader went, or reads no more: an empty part says so to whoever is left.
+            // The receiver is gone or has stopped reading. An empty part tells it that the stream has failed.
             _metrics.GivenUp();
             _asks.Tell(peer, Part(stream, default), LinkLane.Bulk);
         }

@@ -6,9 +6,10 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>The maildrops as a POP3 session uses them, wherever their home is: open, and remove at QUIT.</summary>
-/// <exception cref="AskFailedException">From every task: no answer in time, or the store is away. A temporary
-/// failure.</exception>
+/// <summary>Lets a POP3 session open a maildrop and remove messages at QUIT, whichever node owns the mailbox.</summary>
+/// <exception cref="AskFailedException">
+/// Thrown by any method on a timeout or if the store is unavailable. The failure is temporary.
+/// </exception>
 public sealed class Maildrops
 {
     private readonly MailboxRegion _region;
@@ -16,14 +17,16 @@ public sealed class Maildrops
     private readonly MaildropLinkOptions _options;
     private readonly RemoteMaildrops? _remote;
 
-    /// <summary>A lone node.</summary>
+    /// <summary>Creates an instance for a single node.</summary>
     public Maildrops(MailboxRegion region)
     {
         _region = region;
         _options = new MaildropLinkOptions();
     }
 
-    /// <summary>For a node in a cluster; other nodes are answered from now on.</summary>
+    /// <summary>
+    /// Creates an instance for a cluster node, which immediately starts serving requests from other nodes.
+    /// </summary>
     public Maildrops(MailboxRegion region, ShardAsks asks, MaildropLinkOptions options, MaildropMetrics metrics)
     {
         _region = region;
@@ -34,8 +37,8 @@ public sealed class Maildrops
     }
 
     /// <summary>
-    /// The messages as committed now; null when there is no such mailbox. Shared by all who open the same generation on
-    /// this node, and valid after the mailbox has moved.
+    /// Returns a snapshot of the committed messages, or null if the mailbox does not exist. All sessions on this node
+    /// that open the same generation share the snapshot. It stays valid if the mailbox moves.
     /// </summary>
     public ValueTask<MaildropSnapshot?> OpenAsync(MailboxId mailbox, CancellationToken cancellationToken)
     {
@@ -52,9 +55,9 @@ public sealed class Maildrops
     }
 
     /// <summary>
-    /// Removes exactly these; true after the commit. Those already removed by another session count as done. False:
-    /// they were not removed. An exception: it is not known whether they are. A large removal takes several commits and
-    /// may fail partway through (RFC 1939 §6).
+    /// Removes exactly these messages. Returns true after the commit, and false if they were not removed. After an
+    /// exception, the outcome is unknown. Messages that another session has already removed count as removed. A large
+    /// removal takes several commits and may fail partway through (RFC 1939 §6).
     /// </summary>
     public ValueTask<bool> DeleteAsync(
         MailboxId mailbox, ImmutableArray<MessageNumber> numbers, CancellationToken cancellationToken)
@@ -76,10 +79,10 @@ public sealed class Maildrops
             : _asks.RouteAsync<RemoveAsk, bool>(new RemoveAsk(_region, _options, mailbox, numbers), deadline);
     }
 
-    /// <summary>Whether this node is the mailbox's home at this moment.</summary>
+    /// <summary>Returns whether this node currently owns the mailbox.</summary>
     public bool IsHome(MailboxId mailbox) => _region.IsHome(mailbox);
 
-    /// <summary>Null when there is no such mailbox.</summary>
+    /// <summary>Returns the totals of INBOX, or null if the mailbox does not exist.</summary>
     public ValueTask<MaildropTotals?> ShowAsync(MailboxId mailbox, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();

@@ -7,15 +7,15 @@ using MailCluster.Shared;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// How many contributions of a mailbox have not ended. Kept outside of the actor, because it must outlive an instance:
-/// who loads while an earlier instance's writes are still in the lane would not see them and give their numbers again
-/// (I4). Counted by shard too, so that a shard is given away when none of its writes is under way.
+/// Counts each mailbox's writes that have not ended yet. The counts live outside the actor because they must survive
+/// its restart: a load that ran while an earlier instance's writes were still queued would miss them and reuse their
+/// ids (I4). Writes are also counted per shard, so that a shard is handed off only when it has none pending.
 /// </summary>
 internal sealed class OutstandingWrites
 {
     private readonly ConcurrentDictionary<MailboxId, Writes> _writes = new();
 
-    // One count for the shards of one number, whatever their cell: who waits then waits for a few more.
+    // Shards with the same number in different cells share a count, so a handoff may wait for a few extra writes.
     private readonly int[] _byShard = new int[MailboxId.Shards];
     private readonly Lock _gate = new();
     private readonly List<(int[] Shards, IActorRef Waiting)> _waits = [];
@@ -23,7 +23,7 @@ internal sealed class OutstandingWrites
 
     public bool Any(MailboxId mailbox) => _writes.ContainsKey(mailbox);
 
-    /// <param name="held">A delivery that has no place in the lane yet; at most one of a mailbox.</param>
+    /// <param name="held">A delivery that is not in the commit queue yet. A mailbox has at most one.</param>
     public void Begin(MailboxId mailbox, Deliver? held = null)
     {
         Interlocked.Increment(ref _byShard[mailbox.Shard]);
@@ -34,17 +34,19 @@ internal sealed class OutstandingWrites
             held);
     }
 
-    /// <summary>What an empty unit placed now would not stand behind.</summary>
+    /// <summary>
+    /// Returns the mailbox's delivery that is not in the commit queue yet. A fence queued now would not cover it.
+    /// </summary>
     public Deliver? Held(MailboxId mailbox) => _writes.TryGetValue(mailbox, out var writes) ? writes.Held : null;
 
-    /// <summary>Held deliveries of all mailboxes of these shards.</summary>
+    /// <summary>Returns the held deliveries of all mailboxes in these shards.</summary>
     public Deliver[] Held(IReadOnlySet<int> shards) =>
     [
         .. _writes.Where(entry => entry.Value.Held is not null && shards.Contains(entry.Key.Shard))
             .OrderBy(entry => entry.Key.Value).Select(entry => entry.Value.Held!),
     ];
 
-    /// <summary>It stands in the lane.</summary>
+    /// <summary>Records that a held delivery has entered the commit queue.</summary>
     public void Release(MailboxId mailbox, Deliver held)
     {
         while (_writes.TryGetValue(mailbox, out var writes) && ReferenceEquals(writes.Held, held))
@@ -75,7 +77,7 @@ internal sealed class OutstandingWrites
         }
     }
 
-    /// <summary>Is answered true as soon as none of these shards has a write under way.</summary>
+    /// <summary>Sends true to the waiting actor as soon as none of these shards has a pending write.</summary>
     public void TellWhenNone(IReadOnlySet<int> shards, IActorRef waiting)
     {
         lock (_gate)
@@ -87,7 +89,7 @@ internal sealed class OutstandingWrites
         Look();
     }
 
-    /// <summary>It waits no longer.</summary>
+    /// <summary>Cancels the actor's wait.</summary>
     public void Forget(IActorRef waiting)
     {
         lock (_gate)

@@ -6,9 +6,9 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The contributions of one instance, in the order of its turns. A unit with several mailboxes has its place in the
-/// lane from the first of them, so it may end before one that this mailbox contributed earlier; what it did is
-/// published only in the order of turns, or numbers and UIDs would appear out of order.
+/// The pending writes of one mailbox actor, in the order in which it made them. A unit with several mailboxes may end
+/// before a write that this mailbox made earlier. Results are still published in the original order, because message
+/// numbers and UIDs would otherwise appear out of order.
 /// </summary>
 internal sealed class PendingWrites
 {
@@ -17,7 +17,7 @@ internal sealed class PendingWrites
 
     public bool IsEmpty => _head == _writes.Count;
 
-    /// <summary>A later write has ended before an earlier one.</summary>
+    /// <summary>True if a later write has ended before an earlier one.</summary>
     public bool IsOutOfOrder { get; private set; }
 
     public void Add(PendingWrite write) => _writes.Add(write);
@@ -25,7 +25,9 @@ internal sealed class PendingWrites
     /// <summary>Returns null if no delivery is pending.</summary>
     public PendingWrite? LastDelivery() => _writes.FindLast(static write => write?.Event is MailboxEvent.MessageAdded);
 
-    /// <summary>False: not one of this instance, or given up.</summary>
+    /// <summary>
+    /// Records a unit's outcome. Returns false if the unit belongs to another actor instance or was given up.
+    /// </summary>
     public bool TryEnd(CommitUnit unit, CommitOutcome outcome)
     {
         for (var i = _head; i < _writes.Count; i++)
@@ -41,7 +43,7 @@ internal sealed class PendingWrites
         return false;
     }
 
-    /// <summary>The oldest, when it has ended.</summary>
+    /// <summary>Removes and returns the oldest write if it has ended.</summary>
     public bool TryTake(out PendingWrite write)
     {
         if (IsEmpty || _writes[_head].Outcome is null)
@@ -67,7 +69,7 @@ internal sealed class PendingWrites
         return true;
     }
 
-    /// <summary>Nobody knows whether these are written; their askers are told so.</summary>
+    /// <summary>Drops all pending writes and tells their callers that the outcome is unknown.</summary>
     public void GiveUp(AskFailure why)
     {
         for (var i = _head; i < _writes.Count; i++)
@@ -96,8 +98,12 @@ internal sealed class PendingWrites
 }
 
 /// <param name="unit">The commit unit that the write belongs to.</param>
-/// <param name="event">Null: a removal with nothing left to remove, which ends after those that do remove.</param>
-/// <param name="asker">Who asked for a removal; nobody for a delivery, whose acceptor waits for the unit.</param>
+/// <param name="event">
+/// Null for a write that changes no messages, such as a removal that only waits for earlier removals.
+/// </param>
+/// <param name="asker">
+/// The actor that receives the reply. Nobody for a delivery, whose caller awaits the unit instead.
+/// </param>
 internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActorRef asker)
 {
     public CommitUnit Unit { get; } = unit;
@@ -106,21 +112,24 @@ internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActor
 
     public IActorRef Asker { get; } = asker;
 
-    /// <summary>Mailbox size in octets below which this removal allows the next quota notice.</summary>
+    /// <summary>The mailbox size in bytes below which this removal allows another quota warning.</summary>
     public long? RearmBelow { get; init; }
 
     public bool IsNotice { get; init; }
 
-    /// <summary>What the asker is told after the commit.</summary>
+    /// <summary>The reply to send after the commit.</summary>
     public object Reply { get; init; } = MailboxProtocol.Removed.Yes;
 
     /// <summary>False if more commits of the same request follow. A failure is reported in any case.</summary>
     public bool IsAnswered { get; init; } = true;
 
-    /// <summary>Done after the commit, before the asker is told.</summary>
+    /// <summary>Runs after the commit and before the reply is sent.</summary>
     public Action? Then { get; init; }
 
-    /// <summary>What it names may be gone: that the store refuses it says nothing of this mailbox.</summary>
+    /// <summary>
+    /// True if the write may name something that is gone. A refusal then does not mean that the mailbox's state is
+    /// wrong.
+    /// </summary>
     public bool MayConflict { get; init; }
 
     public CommitOutcome? Outcome { get; set; }

@@ -6,8 +6,8 @@ using MimeKit;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The message that a mailbox gets when it is nearly full. Header fields of RFC 3834: made by a program, and nothing
-/// for one to answer (null reverse-path, "Auto-Submitted: auto-generated", §5).
+/// Composes the warning that a nearly full mailbox receives. It is marked as automatic, so that no autoresponder
+/// answers it (null reverse-path and "Auto-Submitted: auto-generated", RFC 3834 §5).
 /// </summary>
 public static class QuotaNotice
 {
@@ -16,8 +16,8 @@ public static class QuotaNotice
 
     /// <param name="address">Address of the mailbox that gets the notice.</param>
     /// <param name="body">Id of the notice's body, which makes its Message-ID unique.</param>
-    /// <param name="used">Octets, without this message.</param>
-    /// <param name="storage">Octets.</param>
+    /// <param name="used">The bytes in use, not counting this message.</param>
+    /// <param name="storage">The quota in bytes.</param>
     public static byte[] Write(string address, BodyId body, long used, long storage, DateTimeOffset now)
     {
         var domain = address[(address.LastIndexOf('@') + 1)..];

@@ -5,26 +5,27 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>What notices are made with; one per node.</summary>
+/// <summary>The dependencies for sending quota warnings. There is one instance per node.</summary>
 public sealed record QuotaNotices(MailboxQuotas Quotas, IBodyStore Bodies, QuotaMetrics Metrics);
 
 /// <summary>
-/// Whether a loaded mailbox is due its notice. The mark is in the store as well, set in the unit that adds the notice
-/// and taken away in the unit of the removal that makes room; so there is one notice per crossing, over crashes too.
+/// Decides whether a loaded mailbox is due a quota warning. The "warned" mark is also kept in the store. It is set by
+/// the unit that adds the warning and cleared by the removal that frees enough space. There is therefore one warning
+/// each time the threshold is crossed, even after a crash.
 /// </summary>
-/// <param name="quota">As loaded with the mailbox; null: there is none.</param>
+/// <param name="quota">The quota loaded with the mailbox, or null if there is none.</param>
 internal sealed class QuotaWatch(MailboxId mailbox, QuotaNotices? notices, MailboxQuota? quota, bool isMarked)
 {
-    /// <summary>It has had its notice, or the notice is on its way to the commit.</summary>
+    /// <summary>True if the warning has been delivered or is waiting to be committed.</summary>
     public bool IsMarked { get; set; } = isMarked;
 
-    /// <summary>For a removal: below it the mark goes; null: there is no mark.</summary>
+    /// <summary>The size below which a removal clears the mark, or null if the mark is not set.</summary>
     public long? RearmBelow => IsMarked ? quota?.Limits.WarningOctets ?? long.MaxValue : null;
 
-    /// <summary>What an administrator changed meanwhile. RCPT looked for it just now, so it is held.</summary>
+    /// <summary>Reloads the quota from the cache, which RCPT has just filled.</summary>
     public void Refresh() => quota = notices?.Quotas.Held(mailbox) ?? quota;
 
-    /// <summary>The mailbox is marked as warned but is below the warning threshold now.</summary>
+    /// <summary>Returns whether the mailbox is marked as warned but is now below the warning threshold.</summary>
     public bool IsStale(long octets) => octets < RearmBelow;
 
     public bool IsDue(long octets) => !IsMarked && octets >= quota?.Limits.WarningOctets;

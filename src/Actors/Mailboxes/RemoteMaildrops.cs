@@ -12,9 +12,9 @@ using Envelope = MailCluster.Actors.Cluster.Wire.Envelope;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// Maildrops of other nodes, each opened by one ask at a time for all sessions of this node: who comes while it is
-/// under way waits for the next one, which so begins after it came and misses nothing. Sessions own what they opened;
-/// what they still have of a mailbox is not sent again.
+/// Opens maildrops that other nodes own. The sessions on this node share one request per mailbox at a time. A session
+/// that arrives during a request waits for the next one, so it misses no earlier write. The sessions own the snapshots,
+/// and one that a session still holds is not transferred again.
 /// </summary>
 internal sealed class RemoteMaildrops
 {
@@ -65,7 +65,10 @@ internal sealed class RemoteMaildrops
         return (await end.UntilAsync(deadline)).Maildrop;
     }
 
-    /// <summary>From this home, once; unless sessions of this node have that generation still.</summary>
+    /// <summary>
+    /// Fetches a snapshot from the given node, without retrying. Nothing is transferred if a session on this node still
+    /// holds that generation.
+    /// </summary>
     public async ValueTask<MaildropSnapshot?> FetchAsync(MailboxId mailbox, NodePeer home, TimeSpan patience)
     {
         var since = _asks.Time.GetTimestamp();
@@ -94,7 +97,7 @@ internal sealed class RemoteMaildrops
             _incoming.TryRemove(incoming.Stream, out _);
             if (!isOver)
             {
-                // It may be under way and has no reader any more.
+                // Cancel the stream, which may have started but no longer has a reader.
                 end.Refuse(AskFailure.Interrupted);
                 Credit(home, incoming.Stream, 0);
             }
@@ -123,7 +126,7 @@ internal sealed class RemoteMaildrops
         }
         catch (AskFailedException failure) when (failure.Why == AskFailure.MailboxFull)
         {
-            // Nothing was done; in a moment there is room.
+            // The owner is at its stream limit and did nothing. NotHere makes the caller retry shortly.
             throw new AskFailedException(AskFailure.NotHere);
         }
     }
@@ -187,7 +190,7 @@ internal sealed class RemoteMaildrops
             }
             catch (Exception failure)
             {
-                // Whatever it is, who waits has to hear of it.
+                // The waiting sessions must get a reply, whatever the failure is.
                 MailboxLog.OpeningFailed(_asks.Log, mailbox.Value, failure);
                 waiting.ForEach(asker => asker.Refuse(AskFailure.Failed));
             }
@@ -222,15 +225,15 @@ internal sealed class RemoteMaildrops
         }
     }
 
-    /// <summary>Who waits for the next ask; the one under way has its own list.</summary>
+    /// <summary>The sessions waiting for the next request. The request in progress has its own list.</summary>
     private sealed class Opening
     {
         public List<IActorRef> Next { get; set; } = [];
     }
 
     /// <summary>
-    /// Sessions keep it alive, this does not; except where a run has to repeat and so must not depend on when memory is
-    /// collected.
+    /// A weak reference to a snapshot that sessions keep alive. In simulations it is strong, because a run must be
+    /// repeatable and cannot depend on garbage collection.
     /// </summary>
     private sealed class Held(MaildropSnapshot snapshot, bool isKept)
     {

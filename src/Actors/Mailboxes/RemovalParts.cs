@@ -6,16 +6,16 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// Removals too large for one frame, put together before anything is done, so that all of it is one commit. Bounded:
-/// the oldest one goes, and who asked for it begins anew.
+/// Reassembles removals that are too large for one frame, so that each is applied in one commit. At the limit, the
+/// oldest is dropped, and its sender starts over.
 /// </summary>
 internal sealed class RemovalParts(MaildropLinkOptions options)
 {
     private readonly Lock _gate = new();
     private readonly List<Removal> _removals = [];
 
-    /// <summary>False: parts are missing, or it is too large.</summary>
-    /// <param name="numbers">Default: put aside, more will come.</param>
+    /// <summary>Adds a part. Returns false if parts are missing or the removal is too large.</summary>
+    /// <param name="numbers">All the numbers, or a default array if more parts will follow.</param>
     public bool TryTake(NodePeer from, RemoveMessages part, out ImmutableArray<MessageNumber> numbers)
     {
         if (part.Removal == 0)

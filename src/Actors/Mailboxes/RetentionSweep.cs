@@ -6,26 +6,37 @@ namespace MailCluster.Actors.Mailboxes;
 
 public sealed record RetentionOptions
 {
-    /// <summary>Between the end of one sweep and the next. Default 1 hour: retention counts in days.</summary>
+    /// <summary>
+    /// The time between the end of one sweep and the start of the next. The default is 1 hour, since retention is
+    /// measured in days.
+    /// </summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary>Mailboxes looked at in one read. Default 256: a read of about a millisecond.</summary>
+    /// <summary>
+    /// The number of mailboxes examined per query. With the default of 256, a query takes about a millisecond.
+    /// </summary>
     public int PageMailboxes { get; init; } = 256;
 
-    /// <summary>Messages removed in one commit. Default 256, so that other mail goes on in between.</summary>
+    /// <summary>
+    /// The number of messages removed per commit. The default is 256, so that other mail is stored in between.
+    /// </summary>
     public int BatchMessages { get; init; } = 256;
 
-    /// <summary>After each page and each commit. Default 10 ms: at most 25,600 messages a second.</summary>
+    /// <summary>
+    /// The pause after each page and each commit. The default of 10 ms limits removal to 25,600 messages a second.
+    /// </summary>
     public TimeSpan Pause { get; init; } = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>From which day on; null: everything is kept where no level says otherwise.</summary>
+    /// <summary>
+    /// The retention in days where no level sets one. If null, such mailboxes keep their messages forever.
+    /// </summary>
     public int? PresetDays { get; init; }
 }
 
 /// <summary>
-/// Removes messages that are older than their mailbox keeps them, one mailbox after the other and through its actor,
-/// which removes the numbers it is told and no other (I5). Each node does so for the
-/// mailboxes whose home it is. Only mailboxes that have a retention are visited.
+/// Removes messages that are older than their mailbox's retention period, one mailbox at a time. Removal goes through
+/// the mailbox's actor, which removes only the listed messages (I5). Each node sweeps the mailboxes that it owns, and
+/// only those that have a retention period.
 /// </summary>
 public sealed class RetentionSweep : IAsyncDisposable
 {
@@ -52,7 +63,7 @@ public sealed class RetentionSweep : IAsyncDisposable
         _log = log.CreateLogger("MailCluster.Mailboxes");
     }
 
-    /// <summary>Sweeps at once and then in its interval, until it is disposed.</summary>
+    /// <summary>Sweeps immediately and then at the configured interval, until disposed.</summary>
     public void Start() => _loop = RunAsync();
 
     public async ValueTask DisposeAsync()
@@ -62,8 +73,8 @@ public sealed class RetentionSweep : IAsyncDisposable
         _stop.Dispose();
     }
 
-    /// <summary>All that is due now. Returns how many messages went.</summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <summary>Removes all messages that have expired and returns their number.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async Task<int> SweepAsync(CancellationToken cancellationToken)
     {
         var (messages, mailboxes) = (0, 0);
@@ -126,7 +137,7 @@ public sealed class RetentionSweep : IAsyncDisposable
         }
         while (!expired.IsAll);
 
-        // Nobody waits for it: without it the mailbox is looked at once more.
+        // There is no need to wait. If this write is lost, the next sweep examines the mailbox again.
         new CommitUnit(1).Contribute(
             _committer,
             null,
@@ -155,7 +166,7 @@ public sealed class RetentionSweep : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The node is closing.
+            // The node is shutting down.
         }
     }
 }

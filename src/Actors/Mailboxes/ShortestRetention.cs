@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The least time that any mailbox keeps its messages, as POP3 announces it before it knows the user (RFC 2449 §6.7): a
-/// number that is ready when CAPA comes, read anew when limits change.
+/// The shortest retention period of any mailbox, which POP3 announces before login (RFC 2449 §6.7). The value is cached
+/// for CAPA and reloaded when limits change.
 /// </summary>
 public sealed class ShortestRetention
 {
@@ -23,10 +23,12 @@ public sealed class ShortestRetention
         store.Changed += () => _ = LookAsync();
     }
 
-    /// <summary>Null: no mailbox loses messages by age.</summary>
+    /// <summary>The period in days, or null if no mailbox has one.</summary>
     public int? Days => Volatile.Read(ref _days) is > 0 and var days ? days : null;
 
-    /// <summary>Once before the ports open; a store that cannot be asked leaves what was known.</summary>
+    /// <summary>
+    /// Reloads the value. Call it once before the listeners open. If the store is unavailable, the old value is kept.
+    /// </summary>
     public async Task LookAsync()
     {
         try

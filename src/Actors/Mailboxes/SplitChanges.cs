@@ -6,16 +6,18 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// Sends a large STORE, EXPUNGE, MOVE or DELETE to the mailbox as a series of small changes, so that no commit holds up
-/// other mail for long. These commands may fail partway through (for MOVE, RFC 9051 §6.4.8). COPY may not, so the
-/// mailbox actor splits it (<see cref="LargeCopy"/>).
+/// Sends a large STORE, EXPUNGE, MOVE or DELETE to the mailbox as a series of small changes, so that no commit delays
+/// other mail for long. These commands may fail partway through (for MOVE, RFC 9051 §6.4.8). COPY must be atomic, so
+/// the mailbox actor splits it instead (<see cref="LargeCopy"/>).
 /// </summary>
 /// <param name="send">Makes one change, within the deadline.</param>
 internal sealed class SplitChanges(
     IFolderStore store, MailboxOptions options,
     Func<MailboxId, MailboxChange, ImmutableArray<StoreOperation.InsertBody>, TimeSpan, ValueTask<MailboxChanged>> send)
 {
-    /// <summary>Added to the deadline of a large COPY for each message; many times what a message takes.</summary>
+    /// <summary>
+    /// The time added to the deadline of a large COPY per message. It is many times what a message needs.
+    /// </summary>
     private static readonly TimeSpan TimePerCopy = TimeSpan.FromMilliseconds(1);
 
     /// <summary>How often DELETE reads a folder again because another session has removed messages from it.</summary>
@@ -62,7 +64,9 @@ internal sealed class SplitChanges(
         return new(ChangeOutcome.Unavailable);
     }
 
-    /// <summary>Stops at the first part that fails. Returns the last answer, with the parts that were made.</summary>
+    /// <summary>
+    /// Sends the parts in order and stops at the first failure. Returns the last reply, with the parts that succeeded.
+    /// </summary>
     private async ValueTask<MailboxChanged> SendPartsAsync(
         MailboxId mailbox, int messages, Func<Range, MailboxChange> slice)
     {

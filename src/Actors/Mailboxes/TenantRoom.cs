@@ -5,14 +5,14 @@ using MailCluster.Shared;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// Whether all mailboxes of a tenant together have room. Their sum is read over all of them, so it is kept for as long
-/// as the room that was left cannot be full yet, and a lack of room for a second.
+/// Checks a tenant's total quota. The usage is cached for as long as the remaining space cannot have filled up. A
+/// result of "full" is cached for one second.
 /// </summary>
 internal sealed class TenantRoom(IQuotaStore store, TimeProvider time)
 {
     private const int TenantsMax = 10_000;
 
-    /// <summary>More than one tenant's mail comes in over all nodes.</summary>
+    /// <summary>An upper bound on the rate at which one tenant receives mail across all nodes.</summary>
     private const long OctetsPerSecond = 100_000_000;
 
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(10);
@@ -20,8 +20,10 @@ internal sealed class TenantRoom(IQuotaStore store, TimeProvider time)
 
     private readonly ConcurrentDictionary<TenantId, (long Octets, long At)> _used = [];
 
-    /// <param name="octets">As declared; 0: it was not said, and no message is empty.</param>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <param name="octets">
+    /// The declared size, or 0 if none was declared. It counts as at least 1, because no message is empty.
+    /// </param>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<bool> HasAsync(TenantTotal total, long octets, CancellationToken cancellationToken)
     {
         octets = Math.Max(octets, 1);

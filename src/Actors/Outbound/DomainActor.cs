@@ -6,18 +6,18 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Outbound;
 
-/// <summary>What the actors of all domains of a node share.</summary>
+/// <summary>The dependencies that all domain actors of a node share.</summary>
 internal sealed record DomainParts(
     OutboundCourier Courier, IOutboundStore Store, OutboundOptions Options, TransferBudget Budget,
     TenantRate Rate, TimeProvider Time, Func<ShardId, bool> IsHome)
 {
-    /// <summary>The half of <see cref="Budget"/> that attempts at domains known to be unreachable may use.</summary>
+    /// <summary>Limits attempts at unreachable domains (probes) to half of <see cref="Budget"/>.</summary>
     public TransferBudget Probes { get; } = new((Options.TransfersMax + 1) / 2, (Options.TransfersPerTenant + 1) / 2);
 }
 
 /// <summary>
-/// Sends what waits for one domain elsewhere: its tenants in turn, as many messages at once as its hosts have shown to
-/// take. When they cannot be reached, all of it rests, except mail that goes by a tenant's own route.
+/// Sends the queued mail for one remote domain. It serves the tenants in turn and adapts its concurrency to the
+/// domain's servers. If they are unreachable, all mail is deferred, except mail on a tenant's own route.
 /// </summary>
 internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     private static readonly TimeSpan BudgetPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ProbePause = TimeSpan.FromSeconds(1);
 
-    /// <summary>A twelfth of the window in which messages of a tenant count.</summary>
+    /// <summary>The retry delay for a rate-limited tenant: one twelfth of the one-minute window.</summary>
     private static readonly TimeSpan RatePause = TimeSpan.FromSeconds(5);
 
     private readonly string _domain;
@@ -46,7 +46,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     private bool _isNotingRest;
     private bool _isIdling;
 
-    // Null until the store has said; nothing is sent before.
+    // Whether the store has the domain in backoff. Nothing is sent while this is null (not read yet).
     private bool? _isTroubleNoted;
     private DateTimeOffset _goesOn;
     private DateTimeOffset _restsUntil;
@@ -75,7 +75,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         Refresh();
     }
 
-    /// <summary>What has not been said whole yet is not sent; what has been is waited for by who sends it.</summary>
+    /// <summary>Cancels transfers that have not sent the whole message; the others wait for the reply.</summary>
     protected override void PostStop()
     {
         _leaving.Cancel();
@@ -146,7 +146,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         Timers.StartSingleTimer("refresh", OutboundProtocol.Refresh.Instance, RefreshInterval);
         foreach (var rows in _tenants.Where(static rows => rows.HasWaiting))
         {
-            // News of a hold or removal at another node can get lost.
+            // The notification about a hold or removal on another node may have been lost.
             rows.Reload(_parts.Time.GetUtcNow());
         }
 
@@ -182,7 +182,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             }
         }
 
-        // The count of the minute lives in this actor, so it stays until the minute is over.
+        // This actor holds the per-minute count, so it must stay alive until the minute is over.
         if (!isAnyDue && !IsBusy && !_tenants.Exists(rows => !IsResting(rows) && rows.Pace.IsCounting(now)))
         {
             Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, next, _restsUntil));
@@ -191,7 +191,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
     private void OnTransferEnded(OutboundProtocol.TransferEnded ended)
     {
-        // A tenant with rows under way is never dropped from the list.
+        // A tenant with rows in transfer is never dropped from the list.
         var rows = Rows(ended.Queue)!;
         rows.Ended(ended.Rows, ended.End is SendEnd.Settled or SendEnd.Deferred or SendEnd.Throttled);
         switch (ended.End)
@@ -271,9 +271,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     private bool IsResting(TenantRows rows) =>
         rows.Pace == _pace && (_isNotingRest || _parts.Time.GetUtcNow() < _restsUntil);
 
-    /// <summary>
-    /// Null: too many tenants write to the domain at once; what is due is found when there are fewer.
-    /// </summary>
+    /// <summary>Returns a tenant's rows, or null if too many tenants are active. A later refresh finds them.</summary>
     private TenantRows? Rows(QueueKey queue)
     {
         if (_tenants.Find(rows => rows.Queue == queue) is { } known)
@@ -331,7 +329,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             }
             else
             {
-                // Others go on.
+                // No slot is free for this tenant. Pause it and continue with the others.
                 rows.RestsUntil = now + (isProbe ? ProbePause : BudgetPause);
             }
         }
@@ -384,8 +382,8 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         return null;
     }
 
-    /// <summary>A silent host keeps a slot for minutes, so hosts that have not answered yet get few of them.</summary>
-    /// <param name="isProbe">The domain was unreachable at its last attempt.</param>
+    /// <summary>Takes a transfer slot. A silent server holds one for minutes, so untested servers get few.</summary>
+    /// <param name="isProbe">True if the domain was unreachable at its last attempt.</param>
     private bool TryTakeSlot(TenantRows rows, bool isProbe)
     {
         var tenant = rows.Queue.Tenant;
@@ -445,7 +443,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         }
         finally
         {
-            // Not in a message handler: the actor may have been stopped before the transfer ends.
+            // Release the slots here, because the actor may be stopped before the transfer ends.
             _parts.Budget.Return(queue.Tenant);
             if (isProbe)
             {
@@ -484,7 +482,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     {
         var first = new QueueKey(_domain, new TenantId(long.MinValue));
 
-        // The list runs on into other domains, and most domains have few tenants: try a short page first.
+        // The list continues into other domains, and most domains have few tenants, so try a short page first.
         var queues = await _parts.Store.ListQueuesAsync(first, TenantsFirstRead, CancellationToken.None);
         if (queues.Length == TenantsFirstRead && queues[^1].Queue.Domain == _domain)
         {

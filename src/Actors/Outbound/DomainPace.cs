@@ -1,11 +1,12 @@
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>
-/// How many messages go to a domain at once: one more with each success, half as many when its hosts take no further
-/// connection or defer a message, and none for the time being when nothing gets through.
+/// Controls how many messages are sent to a domain concurrently. The limit grows by one with each success. It is halved
+/// when the servers refuse further connections or defer a message. If nothing gets through, the domain goes into
+/// backoff.
 /// </summary>
-/// <param name="most">Most transfers at once.</param>
-/// <param name="perMinute">0: no limit.</param>
+/// <param name="most">The maximum number of concurrent transfers.</param>
+/// <param name="perMinute">The maximum number of messages per minute, or 0 for no limit.</param>
 internal sealed class DomainPace(int most, int perMinute)
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
@@ -18,10 +19,13 @@ internal sealed class DomainPace(int most, int perMinute)
 
     public int UnderWay { get; private set; }
 
-    /// <summary>A host has answered for at least one message.</summary>
+    /// <summary>True once a server has replied to at least one message.</summary>
     public bool HasAnswered { get; private set; }
 
-    /// <summary>Null: one more may begin. Zero: when one ends. Else: after that time.</summary>
+    /// <summary>
+    /// Returns null if another transfer may start now, zero if it must wait for a running one to end, and otherwise the
+    /// time until the per-minute limit allows it.
+    /// </summary>
     public TimeSpan? Room(DateTimeOffset now)
     {
         if (UnderWay >= (_isDoubted ? 1 : _allowed))
@@ -34,7 +38,7 @@ internal sealed class DomainPace(int most, int perMinute)
             : null;
     }
 
-    /// <summary>Messages have been counted against a limit whose minute is not over.</summary>
+    /// <summary>Returns whether messages have been counted against the limit in the current minute.</summary>
     public bool IsCounting(DateTimeOffset now) => perMinute > 0 && _begunInMinute > 0 && now - _minuteBegan < Minute;
 
     public void Begun(DateTimeOffset now)
@@ -48,7 +52,9 @@ internal sealed class DomainPace(int most, int perMinute)
         _begunInMinute++;
     }
 
-    /// <summary>Nothing was sent: it says nothing of the domain, and does not count in its minute.</summary>
+    /// <summary>
+    /// Ends a transfer that sent nothing. It affects neither the concurrency limit nor the per-minute count.
+    /// </summary>
     public void Ended()
     {
         UnderWay--;
@@ -65,14 +71,15 @@ internal sealed class DomainPace(int most, int perMinute)
         _allowed = isSlowedDown ? Math.Max(1, _allowed / 2) : Math.Min(_allowed + 1, most);
     }
 
-    /// <summary>No host could be spoken to.</summary>
-    /// <returns>True: nothing gets through, the domain is to rest.</returns>
+    /// <summary>Ends a transfer that could not reach any server.</summary>
+    /// <returns>True if nothing gets through and the domain must go into backoff.</returns>
     public bool Failed()
     {
         UnderWay--;
         if (UnderWay > 0 || _succeededSince > 0)
         {
-            // Others go on, or did until now: it is too many that it does not like. One at a time tells.
+            // Other transfers are running or have just succeeded, so the server may only be limiting connections.
+            // Continue with one at a time to find out.
             _allowed = Math.Max(1, _allowed / 2);
             (_isDoubted, _succeededSince) = (true, 0);
             return false;

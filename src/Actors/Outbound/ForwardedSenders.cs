@@ -4,12 +4,15 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Outbound;
 
-/// <summary>Gives forwarded mail a reverse-path of ours, and finds out whose it was when a report comes back.</summary>
+/// <summary>
+/// Rewrites the envelope sender of forwarded mail to a local address (SRS), and recovers the original sender when a
+/// bounce comes back.
+/// </summary>
 public sealed class ForwardedSenders(SenderRewriting rewriting, AccountDirectory directory)
 {
     /// <param name="sender">The reverse-path as written in SMTP.</param>
-    /// <param name="forwardedBy">The domain of ours whose alias leads elsewhere.</param>
-    /// <exception cref="Storage.StoreUnavailableException">The store cannot be asked.</exception>
+    /// <param name="forwardedBy">The local domain of the alias that forwards the message.</param>
+    /// <exception cref="Storage.StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<string> RewriteAsync(
         string sender, string forwardedBy, DateTimeOffset now, CancellationToken cancellationToken)
     {
@@ -34,7 +37,9 @@ public sealed class ForwardedSenders(SenderRewriting rewriting, AccountDirectory
                 || end.Reply.Text.Contains("too long", StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>The original sender; null: it is not one of our addresses, or too old.</summary>
+    /// <summary>
+    /// Returns the original sender, or null if the address is not a valid SRS address of ours or has expired.
+    /// </summary>
     public string? Restore(SmtpPath path, DateTimeOffset now) =>
         rewriting.Restore(TraceHeaders.AddressOf(path), now, out var sender) == SenderRewritingFault.None
             ? sender : null;

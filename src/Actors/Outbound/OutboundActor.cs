@@ -8,14 +8,14 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>
-/// Knows when what waits for hosts elsewhere is due, of the domains that this node is home of, and starts an actor for
-/// each that is. It is told of what arrives and reads the store when homes come and at long intervals only.
+/// Schedules outbound delivery for the domains that this node owns. It tracks when each domain is due and then starts
+/// an actor for it. It is notified of new mail, so it scans the store only when it gains shards and at long intervals.
 /// </summary>
 internal sealed class OutboundActor : UntypedActor, IWithTimers
 {
     private const int LookPageMax = 2000;
 
-    /// <summary>Unreachable domains that are tried again without a pause between them.</summary>
+    /// <summary>The number of unreachable domains that may be retried in a burst, without a pause.</summary>
     private const int ProbesAtOnce = 8;
 
     private static readonly TimeSpan FailedLookPause = TimeSpan.FromSeconds(5);
@@ -27,13 +27,15 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     private readonly Dictionary<IActorRef, string> _domains = [];
     private readonly Dictionary<string, Planned> _planned = [];
 
-    // May name a domain more than once: the entry that is in _planned counts.
+    // A domain may appear more than once. Only the entry that matches _planned is valid.
     private readonly PriorityQueue<string, long> _due = new();
 
-    /// <summary>The same for unreachable domains whose rest ends; they are started one after another.</summary>
+    /// <summary>
+    /// A second queue, for unreachable domains by the end of their backoff. They are started at a limited rate.
+    /// </summary>
     private readonly PriorityQueue<string, long> _rested = new();
 
-    /// <summary>Ticks before which none of <see cref="_rested"/> is started.</summary>
+    /// <summary>The earliest time, in ticks, at which the next domain in <see cref="_rested"/> may start.</summary>
     private long _nextProbe;
     private ImmutableHashSet<int> _leaving = [];
     private bool _isLooking;
@@ -56,7 +58,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
 
     protected override void PreStart()
     {
-        // What an earlier process left.
+        // Schedule the scan for mail that an earlier process left in the queue.
         _nextLook = _parts.Time.GetUtcNow() + _parts.Options.FirstLookDelay;
         if (_parts.Options.FirstLookDelay == TimeSpan.Zero)
         {
@@ -66,7 +68,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         WakeInTime();
     }
 
-    /// <summary>Whatever it is told, something may be due then.</summary>
+    /// <summary>Handles a message, then starts the domains that are due.</summary>
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -114,7 +116,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
             case Terminated ended:
                 if (_domains.Remove(ended.ActorRef, out var domain))
                 {
-                    // It failed: what it was told of is in the store.
+                    // The domain's actor crashed. Its mail is still in the store, so restart it later.
                     _active.Remove(domain);
                     Plan(domain, _parts.Time.GetUtcNow() + RestartPause, restsUntil: default);
                 }
@@ -145,7 +147,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         else if (_planned.TryGetValue(domain, out var planned) && planned.IsProbe
             && planned.At < _parts.Time.GetUtcNow())
         {
-            // Its rest is over: new mail does not wait for the probes of other domains.
+            // The domain's backoff has ended. New mail does not wait for the probes of other domains.
             Plan(domain, _parts.Time.GetUtcNow(), planned.RestsUntil);
         }
         else
@@ -241,7 +243,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     {
         var isPlanned = _planned.TryGetValue(queue.Domain, out var planned);
 
-        // Mail that arrives does not wake hosts that cannot be reached.
+        // New mail does not end the backoff of an unreachable domain.
         var at = due < planned.RestsUntil && !_parts.Courier.HasOwnRoute(queue) ? planned.RestsUntil : due;
         if (!isPlanned || at < planned.At)
         {
@@ -268,7 +270,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         {
         }
 
-        // A clock that was set back does not hold up the probes.
+        // Cap the wait, so that a clock that was set back does not delay the probes.
         var pause = _parts.Options.ProbePause.Ticks;
         _nextProbe = Math.Min(_nextProbe, now + pause);
         while (_nextProbe <= now && TryStartFirst(_rested, now))
@@ -277,7 +279,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>False: none of them is due, or there is no room.</summary>
+    /// <summary>Starts the first due domain. Returns false if none is due or too many are active.</summary>
     private bool TryStartFirst(PriorityQueue<string, long> domains, long now)
     {
         while (_active.Count < _parts.Options.DomainsMax && domains.TryPeek(out var domain, out var at) && at <= now)
@@ -297,7 +299,9 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         return false;
     }
 
-    /// <summary>One timer, for what is due first: a node that has nothing to send does nothing.</summary>
+    /// <summary>
+    /// Sets a single timer for the earliest due time, so that a node with nothing to send stays idle.
+    /// </summary>
     private void WakeInTime()
     {
         var next = _nextLook;
@@ -353,12 +357,12 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         return !_leaving.Contains(shard) && _homes.Find(new ShardId(0, shard)).Kind == HomeKind.Here;
     }
 
-    /// <param name="Told">Arrivals that it was told of.</param>
+    /// <param name="Told">The number of notifications sent to the actor.</param>
     private readonly record struct Active(IActorRef Actor, int Told);
 
     private readonly record struct Planned(DateTimeOffset At, DateTimeOffset RestsUntil)
     {
-        /// <summary>It is due only because its rest ends.</summary>
+        /// <summary>True if the domain is due only because its backoff ends.</summary>
         public bool IsProbe => At == RestsUntil;
     }
 }

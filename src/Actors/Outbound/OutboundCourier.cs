@@ -11,9 +11,9 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>
-/// Sends copies and writes down what the host said, in one unit with the report that a sender gets. What a host has
-/// taken is taken out of the store whoever is home by then, since it is a fact; what is put off only by the home, so
-/// that one which has lost its shard puts nothing off.
+/// Sends queued copies and records each result in one unit with its bounce or other DSN. A successful delivery is
+/// always recorded, whichever node owns the domain by then. Only the current owner can record a deferral, so a node
+/// that has lost the shard defers nothing.
 /// </summary>
 internal sealed class OutboundCourier(
     IRemoteTransport transport,
@@ -31,12 +31,12 @@ internal sealed class OutboundCourier(
     MailTrace? trace,
     ILogger log)
 {
-    /// <summary>Commits of a fact, half a second apart, before it is given up: the store is away for good.</summary>
+    /// <summary>The number of attempts, half a second apart, to record a delivery while the store is down.</summary>
     private const int FactAttemptsMax = 120;
 
     /// <summary>
-    /// Attempts to write a report of success before the host's 250 is recorded without it. Losing the report is better
-    /// than sending the message twice.
+    /// The number of attempts to create a success DSN before the server's 250 is recorded without it. Losing the DSN is
+    /// better than sending the message twice.
     /// </summary>
     private const int ReportAttemptsMax = 10;
 
@@ -44,10 +44,10 @@ internal sealed class OutboundCourier(
     private const int CopiesMax = 1000;
     private static readonly TimeSpan FactPause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>What is cancelled ends in that time.</summary>
+    /// <summary>The time allowed for cancelled transfers to end.</summary>
     private static readonly TimeSpan CancelTime = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>As long as a host may take to answer the end of a message (RFC 5321 §4.5.3.2.6).</summary>
+    /// <summary>How long a server may take to reply to the end of data (RFC 5321 §4.5.3.2.6).</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMinutes(10);
 
     private static readonly RemoteReply LocalFault =
@@ -55,7 +55,7 @@ internal sealed class OutboundCourier(
 
     private readonly RowsInTransfer _inTransfer = new();
 
-    /// <param name="rows">Copies of one message, of one queue.</param>
+    /// <param name="rows">Copies of one message from one queue.</param>
     public async Task<SendEnd> SendAsync(QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving)
     {
         _inTransfer.Add(rows);
@@ -71,8 +71,8 @@ internal sealed class OutboundCourier(
     }
 
     /// <summary>
-    /// Before another node becomes the home of these shards: what a host has whole and has not answered yet is not sent
-    /// by that node before the answer must have come.
+    /// Prepares the handoff of these shards. Rows that were fully sent but have no reply yet are deferred until the
+    /// reply timeout, so that the new owner does not send them again.
     /// </summary>
     public async Task HandOverAsync(IReadOnlySet<int> shards)
     {
@@ -101,7 +101,7 @@ internal sealed class OutboundCourier(
             var sender = rows[0].Envelope.Sender;
             if (rows[0].Remote!.ForwardedBy is { } alias)
             {
-                // In the store it stays who it was: reports of ours go to him directly.
+                // The stored sender is not rewritten, so our own bounces go straight to the original address.
                 sender = await senders.RewriteAsync(
                     sender, alias[(alias.LastIndexOf('@') + 1)..], time.GetUtcNow(), leaving);
             }
@@ -118,7 +118,7 @@ internal sealed class OutboundCourier(
         }
         catch (Exception failure)
         {
-            // If the whole store is away this cannot be written either, and the rows stay as they are.
+            // If the store is down, this write fails too, and the rows stay unchanged.
             SendFailed(failure, rows);
             return await DeferAsync(rows, "", LocalFault);
         }
@@ -151,16 +151,13 @@ internal sealed class OutboundCourier(
     public async Task<bool> IsTroubledAsync(string domain) =>
         await store.FindTroubleAsync(domain, CancellationToken.None) is not null;
 
-    /// <summary>Nobody waits for it: at worst an operator reads of trouble that is over.</summary>
+    /// <summary>Clears a domain's backoff without waiting. If that fails, operators see an outdated failure.</summary>
     public void ClearTrouble(string domain) =>
         new CommitUnit(1).Contribute(committer, null, new StoreOperation.ClearTrouble(domain));
 
-    /// <summary>
-    /// The domain's hosts cannot be reached: notes it, tells the senders of what is late, and gives back what is too
-    /// old.
-    /// </summary>
+    /// <summary>Puts an unreachable domain into backoff, sends delay notifications and bounces expired mail.</summary>
     /// <returns>When to try again.</returns>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async Task<DateTimeOffset> RestAsync(string domain, SendEnd.Unreachable unreachable)
     {
         var now = time.GetUtcNow();
@@ -186,7 +183,7 @@ internal sealed class OutboundCourier(
         return next;
     }
 
-    /// <summary>Records a failed attempt as after a 4yz reply, with back-off, delay notice and expiry.</summary>
+    /// <summary>Records a failed attempt like a 4yz reply, with backoff, delay notification and expiry.</summary>
     public async Task<SendEnd> DeferAsync(ImmutableArray<SpoolRow> rows, string host, RemoteReply why)
     {
         var deferred = new RecipientEnd(RecipientFate.Deferred, why);
@@ -194,7 +191,7 @@ internal sealed class OutboundCourier(
         return end is SendEnd.Settled or SendEnd.Throttled ? SendEnd.Deferred.Instance : end;
     }
 
-    /// <summary>Rows that are marked as failed have become due: they are reported, never sent again.</summary>
+    /// <summary>Bounces rows that are marked as failed and have become due. They are never sent again.</summary>
     public async Task<SendEnd> ReportFailedAsync(QueueKey queue, ImmutableArray<SpoolRow> rows)
     {
         var next = time.GetUtcNow() + options.MinBackoff;
@@ -210,7 +207,7 @@ internal sealed class OutboundCourier(
 
     public void ReadFailed(Exception failure) => OutboundLog.NotRead(log, failure);
 
-    /// <summary>Delivery time expired (RFC 3463 §3.5), with what was said last.</summary>
+    /// <summary>Gives the last reply the status "delivery time expired" (RFC 3463 §3.5).</summary>
     private static RemoteReply Overdue(RemoteReply last) => last.WithStatus("4.4.7");
 
     private static Transfer TransferOf(QueueKey queue, ImmutableArray<SpoolRow> rows, string sender)
@@ -270,7 +267,7 @@ internal sealed class OutboundCourier(
             : new SendEnd.Settled(IsSlowedDown: throttle is not null || (deferred.Count > 0 && taken.Count == 0));
     }
 
-    /// <summary>The host has them. Until that is written, a crash has them sent once more.</summary>
+    /// <summary>Records that the server accepted the copies. After a crash before that, they are sent again.</summary>
     private async Task<bool> WriteFactAsync(ImmutableArray<SpoolRow> rows, List<ReportedCopy> successes)
     {
         for (var attempt = 1; ; attempt++)
@@ -294,7 +291,7 @@ internal sealed class OutboundCourier(
 
             if (outcome == CommitOutcome.Refused && rows.Length > 1)
             {
-                // One of them has gone meanwhile, as an operator can have it: the others are still to be noted.
+                // One row is gone, perhaps removed by an administrator. Record the others one by one.
                 var isWritten = true;
                 foreach (var row in rows)
                 {
@@ -306,7 +303,7 @@ internal sealed class OutboundCourier(
 
             if (outcome == CommitOutcome.Refused || attempt == FactAttemptsMax)
             {
-                // Another home has sent them too, or will.
+                // Another node has sent these rows too, or they will be sent again.
                 metrics.PerhapsTwice(rows.Length);
                 OutboundLog.PerhapsTwice(log, rows[0].Body.Value, rows.Length);
                 return outcome == CommitOutcome.Refused;
@@ -327,7 +324,7 @@ internal sealed class OutboundCourier(
         var late = deferred.Where(copy => IsLate(copy.Row, now)).ToList();
         if (late.Count > 0 && HasOwnRoute(first.Row.Remote.Queue))
         {
-            // The domain may have gone to rest while these were under way, and has told of them then.
+            // The domain may have entered backoff during the transfer and already sent the delay notifications.
             var stored = await store.ListCopiesAsync(first.Row.Body, CopiesMax, CancellationToken.None);
             late.RemoveAll(copy => stored.Any(row => row.Id == copy.Row.Id && !IsLate(row, now)));
         }
@@ -335,7 +332,7 @@ internal sealed class OutboundCourier(
         var failure = await TryPlanAsync(refused, deferred);
         if (failure is null)
         {
-            // No row is dropped without its report: these get another attempt.
+            // Never drop a row without its bounce. Defer these rows for another attempt.
             deferred = [.. deferred, .. refused];
             failure = PlannedWrites.None;
         }
@@ -364,7 +361,7 @@ internal sealed class OutboundCourier(
         return true;
     }
 
-    /// <returns>Null: the report could not be made, which is logged.</returns>
+    /// <returns>Null if the DSN could not be created. The failure is logged.</returns>
     private async ValueTask<ReportMail?> TryReportAsync(ReportedAction action, List<ReportedCopy> copies)
     {
         try
@@ -396,8 +393,8 @@ internal sealed class OutboundCourier(
         options.DelayNotice > TimeSpan.Zero && now - row.Queued >= options.DelayNotice
         && (row.Remote!.Marks & SpoolMarks.DelayTold) == 0;
 
-    /// <summary>Copies that were not tried one by one, since their domain rests.</summary>
-    /// <param name="isOver">They go back; else their senders hear that they are late.</param>
+    /// <summary>Sends DSNs for old copies that were not attempted because their domain is in backoff.</summary>
+    /// <param name="isOver">True to bounce the copies, false to send delay notifications.</param>
     private async Task TellOfLateAsync(
         string domain, DateTimeOffset before, SpoolMarks without, SendEnd.Unreachable unreachable, bool isOver)
     {
@@ -449,7 +446,7 @@ internal sealed class OutboundCourier(
         return true;
     }
 
-    /// <summary>Null: the home is elsewhere.</summary>
+    /// <summary>Returns the epoch of the domain's shard, or null if this node does not own it.</summary>
     private ShardEpoch? GuardOf(string domain)
     {
         var shard = new ShardId(0, QueueKey.ShardOf(domain));

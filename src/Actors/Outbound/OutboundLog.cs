@@ -26,7 +26,7 @@ internal static partial class OutboundLog
     [LoggerMessage(2084, LogLevel.Debug, "A bounce or other DSN for {Sender} was not sent: {Why}.")]
     public static partial void NoReport(ILogger log, string sender, string why);
 
-    [LoggerMessage(2087, LogLevel.Warning, "Could not create a bounce or automatic reply for message {Body}.")]
+    [LoggerMessage(2087, LogLevel.Warning, "Could not create a bounce or other DSN for message {Body}.")]
     public static partial void ReportFailed(ILogger log, Exception failure, long body);
 
     [LoggerMessage(2088, LogLevel.Warning, "A local error prevented sending message {Body} to {Domain}. Retrying later.")]

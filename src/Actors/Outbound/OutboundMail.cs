@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>
-/// Mail for hosts elsewhere, on its way: each domain is sent to by the node that is its home, from rows of the spool.
+/// Outbound delivery. The mail for each remote domain is sent from the spool by the node that owns that domain.
 /// </summary>
 public sealed class OutboundMail
 {
@@ -21,10 +21,10 @@ public sealed class OutboundMail
     private readonly OutboundTells _tells;
     private readonly OutboundCourier? _courier;
 
-    /// <summary>Delivery of what is in the store begins at once, when the options have it on.</summary>
-    /// <param name="transport">Made only when mail is sent.</param>
-    /// <param name="trace">Hears of what was sent; null: nobody does.</param>
-    /// <param name="limits">Count what each tenant sends; null: no tenant has a limit.</param>
+    /// <summary>Creates the service. If outbound delivery is enabled, it starts sending the queued mail.</summary>
+    /// <param name="transport">Creates the transport. It is called only if outbound delivery is enabled.</param>
+    /// <param name="trace">Records delivery attempts in the message trace. May be null.</param>
+    /// <param name="limits">Enforces the sending rate per tenant. If null, there is no limit.</param>
     public OutboundMail(
         ActorSystem system,
         Func<IRemoteTransport> transport,
@@ -76,22 +76,24 @@ public sealed class OutboundMail
         tells.WithdrawnHere = queue => _actor.Tell(new OutboundProtocol.Withdrawn(queue));
     }
 
-    /// <summary>Tries a domain now, whatever its hosts answered before.</summary>
+    /// <summary>Retries a domain now, even if it is in backoff.</summary>
     public void Retry(QueueKey queue) => _tells.Retry(queue);
 
-    /// <summary>Call after rows were held or removed, so that the home does not send them from its memory.</summary>
+    /// <summary>
+    /// Call this after rows were held or removed, so that the owning node does not send its cached copies.
+    /// </summary>
     public void Withdrawn(QueueKey queue) => _tells.Withdrawn(queue);
 
-    /// <summary>This node has become the home of domains.</summary>
+    /// <summary>Signals that this node has become the owner of more domains.</summary>
     internal void HomesArrived() => _actor?.Tell(OutboundProtocol.HomesArrived.Instance);
 
-    /// <summary>Other nodes will be the home of these shards soon.</summary>
+    /// <summary>Prepares to hand these shards to other nodes.</summary>
     internal Task LeaveAsync(ImmutableHashSet<int> shards)
     {
         _actor?.Tell(new OutboundProtocol.Leaving(shards));
         return _courier?.HandOverAsync(shards) ?? Task.CompletedTask;
     }
 
-    /// <summary>Other nodes have become the home of domains: what is being said to their hosts is finished.</summary>
+    /// <summary>Signals that other nodes have taken over domains, so that sending to them stops.</summary>
     internal void HomesLeft() => _actor?.Tell(OutboundProtocol.HomesLeft.Instance);
 }

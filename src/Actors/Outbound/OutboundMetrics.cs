@@ -11,7 +11,7 @@ internal enum TransferVerdict
     Unreachable,
 }
 
-/// <summary>Mail for hosts elsewhere, by what became of it, why, and whose hosts they are.</summary>
+/// <summary>Metrics of outbound mail, by result, reason and destination provider.</summary>
 public sealed class OutboundMetrics
 {
     private const string OtherHosts = "other";
@@ -20,11 +20,13 @@ public sealed class OutboundMetrics
 
     private static readonly string[] Actions = ["failed", "delayed", "relayed", "expanded", "delivered"];
 
-    /// <summary>The subject of an enhanced status, its second number (RFC 3463 §3).</summary>
+    /// <summary>
+    /// The labels for the subject of an enhanced status code, which is its second number (RFC 3463 §3).
+    /// </summary>
     private static readonly string[] Reasons =
         ["other", "address", "mailbox", "system", "network", "protocol", "content", "policy"];
 
-    /// <summary>Ends of the names of hosts that take mail for many domains, and whose they are.</summary>
+    /// <summary>The host name suffixes of large mail providers, and the label for each.</summary>
     private static readonly (string Suffix, string Class)[] Providers =
     [
         ("google.com", "google"), ("googlemail.com", "google"), ("outlook.com", "microsoft"),

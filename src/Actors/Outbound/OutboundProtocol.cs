@@ -4,71 +4,73 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Outbound;
 
-/// <summary>What <see cref="OutboundActor"/> and its <see cref="DomainActor"/>s receive.</summary>
+/// <summary>The messages that <see cref="OutboundActor"/> and its <see cref="DomainActor"/>s receive.</summary>
 internal static class OutboundProtocol
 {
-    /// <summary>Something was committed for a queue.</summary>
-    /// <param name="Rows">Empty: it is in the store.</param>
+    /// <summary>New rows were committed to a queue.</summary>
+    /// <param name="Rows">The new rows. If empty, they must be read from the store.</param>
     public sealed record Arrived(QueueKey Queue, ImmutableArray<SpoolRow> Rows);
 
-    /// <summary>An operator wants the domain tried now, whatever it answered before.</summary>
+    /// <summary>An operator has requested an immediate retry of the domain, even if it is in backoff.</summary>
     public sealed record Retry(QueueKey Queue);
 
     /// <summary>An operator has held or removed rows of the queue.</summary>
     public sealed record Withdrawn(QueueKey Queue);
 
-    /// <summary>This node has become the home of domains.</summary>
+    /// <summary>This node has become the owner of more domains.</summary>
     public sealed record HomesArrived
     {
         public static readonly HomesArrived Instance = new();
     }
 
-    /// <summary>Other nodes will be the home of these shards: nothing of them is begun any more.</summary>
+    /// <summary>These shards are being handed to other nodes, so no new transfer may start for them.</summary>
     public sealed record Leaving(ImmutableHashSet<int> Shards);
 
-    /// <summary>Other nodes have become the home of domains.</summary>
+    /// <summary>Other nodes have taken over some domains.</summary>
     public sealed record HomesLeft
     {
         public static readonly HomesLeft Instance = new();
     }
 
-    /// <summary>Something is due.</summary>
+    /// <summary>The timer for the next due domain or scan has fired.</summary>
     public sealed record Wake
     {
         public static readonly Wake Instance = new();
     }
 
-    /// <summary>A page of a look through the store; null: it could not be read.</summary>
+    /// <summary>One page of a scan of the outbound queues. The page is null if the read failed.</summary>
     public sealed record Looked(LookPage? Page);
 
-    /// <summary>Sent by a domain's actor that has nothing to do.</summary>
-    /// <param name="Heard">How many times it was told of arrivals: when it was told once more, it goes on.</param>
-    /// <param name="Next">When something is due again; null: nothing waits.</param>
-    /// <param name="RestsUntil">Its hosts are not tried before that; tenants' own routes are.</param>
+    /// <summary>Is sent by a domain's actor that has no more work.</summary>
+    /// <param name="Heard">
+    /// The number of notifications that the actor has received. If more were sent, it is not stopped.
+    /// </param>
+    /// <param name="Next">When the next row is due, or null if nothing is queued.</param>
+    /// <param name="RestsUntil">The end of the domain's backoff. It does not apply to tenants' own routes.</param>
     public sealed record Finished(string Domain, int Heard, DateTimeOffset? Next, DateTimeOffset RestsUntil);
 
-    /// <summary>Rows of a queue were read; null: they could not be.</summary>
-    /// <param name="IsAll">Nothing else is due.</param>
+    /// <summary>The due rows of a queue. They are null if the read failed.</summary>
+    /// <param name="IsAll">True if no other rows are due.</param>
     public sealed record RowsRead(QueueKey Queue, ImmutableArray<SpoolRow>? Rows, bool IsAll);
 
-    /// <summary>Queues of the domain that have something waiting; null: they could not be read.</summary>
+    /// <summary>The domain's non-empty queues. They are null if the read failed.</summary>
     public sealed record QueuesRead(ImmutableArray<QueueDue>? Queues);
 
     public sealed record TransferEnded(QueueKey Queue, ImmutableArray<SpoolRow> Rows, SendEnd End);
 
-    /// <summary>What waits for the domain has been told to rest.</summary>
+    /// <summary>The domain's backoff has been recorded.</summary>
     public sealed record Rested(DateTimeOffset Until);
 
-    /// <summary>Whether the store has trouble noted of the domain.</summary>
+    /// <summary>Tells whether the store has a failure recorded for the domain.</summary>
     public sealed record TroubleRead(bool IsNoted);
 
-    /// <summary>The pause is over, or there may be room for another transfer.</summary>
+    /// <summary>A pause has ended, or there may be room for another transfer.</summary>
     public sealed record GoOn
     {
         public static readonly GoOn Instance = new();
     }
 
-    /// <summary>Time for a domain's actor to read from the store what is due.</summary>
+    /// <summary>Tells a domain's actor to reread the due rows from the store.</summary>
     public sealed record Refresh
     {
         public static readonly Refresh Instance = new();
@@ -80,27 +82,27 @@ internal static class OutboundProtocol
     }
 }
 
-/// <summary>Some of what waits in the store.</summary>
-/// <param name="Troubles">All of them, in the first page only.</param>
-/// <param name="Next">Where to go on; null: this was the last.</param>
+/// <summary>One page of a scan of the outbound queues.</summary>
+/// <param name="Troubles">All domains in backoff. Only the first page lists them.</param>
+/// <param name="Next">Where the next page starts, or null if this is the last page.</param>
 internal sealed record LookPage(
     ImmutableArray<DomainTrouble> Troubles, ImmutableArray<QueueDue> Queues, QueueKey? Next);
 
-/// <summary>How sending one message ended.</summary>
+/// <summary>The result of an attempt to send one message.</summary>
 internal abstract record SendEnd
 {
     private SendEnd()
     {
     }
 
-    /// <summary>What the host said is in the store.</summary>
-    /// <param name="IsSlowedDown">The host said 421, or deferred recipients and took none.</param>
+    /// <summary>The server replied, and the result is stored.</summary>
+    /// <param name="IsSlowedDown">True if the server replied 421, or deferred recipients and accepted none.</param>
     public sealed record Settled(bool IsSlowedDown) : SendEnd;
 
-    /// <summary>The failed attempt is in the store, and the server asked us to stop sending for now.</summary>
+    /// <summary>The failed attempt is stored, and the server asked us to stop sending for now.</summary>
     public sealed record Throttled(Unreachable Why) : SendEnd;
 
-    /// <summary>A failed attempt is in the store, for a reason that says nothing of the domain's hosts.</summary>
+    /// <summary>A failed attempt is stored. Its cause is unrelated to the domain's servers.</summary>
     public sealed record Deferred : SendEnd
     {
         public static readonly Deferred Instance = new();
@@ -108,13 +110,13 @@ internal abstract record SendEnd
 
     public sealed record Unreachable(string Host, RemoteReply Reply) : SendEnd;
 
-    /// <summary>The rows are as they were: the store did not answer, or no host was asked.</summary>
+    /// <summary>The rows are unchanged, because the store failed or no server was contacted.</summary>
     public sealed record Untouched : SendEnd
     {
         public static readonly Untouched Instance = new();
     }
 
-    /// <summary>The tenant has sent as many messages as it may in a minute; the rows are as they were.</summary>
+    /// <summary>The tenant has reached its per-minute limit. The rows are unchanged.</summary>
     public sealed record TooMany : SendEnd
     {
         public static readonly TooMany Instance = new();

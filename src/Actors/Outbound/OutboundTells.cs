@@ -8,12 +8,14 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>
-/// Tells the home of a domain that something waits for it, here or at another node. A tell that cannot be sent is kept
-/// and tried again; one that is lost on its way costs the time until that home's next look.
+/// Notifies the node that owns a domain, this one or another, that mail is queued for it. A notification that cannot be
+/// sent is kept and retried. If one is lost in transit, the mail waits for that node's next scan.
 /// </summary>
 public sealed class OutboundTells
 {
-    /// <summary>Queues that could not be told of; beyond it their homes find them by themselves.</summary>
+    /// <summary>
+    /// The maximum number of unsent notifications kept. Beyond it, the owners find the mail by scanning.
+    /// </summary>
     private const int UntoldMax = 10_000;
 
     private readonly Lock _gate = new();
@@ -21,7 +23,7 @@ public sealed class OutboundTells
     private readonly HashSet<QueueKey> _untoldKnown = [];
     private readonly Queue<QueueKey> _untold = new();
 
-    /// <param name="asks">Null: a lone node.</param>
+    /// <param name="asks">Null on a single node.</param>
     public OutboundTells(ShardAsks? asks)
     {
         _asks = asks;
@@ -33,16 +35,16 @@ public sealed class OutboundTells
         }
     }
 
-    /// <summary>Hears of queues whose home is here; set before the first message.</summary>
+    /// <summary>Is called for new mail in a queue that this node owns. Set it before the first message.</summary>
     internal Action<QueueKey, ImmutableArray<SpoolRow>>? Here { get; set; }
 
-    /// <summary>Hears of domains whose home is here and that an operator wants tried now.</summary>
+    /// <summary>Is called when an operator requests a retry of a queue that this node owns.</summary>
     internal Action<QueueKey>? RetriedHere { get; set; }
 
-    /// <summary>Hears of queues whose home is here and of which an operator has held or removed rows.</summary>
+    /// <summary>Is called when an operator has held or removed rows of a queue that this node owns.</summary>
     internal Action<QueueKey>? WithdrawnHere { get; set; }
 
-    /// <summary>These rows are committed; those for mailboxes are passed over.</summary>
+    /// <summary>Announces newly committed rows. Rows for local mailboxes and held rows are ignored.</summary>
     internal void Committed(ImmutableArray<SpoolRow> rows)
     {
         if (rows is [{ Remote: { } only, IsParked: false }])
@@ -58,7 +60,7 @@ public sealed class OutboundTells
         }
     }
 
-    /// <summary>Something of the queue is due that was not, whatever its hosts answered before.</summary>
+    /// <summary>Asks the owning node to retry the queue now, even if its domain is in backoff.</summary>
     internal void Retry(QueueKey queue)
     {
         var home = _asks?.Homes.Find(new ShardId(0, queue.Shard));
@@ -75,7 +77,9 @@ public sealed class OutboundTells
         }
     }
 
-    /// <summary>Rows were held or removed. If this tell is lost, the home finds out at its next refresh.</summary>
+    /// <summary>
+    /// Announces that rows were held or removed. If the notification is lost, the owner finds out at its next refresh.
+    /// </summary>
     internal void Withdrawn(QueueKey queue)
     {
         if (_asks?.Homes.Find(new ShardId(0, queue.Shard)) is { Kind: HomeKind.There } home)
@@ -121,7 +125,7 @@ public sealed class OutboundTells
         var arrived = tell.Envelope.OutboundArrived;
         var queue = new QueueKey(arrived.Domain, new TenantId(arrived.Tenant));
 
-        // A home that has just changed is told by itself when it looks.
+        // If the domain has just moved, its new owner finds the mail in its own scan.
         if (_asks!.Homes.Find(new ShardId(0, queue.Shard)).Kind == HomeKind.Here)
         {
             if (arrived.IsWithdrawn)

@@ -8,14 +8,14 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Outbound;
 
-/// <summary>The sending client, as far as it decides about recipients at other hosts.</summary>
-/// <param name="User">Logged in on a binding for users; null: nobody.</param>
-/// <param name="IsTrusted">A host of ours that may send to anybody, in anybody's name.</param>
+/// <summary>The properties of the sending client that decide whether it may relay.</summary>
+/// <param name="User">The user authenticated on a submission listener, or null.</param>
+/// <param name="IsTrusted">True for a trusted host, which may relay to any recipient with any sender address.</param>
 public readonly record struct SendingParty(SaslIdentity? User, bool IsTrusted);
 
 /// <summary>
-/// Where a recipient leads: to mailboxes of ours, to addresses at other hosts that an alias names, and for those who
-/// may send there to any other host. A gateway relays for nobody (RFC 5321 §7.1), in whatever spelling.
+/// Resolves a recipient to local mailboxes, to the remote targets of an alias or, for clients that may relay, to any
+/// remote address. A gateway listener never relays (RFC 5321 §7.1), however the address is written.
 /// </summary>
 public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders senders, TimeProvider time)
 {
@@ -41,7 +41,7 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
             : Elsewhere(TraceHeaders.AddressOf(path), path.Domain!, party.User?.Tenant ?? default);
     }
 
-    /// <summary>Resolves a recipient of our own mail, such as a report, here or at another host.</summary>
+    /// <summary>Resolves a local or remote recipient of mail that the server generates, such as a bounce.</summary>
     /// <param name="address">The address as written in SMTP.</param>
     public async ValueTask<RecipientVerdict> AnywhereAsync(
         string address, TenantId tenant, CancellationToken cancellationToken)
@@ -60,12 +60,16 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
         };
     }
 
-    /// <summary>The customer whose route and rate hold for mail in the name of an address; default: nobody's.</summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <summary>
+    /// Returns the tenant whose route and rate limit apply to mail from this address, or default if there is none.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<TenantId> TenantOfAsync(string address, CancellationToken cancellationToken) =>
         await directory.FindTenantAsync(address[(address.LastIndexOf('@') + 1)..], cancellationToken) ?? default;
 
-    /// <summary>Whether the user may name this address in From:, by the rule for the envelope sender.</summary>
+    /// <summary>
+    /// Returns whether the user may use this address in From:, by the same rule as for the envelope sender.
+    /// </summary>
     public async ValueTask<bool> IsOwnAsync(string address, SaslIdentity user, CancellationToken cancellationToken) =>
         PathOf(address) is { IsNull: false } path && await IsOwnAsync(path, user, cancellationToken);
 
@@ -77,21 +81,22 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     internal async ValueTask<bool> IsSuspendedAsync(string address, CancellationToken cancellationToken) =>
         PathOf(address) is { } path && await directory.IsSuspendedAsync(path, cancellationToken);
 
-    /// <summary>A user's own mailbox, suspended or not, without forwarding.</summary>
+    /// <summary>Resolves to the user's own mailbox, ignoring suspension and forwarding.</summary>
     internal async ValueTask<RecipientVerdict> MailboxOfAsync(string user, CancellationToken cancellationToken) =>
         await directory.FindLoginAsync(user, cancellationToken) is { } account
             ? new RecipientVerdict.Local([account.Id.Mailbox]) : Unknown;
 
     /// <summary>
-    /// What comes back of mail that we have forwarded goes on to who sent it. Each step takes one host off the address,
-    /// so it ends.
+    /// Routes a bounce for forwarded mail to the original sender. Each step removes one SRS layer from the address, so
+    /// the recursion ends.
     /// </summary>
     private async ValueTask<RecipientVerdict> FirstSenderAsync(SmtpPath path, CancellationToken cancellationToken) =>
         senders.Restore(path, time.GetUtcNow()) is { } original
             ? await AnywhereAsync(original, default, cancellationToken) : Unknown;
 
     /// <summary>
-    /// The null reverse-path, the user's address with or without a tag, and every alias that leads to his mailbox.
+    /// Returns whether the user may use this envelope sender. The null sender, the user's own address with or without a
+    /// tag, and any alias that delivers to the user's mailbox are allowed.
     /// </summary>
     private async ValueTask<bool> IsOwnAsync(
         SmtpPath from, SaslIdentity user, CancellationToken cancellationToken) =>
@@ -102,7 +107,8 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
             && mailboxes.Contains(user.Account.Mailbox));
 
     /// <summary>
-    /// Anybody can write to an SRS address. Marking the copy as forwarded keeps it from being signed as our own mail.
+    /// Marks the remote copies as forwarded, so that they are not signed as our own mail. Anyone can send to an SRS
+    /// address.
     /// </summary>
     private static RecipientVerdict AsForwarded(RecipientVerdict verdict, string address) =>
         verdict is RecipientVerdict.Local local
@@ -117,9 +123,7 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
         Elsewhere = [new RemoteTarget(address, new QueueKey(DomainName.ToAscii(domain), tenant))],
     };
 
-    /// <summary>
-    /// Quoted-string (RFC 5321 §4.1.2): a backslash stands before a character that is meant as it is.
-    /// </summary>
+    /// <summary>Removes the quotes and backslash escapes from a quoted local part (RFC 5321 §4.1.2).</summary>
     private static string Unquoted(string local)
     {
         if (local is not ['"', .. var quoted, '"'])

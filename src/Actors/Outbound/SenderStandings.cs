@@ -6,8 +6,8 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>
-/// Decides before each attempt whether a queued message may leave. Mail of a suspended or removed user, domain or
-/// tenant is deferred, not dropped: it leaves if the change is undone before the message expires.
+/// Decides before each attempt whether a queued message may be sent. Mail from a suspended or removed user, domain or
+/// tenant is deferred, not dropped, so it is still sent if the change is undone before the message expires.
 /// </summary>
 internal sealed class SenderStandings(AccountDirectory directory)
 {
@@ -80,7 +80,7 @@ internal sealed class SenderStandings(AccountDirectory directory)
             return account.Suspended ? Suspended : null;
         }
 
-        // The user of an automatic reply is the address that was written to, which may be an alias.
+        // For an out-of-office reply, the user is the address that received the message, which may be an alias.
         return sender.Length == 0 && RecipientRoutes.PathOf(user) is { } path
             ? ObstacleOf(await directory.ResolveAsync(path.LocalPart, path.Domain, CancellationToken.None)) : Removed;
     }
@@ -99,7 +99,7 @@ internal sealed class SenderStandings(AccountDirectory directory)
                 ? null : ObstacleOf(verdict);
         }
 
-        // Accepted mail still goes to a target that was merely taken off the list.
+        // Mail that was already accepted is still sent to a target that was only removed from the alias.
         return local.Elsewhere.Any(target => target.Address == row.Envelope.Recipient)
             ? null : ObstacleOf(await directory.FindBrokenLinkAsync(path, CancellationToken.None) ?? local);
     }

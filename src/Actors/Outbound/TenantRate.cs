@@ -3,14 +3,17 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Outbound;
 
-/// <summary>How many messages of one tenant leave in a minute, over all nodes.</summary>
-/// <param name="perMinute">0: no limit.</param>
+/// <summary>Limits how many messages a tenant sends per minute across all nodes.</summary>
+/// <param name="perMinute">The limit, or 0 for no limit.</param>
 internal sealed class TenantRate(SourceLimits? limits, int perMinute)
 {
-    /// <summary>Name of the rate window. It cannot clash with a binding's name, which has no colon.</summary>
+    /// <summary>The name of the rate window. It cannot clash with a listener's name, which never has a colon.</summary>
     private const string Window = "outbound:";
 
-    /// <summary>False as well while nobody can say: the message waits a little longer.</summary>
+    /// <summary>
+    /// Counts one message. Returns false if the tenant is at its limit or the limit cannot be checked; the message then
+    /// waits a little longer.
+    /// </summary>
     public async ValueTask<bool> TryTakeAsync(TenantId tenant) =>
         limits is null || perMinute == 0
         || await limits.TakeMessageAsync(Window, RateKey.Of(tenant), perMinute) == RateVerdict.Taken;

@@ -5,15 +5,18 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Outbound;
 
-/// <summary>The rows of one queue that are in memory, and what is known of the others. For one actor.</summary>
+/// <summary>
+/// The in-memory rows of one outbound queue, and whether the store has more. It belongs to one actor and is not
+/// thread-safe.
+/// </summary>
 internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset created)
 {
     private readonly Queue<SpoolRow> _waiting = new();
 
-    // Waiting here or under way: a read gives them again.
+    // The rows that are waiting here or in transfer. A read returns them again, so they must be skipped.
     private readonly HashSet<SpoolId> _known = [];
 
-    // Ended while a read was under way, whose answer may still have them.
+    // The rows that ended during a read, whose result may still include them.
     private readonly HashSet<SpoolId> _ended = [];
     private bool _isStale;
     private long _highestRead;
@@ -22,30 +25,32 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
 
     public QueueKey Queue => queue;
 
-    /// <summary>The domain's, or a separate one when the tenant has a route of its own.</summary>
+    /// <summary>The domain's concurrency control, or a separate one if the tenant has its own route.</summary>
     public required DomainPace Pace { get; init; }
 
-    /// <summary>The tenant's own route is down: until then rows are deferred without a connection.</summary>
+    /// <summary>
+    /// Is set while the tenant's own route is down. Until the given time, rows are deferred without connecting.
+    /// </summary>
     public (SendEnd.Unreachable Why, DateTimeOffset Until)? RouteFailure { get; set; }
 
     public bool HasWaiting => _waiting.Count > 0;
 
-    /// <summary>The store may have more that is due.</summary>
+    /// <summary>True if the store may have more due rows.</summary>
     public bool HasMore { get; private set; }
 
     public bool IsReading { get; private set; }
 
-    /// <summary>The tenant has reached a limit: nothing of this queue is sent before this time.</summary>
+    /// <summary>Nothing is sent from this queue before this time, because the tenant has reached a limit.</summary>
     public DateTimeOffset RestsUntil { get; set; }
 
-    /// <summary>Nothing of it is waiting here or under way.</summary>
+    /// <summary>True if no rows are waiting here or in transfer.</summary>
     public bool IsIdle => _known.Count == 0;
 
-    /// <summary>Rows to ask for, so that those that are known already do not hide the others.</summary>
+    /// <summary>The number of rows to read. It allows for the known rows, which the read returns too.</summary>
     public int ReadLimit => most + _known.Count;
 
-    /// <summary>Committed just now.</summary>
-    /// <param name="rows">Empty: they are to be read.</param>
+    /// <summary>Adds rows that have just been committed.</summary>
+    /// <param name="rows">The new rows. If empty, they must be read from the store.</param>
     public void Arrived(ImmutableArray<SpoolRow> rows)
     {
         if (IsReading || HasMore || rows.IsEmpty || _waiting.Count + rows.Length > most || rows.Any(MayBeOutdated))
@@ -58,7 +63,9 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
         Add(rows);
     }
 
-    /// <summary>Drops the waiting rows, and the result of a read under way, to read them from the store anew.</summary>
+    /// <summary>
+    /// Drops the waiting rows and the result of any running read, so that they are reread from the store.
+    /// </summary>
     public void Reload(DateTimeOffset now)
     {
         while (_waiting.TryDequeue(out var row))
@@ -72,7 +79,7 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
 
     public void ReadBegins() => (IsReading, _isStale, HasMore) = (true, false, false);
 
-    /// <param name="rows">Null: the store could not be read.</param>
+    /// <param name="rows">Null if the store could not be read.</param>
     public void ReadEnded(ImmutableArray<SpoolRow>? rows, bool isAll)
     {
         IsReading = false;
@@ -88,7 +95,8 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
     }
 
     /// <summary>
-    /// Copies of one message, as many as one transaction takes: they were accepted together and stand so.
+    /// Takes the copies of one message for one SMTP transaction. They are adjacent in the queue because they were
+    /// accepted together.
     /// </summary>
     public ImmutableArray<SpoolRow> Take(int recipientsMax)
     {
@@ -103,7 +111,7 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
         return rows.DrainToImmutable();
     }
 
-    /// <summary>They are in the store as what was said of them, or as before.</summary>
+    /// <summary>Forgets rows whose transfer has ended. The store has either their results or their old state.</summary>
     public void Ended(ImmutableArray<SpoolRow> rows, bool isSettled)
     {
         foreach (var row in rows)
@@ -117,13 +125,14 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
 
         if (!isSettled)
         {
-            // Some of them may be settled all the same: only a read that begins from now on can tell.
+            // Some of the rows may be settled anyway. Only a new read can tell which.
             Arrived([]);
         }
     }
 
     /// <summary>
-    /// News of a commit can come after a read has found the row and it was sent. Such a row is taken from the store.
+    /// Returns whether the row must be reread from the store. A commit notification can arrive after a read has already
+    /// found the row and it has been sent.
     /// </summary>
     private bool MayBeOutdated(SpoolRow row) => row.Id.Value <= _highestRead || row.Queued <= _knownSince;
 
@@ -139,8 +148,9 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
     }
 
     /// <summary>
-    /// 0: all ASCII. 1: UTF-8 in the domain only, which has an ASCII form. 2: UTF-8 in the local part. A transaction
-    /// fails as a whole at a host without SMTPUTF8, so its recipients are all of one level.
+    /// Returns 0 for an ASCII address, 1 for UTF-8 in the domain only (which has an ASCII form), and 2 for UTF-8 in the
+    /// local part. A transaction fails as a whole at a server without SMTPUTF8, so all its recipients must have the
+    /// same level.
     /// </summary>
     internal static int Utf8Level(string address) =>
         Ascii.IsValid(address) ? 0 : Ascii.IsValid(address.AsSpan(0, address.LastIndexOf('@') + 1)) ? 1 : 2;

@@ -5,16 +5,20 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Outbound;
 
-/// <summary>One message for recipients of one domain elsewhere: a transaction with one of its hosts.</summary>
-/// <param name="Queue">The domain it goes to, and the tenant who sends.</param>
-/// <param name="Sender">The reverse-path as the wire has it; empty: the null one.</param>
+/// <summary>One SMTP transaction that sends a message to recipients in one remote domain.</summary>
+/// <param name="Queue">The destination domain and the sending tenant.</param>
+/// <param name="Sender">The reverse-path as written in SMTP, or empty for the null sender.</param>
 /// <param name="Recipients">At least one, at most 100 (RFC 5321 §4.5.3.1.8).</param>
 /// <param name="Octets">Size of the body as stored, which begins with our Return-Path: line.</param>
 /// <param name="Kind">The body type that the client declared with BODY=.</param>
-/// <param name="IsSmtpUtf8">The client declared SMTPUTF8.</param>
-/// <param name="RequiresTls">Only over verified TLS, to hosts that offer REQUIRETLS (RFC 8689).</param>
+/// <param name="IsSmtpUtf8">True if the client declared SMTPUTF8.</param>
+/// <param name="RequiresTls">
+/// True if the message may be sent only over verified TLS, to servers that offer REQUIRETLS (RFC 8689).
+/// </param>
 /// <param name="ForwardedBy">As in <see cref="Storage.RemoteCopy"/>.</param>
-/// <param name="SubmittedBy">Address of the user who had logged in to send it; null: nobody had.</param>
+/// <param name="SubmittedBy">
+/// The address of the authenticated user who submitted the message, or null if there was none.
+/// </param>
 public sealed record Transfer(
     QueueKey Queue,
     string Sender,
@@ -34,19 +38,21 @@ public sealed record Transfer(
 /// <param name="OriginalRecipient">As in <see cref="ReportWishes"/>.</param>
 public sealed record TransferRecipient(string Address, NotifyOn Notify, string? OriginalRecipient);
 
-/// <summary>What a host elsewhere said, or we instead of it.</summary>
-/// <param name="Code">The reply code of SMTP; 0: no host said it.</param>
-/// <param name="Status">Enhanced (RFC 3463), such as "5.1.1"; never empty.</param>
+/// <summary>A remote server's reply, or a locally generated result in its place.</summary>
+/// <param name="Code">The SMTP reply code, or 0 if the result is local.</param>
+/// <param name="Status">The enhanced status code (RFC 3463), such as "5.1.1". It is never empty.</param>
 /// <param name="Text">One line, without control characters, at most 500 characters.</param>
 public sealed record RemoteReply(int Code, string Status, string Text)
 {
     /// <summary>
-    /// The reply as the server sent it, which need not contain <see cref="Status"/>. Null: it is code, status and
-    /// text. Equality ignores it.
+    /// The reply as the server sent it, which may lack <see cref="Status"/>. If null, the reply is the code, status and
+    /// text. Equality ignores this property.
     /// </summary>
     internal string? Verbatim { get; init; }
 
-    /// <summary>The server takes no mail from us for now, whatever the message (RFC 5321 §3.8).</summary>
+    /// <summary>
+    /// True if the server is temporarily refusing all our mail, not just this message (RFC 5321 §3.8).
+    /// </summary>
     internal bool AsksForBackoff => Code == 421 || (Code != 0 && Status is "4.3.2" or "4.7.28");
 
     public bool Equals(RemoteReply? other) =>
@@ -63,13 +69,13 @@ public sealed record RemoteReply(int Code, string Status, string Text)
 
 public enum RecipientFate
 {
-    /// <summary>The host has the message for this recipient: it is its from now on.</summary>
+    /// <summary>The server accepted the message for this recipient and is now responsible for it.</summary>
     Taken,
 
-    /// <summary>Not now (4yz).</summary>
+    /// <summary>The server deferred the recipient (4yz).</summary>
     Deferred,
 
-    /// <summary>Never (5yz).</summary>
+    /// <summary>The server rejected the recipient permanently (5yz).</summary>
     Refused,
 }
 
@@ -79,50 +85,61 @@ public sealed record RecipientEnd(RecipientFate Fate, RemoteReply Reply)
     internal (string Name, bool PassesReportsOn)? OtherHost { get; init; }
 }
 
-/// <summary>How a transfer ended.</summary>
+/// <summary>The result of a transfer.</summary>
 public abstract record TransferEnd
 {
     private TransferEnd()
     {
     }
 
-    /// <summary>A host has answered for each recipient, in the order of the transfer.</summary>
+    /// <summary>
+    /// A server replied for each recipient. The results are in the order of the transfer's recipients.
+    /// </summary>
     /// <param name="Host">The name of the host that answered.</param>
-    /// <param name="PassesReportsOn">It offers DSN: reports of success are its duty (RFC 3461 §5.2.1).</param>
+    /// <param name="PassesReportsOn">
+    /// True if the server offers DSN and is therefore responsible for reporting success (RFC 3461 §5.2.1).
+    /// </param>
     public sealed record Answered(string Host, ImmutableArray<RecipientEnd> Recipients, bool PassesReportsOn)
         : TransferEnd;
 
     /// <summary>
-    /// No host of the domain could be spoken to, or none takes any mail now: whatever waits for the domain rests.
+    /// No server of the domain could be reached, or none accepts mail now. All mail for the domain is deferred.
     /// </summary>
-    /// <param name="Host">The host that the reply is about; empty: none was found.</param>
+    /// <param name="Host">The server that the reply refers to, or empty if no server was found.</param>
     public sealed record Unreachable(string Host, RemoteReply Reply) : TransferEnd;
 
     /// <summary>
-    /// No host was asked: this node has no connection to spare, or is going down. It says nothing of the hosts.
+    /// No server was contacted, because this node has no free connection or is shutting down. This does not count as a
+    /// failure of the domain.
     /// </summary>
     public sealed record NotTried(RemoteReply Why) : TransferEnd;
 
     /// <summary>
-    /// The domain takes no mail at all: there is no such name (5.1.2), it says so (null MX, 5.1.10), or it leads back
-    /// to us (5.4.6).
+    /// The domain can never receive mail: it does not exist (5.1.2), has a null MX (5.1.10), or points back to this
+    /// server (5.4.6).
     /// </summary>
     public sealed record Impossible(string Host, RemoteReply Reply) : TransferEnd;
 }
 
 /// <summary>
-/// Brings messages to hosts elsewhere: finds them, speaks to them, keeps connections for the next one.
+/// Delivers messages to remote servers. It looks the servers up, speaks SMTP to them and keeps connections open for
+/// reuse.
 /// </summary>
 public interface IRemoteTransport
 {
     /// <summary>
-    /// Never throws for what the other side, the network or DNS does, and always ends: every step has its time (RFC
-    /// 5321 §4.5.3.2). Cancelled before the end of data has been sent, nothing was taken; later it waits for the reply.
+    /// Sends one message. Failures of the remote server, the network or DNS are returned, never thrown. The call always
+    /// ends, because every step has a timeout (RFC 5321 §4.5.3.2). Cancellation aborts the transfer only before the end
+    /// of data has been sent; after that, the call waits for the reply.
     /// </summary>
     /// <exception cref="Storage.StoreUnavailableException">The body cannot be read.</exception>
-    /// <exception cref="OperationCanceledException">Nothing was taken.</exception>
+    /// <exception cref="OperationCanceledException">
+    /// The transfer was cancelled, and the server accepted nothing.
+    /// </exception>
     Task<TransferEnd> SendAsync(Transfer transfer, CancellationToken cancellationToken);
 
-    /// <summary>The queue goes by a route of its tenant alone, so its failures say nothing of others.</summary>
+    /// <summary>
+    /// Returns whether the queue uses its tenant's own route, whose failures must not affect other tenants.
+    /// </summary>
     bool HasOwnRoute(QueueKey queue) => false;
 }

@@ -3,8 +3,8 @@ using MailCluster.Shared;
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>
-/// Messages that a node sends at once, over all domains: so many in all, and of one tenant so many that others get
-/// their turn.
+/// Limits the number of messages that a node sends concurrently, both in total and per tenant, so that no tenant can
+/// starve the others.
 /// </summary>
 internal sealed class TransferBudget(int most, int mostPerTenant)
 {
@@ -13,7 +13,9 @@ internal sealed class TransferBudget(int most, int mostPerTenant)
 
     public int Count { get; private set; }
 
-    /// <summary>Less than half is in use, of the node's slots and of the tenant's.</summary>
+    /// <summary>
+    /// Returns whether less than half of the node's slots, and less than half of the tenant's, are in use.
+    /// </summary>
     public bool HasPlenty(TenantId tenant)
     {
         lock (_gate)
@@ -22,7 +24,7 @@ internal sealed class TransferBudget(int most, int mostPerTenant)
         }
     }
 
-    /// <summary>True: <see cref="Return"/> is owed.</summary>
+    /// <summary>Takes a slot. If this succeeds, the caller must call <see cref="Return"/>.</summary>
     public bool TryTake(TenantId tenant)
     {
         lock (_gate)

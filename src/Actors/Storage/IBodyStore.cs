@@ -33,7 +33,7 @@ public interface IBodyStore
     /// Returns whether any node has committed the body and it has not been deleted since. A body can be committed only
     /// once.
     /// </summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     ValueTask<bool> ExistsAsync(BodyId body, CancellationToken cancellationToken);
 
     /// <summary>

@@ -6,19 +6,23 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Tracing;
 
 /// <summary>
-/// Takes the events of this node and writes them in blocks, beside the mail: who adds one never waits and hears of no
-/// failure. When the store cannot follow, events are dropped and counted; what became of a message that was accepted is
-/// found nevertheless, since its commit and the one that erases it say so (<see cref="TraceSearch"/>).
+/// Collects this node's trace events and writes them in blocks, separately from the mail. Adding an event never waits
+/// and never fails. If the store cannot keep up, events are dropped and counted. The fate of an accepted message can
+/// still be found, from the commits that store and erase it (<see cref="TraceSearch"/>).
 /// </summary>
 public sealed class MailTrace : IAsyncDisposable
 {
-    /// <summary>A block takes no events after that time, so that blocks of several nodes can be put in order.</summary>
+    /// <summary>
+    /// The maximum time that one block covers. It allows the blocks of several nodes to be merged in order.
+    /// </summary>
     public static readonly TimeSpan BlockSpan = TimeSpan.FromMinutes(1);
 
     private const int SourcesMax = 50_000;
 
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
-    /// <summary>A mailbox that gets several messages in that time is one row to change.</summary>
+    /// <summary>
+    /// How often traffic counts are written. A mailbox's messages within one interval cause one row update.
+    /// </summary>
     private static readonly TimeSpan TrafficInterval = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan TrimInterval = TimeSpan.FromMinutes(10);
@@ -92,7 +96,9 @@ public sealed class MailTrace : IAsyncDisposable
         }
     }
 
-    /// <summary>What was added before is in the store when the task completes, as far as the store takes it.</summary>
+    /// <summary>
+    /// Writes all events added so far. If the store is unavailable, the task still completes normally.
+    /// </summary>
     public Task FlushAsync(CancellationToken cancellationToken) => FlushAsync(withTraffic: true, cancellationToken);
 
     public async ValueTask DisposeAsync()
@@ -109,7 +115,7 @@ public sealed class MailTrace : IAsyncDisposable
         await _writing.WaitAsync(cancellationToken);
         try
         {
-            // What is on its way is not given up: it would be neither here nor there.
+            // A write in progress is not cancelled, because its outcome would then be unknown.
             await WriteAsync(withTraffic);
         }
         finally
@@ -231,7 +237,7 @@ public sealed class MailTrace : IAsyncDisposable
             blocks.Add(TracePacking.Pack(copy));
         }
 
-        // Nobody adds to those that are closed.
+        // Closed blocks no longer change, so they need no lock.
         foreach (var block in closed)
         {
             blocks.Add(TracePacking.Block(block.Id, block.Writer));
@@ -279,7 +285,7 @@ public sealed class MailTrace : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The node is closing.
+            // The node is shutting down.
         }
     }
 
@@ -298,9 +304,9 @@ public sealed class MailTrace : IAsyncDisposable
         }
     }
 
-    /// <param name="Closed">How many of the blocks are full and done with once they are written.</param>
-    /// <param name="Grown">The one that is not, and has so many events in this batch.</param>
-    /// <param name="Events">Events that were not written before.</param>
+    /// <param name="Closed">The number of closed blocks, which are released once they are written.</param>
+    /// <param name="Grown">The open block, if it has grown since the last write.</param>
+    /// <param name="Events">The number of events that have not been written before.</param>
     private readonly record struct Batch(
         ImmutableArray<TraceBlock> Blocks, Dictionary<long, MailTraffic> Traffic, int Closed, Block? Grown,
         (int Events, int Octets) GrownTo, int Events);

@@ -24,6 +24,8 @@ public sealed class TraceMetrics
 
     public void Written(long events) => _events.Add(events);
 
-    /// <param name="isOfSource">One client was refused too often; otherwise the store was slow or away.</param>
+    /// <param name="isOfSource">
+    /// True if one client was refused too often, false if the store was slow or unavailable.
+    /// </param>
     public void Dropped(bool isOfSource) => _dropped.Add(1, isOfSource ? Source : Store);
 }

@@ -9,21 +9,23 @@ using MailCluster.Shared.Tracing;
 namespace MailCluster.Actors.Tracing;
 
 /// <summary>
-/// How a block of events is stored: its length in four octets, then its octets compressed (RFC 7932), which are a third
-/// of them.
+/// The stored format of a trace block: its length in four bytes, followed by its content compressed with Brotli (RFC
+/// 7932) to about a third of its size.
 /// </summary>
 public static class TracePacking
 {
-    /// <summary>Bits of a block's id that tell blocks of one millisecond apart. The rest is the time.</summary>
+    /// <summary>
+    /// The low bits of a block id, which distinguish blocks of the same millisecond. The other bits are the time.
+    /// </summary>
     private const int SaltBits = 20;
 
     private const int Quality = 1;
     private const int WindowBits = 18;
 
-    /// <summary>Greater than what a writer makes; a length beyond it is damage.</summary>
+    /// <summary>This exceeds the size of any valid block, so a greater length indicates corruption.</summary>
     private const int OctetsMax = 4 * TraceBlockWriter.OctetsFull;
 
-    /// <summary>The least id of a block that begins then.</summary>
+    /// <summary>Returns the smallest id of a block that starts at the given time.</summary>
     public static long IdOf(DateTimeOffset start) =>
         Math.Clamp(start.ToUnixTimeMilliseconds(), 0, long.MaxValue >> SaltBits) << SaltBits;
 
@@ -40,7 +42,7 @@ public static class TracePacking
             : throw new InvalidOperationException("The buffer for the compressed trace block is too small.");
     }
 
-    /// <summary>Adds the events that the filter takes. False: the block is damaged.</summary>
+    /// <summary>Reports the events that match the filter. Returns false if the block is damaged.</summary>
     public static bool TryRead(TraceBlock block, TraceFilter filter, Action<int, TraceEvent> found)
     {
         var packed = block.Octets.Span;
@@ -65,7 +67,7 @@ public static class TracePacking
         return true;
     }
 
-    /// <summary>What is to be stored in the transaction that drops the octets of messages.</summary>
+    /// <summary>Returns the block of "erased" events to store in the transaction that deletes these bodies.</summary>
     public static TraceBlock Erased(ImmutableArray<BodyId> messages, DateTimeOffset now)
     {
         var id = NewId(now);
@@ -80,7 +82,7 @@ public static class TracePacking
 
     internal static TraceBlock Block(long id, TraceBlockWriter writer) => Pack(Unpacked(id, writer));
 
-    /// <summary>A copy, quickly made: others may go on adding.</summary>
+    /// <summary>Makes a quick, uncompressed copy of a block, so that the writer can continue to add events.</summary>
     internal static TraceBlock Unpacked(long id, TraceBlockWriter writer) =>
         new(id, writer.Count, writer.Keys.ToArray(), writer.Octets.ToArray());
 

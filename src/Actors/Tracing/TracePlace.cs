@@ -2,9 +2,9 @@ using System.Globalization;
 
 namespace MailCluster.Actors.Tracing;
 
-/// <summary>Where an event stands in the order of all nodes: by time, then by block.</summary>
+/// <summary>The position of an event in the cluster-wide order, which is by time and then by block.</summary>
 /// <param name="Time">Milliseconds since 1970-01-01 UTC.</param>
-/// <param name="Index">Within the block, among the events that were asked for.</param>
+/// <param name="Index">The index within the block, counting only the events that match the filter.</param>
 public readonly record struct TracePlace(long Time, long Block, int Index) : IComparable<TracePlace>
 {
     public static TracePlace Last { get; } = new(long.MaxValue, long.MaxValue, int.MaxValue);

@@ -6,31 +6,33 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Tracing;
 
-/// <param name="Events">The newest first.</param>
+/// <param name="Events">The events, newest first.</param>
 /// <param name="Next">
-/// Before which to go on; null: that was all. A page may be short, or empty, and have a next one: then much was looked
-/// at.
+/// The position before which the next page starts, or null if this is the last page. A short or empty page can still
+/// have a next one if the search reached its work limit.
 /// </param>
 public readonly record struct TracePage(ImmutableArray<TraceEvent> Events, TracePlace? Next);
 
-/// <param name="IsPartial">There were more events than one summary goes through: the newest were counted.</param>
+/// <param name="IsPartial">True if there were too many events for one summary, so only the newest were counted.</param>
 public readonly record struct TraceReport(TraceSummary Summary, bool IsPartial);
 
 /// <summary>
-/// Questions to the trace of all nodes. What this node knows is written before; of others the last seconds may be
-/// missing.
+/// Searches the message trace of all nodes. This node's events are flushed first. The last few seconds of other nodes'
+/// events may be missing.
 /// </summary>
 public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFactory log)
 {
-    /// <summary>Events that one page looks at: a second or two.</summary>
+    /// <summary>The maximum number of events examined for one page, which takes a second or two.</summary>
     private const int EventsPerPage = 2_000_000;
 
-    /// <summary>Blocks whose keys one page looks at.</summary>
+    /// <summary>The maximum number of blocks whose keys are examined for one page.</summary>
     private const int BlocksPerPage = 50_000;
 
     private const int EventsPerReport = 10_000_000;
 
-    /// <summary>A sender can reuse a Message-ID without limit. A search covers the newest messages with it.</summary>
+    /// <summary>
+    /// The maximum number of messages searched per Message-ID, newest first. A sender can reuse an id without limit.
+    /// </summary>
     private const int MessagesPerIdMax = 200;
 
     private const int KeysPerRead = 512;
@@ -38,7 +40,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
 
     private readonly ILogger _log = log.CreateLogger("MailCluster.Trace");
 
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async Task<TracePage> FindAsync(
         TraceFilter filter, TracePlace? before, int limit, CancellationToken cancellationToken)
     {
@@ -105,7 +107,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
                 return found.Page();
             }
 
-            // Behind this place nothing is known yet; a page that would not get further than the one before goes on.
+            // Events before this time may not have been read yet. Stop only if this page gets further than the last.
             var known = (TracePacking.StartOf(next) + MailTrace.BlockSpan).ToUnixTimeMilliseconds();
             if ((events > EventsPerPage || blocks > BlocksPerPage) && (before is not { } last || known < last.Time - 1))
             {
@@ -124,7 +126,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
         return found.Page();
     }
 
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async Task<TraceReport> SummarizeAsync(
         DateTimeOffset since, DateTimeOffset until, CancellationToken cancellationToken)
     {
@@ -176,7 +178,8 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
     }
 
     /// <summary>
-    /// What the commits of a message say, where the trace does not: after a crash, or when events were dropped.
+    /// Adds events derived from the message's stored state where the trace lacks them, as after a crash or when events
+    /// were dropped.
     /// </summary>
     private async Task AddStoredAsync(
         BodyId message, TraceFilter filter, Found found, CancellationToken cancellationToken)
@@ -218,7 +221,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
         }
     }
 
-    /// <summary>The newest events so far, not many more than a page has.</summary>
+    /// <summary>Collects the newest matching events, keeping only a few pages' worth.</summary>
     private sealed class Found(TracePlace before, int limit)
     {
         private readonly List<(TracePlace Place, TraceEvent Event)> _events = [];
@@ -240,7 +243,9 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
             }
         }
 
-        /// <summary>Blocks from this one on have nothing that belongs on the page.</summary>
+        /// <summary>
+        /// Returns whether the page is complete, because this block and older ones cannot contribute to it.
+        /// </summary>
         public bool IsComplete(long block)
         {
             if (_events.Count <= limit)

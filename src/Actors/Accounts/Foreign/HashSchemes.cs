@@ -42,7 +42,7 @@ internal static class HashSchemes
         ("$argon2id$", "ARGON2ID"),
     ];
 
-#pragma warning disable CA5350, CA5351 // other servers chose them; the first login replaces the hash
+#pragma warning disable CA5350, CA5351 // Needed for imported hashes, which the first login replaces.
     /// <summary>Unsalted and salted digests (RFC 2307 §5.3): the salt follows the digest.</summary>
     private static readonly FrozenDictionary<string, (Func<byte[], byte[]> Digest, int Octets, bool IsSalted)> Digests =
         new Dictionary<string, (Func<byte[], byte[]> Digest, int Octets, bool IsSalted)>
@@ -180,7 +180,7 @@ internal static class HashSchemes
         }
 
         var salt = Encoding.UTF8.GetBytes(fields[2]);
-#pragma warning disable CA5379 // as above
+#pragma warning disable CA5379 // Needed for imported hashes.
         return new ForeignHash("PBKDF2", text, password => CryptographicOperations.FixedTimeEquals(
             Rfc2898DeriveBytes.Pbkdf2(password, salt, rounds, HashAlgorithmName.SHA1, digest.Length), digest));
 #pragma warning restore CA5379

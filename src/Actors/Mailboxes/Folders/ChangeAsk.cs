@@ -9,18 +9,19 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Mailboxes.Folders;
 
-/// <summary>A change of a mailbox, wherever its home is.</summary>
+/// <summary>A request to change a mailbox, which is routed to the node that owns it.</summary>
 internal readonly struct ChangeAsk(
     MailboxRegion region, MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies)
     : IShardAsk<MailboxChanged>
 {
-    /// <summary>Octets of one part of a long change, less than a frame takes.</summary>
+    /// <summary>The size in bytes of one part of a large change. It is smaller than a frame.</summary>
     public const int PartOctets = 48 * 1024;
 
     public ShardId Shard => ShardId.Of(mailbox);
 
     /// <summary>
-    /// Flags that are set twice are as set once; a message that is put twice is there twice, but for one with a key.
+    /// True if the change is idempotent. Setting flags twice is harmless, but adding a message twice duplicates it
+    /// unless it has an import key.
     /// </summary>
     public bool IsRepeatable => change is MailboxChange.SetFlags or MailboxChange.Subscribe or MailboxChange.SeeRecent
         or MailboxChange.Import or MailboxChange.EndImport;

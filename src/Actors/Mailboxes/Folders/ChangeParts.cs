@@ -4,22 +4,27 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Mailboxes.Folders;
 
-/// <summary>Changes of other nodes that come in parts, until the last one is here.</summary>
+/// <summary>Reassembles changes that other nodes send in several parts.</summary>
 internal sealed class ChangeParts
 {
-    /// <summary>Changes under way at once. Whoever gives up says nothing, so the oldest makes room.</summary>
+    /// <summary>
+    /// The maximum number of incomplete changes. Senders give up silently, so the oldest is dropped to make room.
+    /// </summary>
     private const int Most = 256;
 
-    /// <summary>The size of one change. A COPY takes about 35 bytes per message, plus its keywords.</summary>
+    /// <summary>The maximum size of one change. A COPY takes about 35 bytes per message, plus its keywords.</summary>
     private const int OctetsMost = 128 * 1024 * 1024;
 
-    /// <summary>The size of all changes together. Beyond it, the oldest ones are dropped.</summary>
+    /// <summary>The maximum size of all changes together. Beyond it, the oldest ones are dropped.</summary>
     private const int TotalOctetsMax = 256 * 1024 * 1024;
 
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<(NodePeer Peer, ulong Transfer), ArrayBufferWriter<byte>> _changes = [];
 
-    /// <summary>False: parts were lost, or it is too much. Empty: there is more to come.</summary>
+    /// <summary>
+    /// Adds a part. Returns false if parts were lost or the change is too large. The output is empty until the last
+    /// part has arrived.
+    /// </summary>
     public bool TryTake(NodePeer peer, ChangeMailbox part, out ReadOnlyMemory<byte> whole)
     {
         whole = part.Transfer == 0 ? part.Change.Memory : default;

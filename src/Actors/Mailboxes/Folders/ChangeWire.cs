@@ -9,7 +9,7 @@ using Wire = MailCluster.Actors.Cluster.Wire;
 
 namespace MailCluster.Actors.Mailboxes.Folders;
 
-/// <summary>Changes as they travel between nodes (folders.proto).</summary>
+/// <summary>Converts mailbox changes to and from the format used between nodes (folders.proto).</summary>
 internal static class ChangeWire
 {
     public static Wire.FolderChange Write(
@@ -54,7 +54,7 @@ internal static class ChangeWire
         _ => throw new UnreachableException(),
     };
 
-    /// <summary>Null: a newer node asks for what this one does not know.</summary>
+    /// <summary>Returns null if a newer node has requested a change that this version does not know.</summary>
     public static (MailboxChange Change, ImmutableArray<StoreOperation.InsertBody> Bodies)? Read(
         Wire.FolderChange change) => change.ChangeCase switch
         {

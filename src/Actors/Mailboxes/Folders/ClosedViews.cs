@@ -4,12 +4,13 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Mailboxes.Folders;
 
 /// <summary>
-/// Views of folders that no session has selected any more: who selects one again has what changed since read, and not
-/// all of its messages. Those closed first go when there are too many messages in them. Its owner locks.
+/// Caches the views of folders that no session has selected any more, so that the next SELECT reads only the changes
+/// instead of all messages. When the views hold too many messages, the earliest closed are evicted. The caller must do
+/// the locking.
 /// </summary>
 internal sealed class ClosedViews(int messagesMost)
 {
-    /// <summary>What a view costs beside its messages, as so many of them.</summary>
+    /// <summary>The fixed memory cost of a view, expressed as a number of messages.</summary>
     private const int Overhead = 8;
 
     private readonly LinkedList<((MailboxId, FolderId) Folder, FolderView View)> _byAge = new();
@@ -30,7 +31,7 @@ internal sealed class ClosedViews(int messagesMost)
         }
     }
 
-    /// <summary>Null: it was not kept.</summary>
+    /// <summary>Removes and returns a folder's view, or returns null if it is not cached.</summary>
     public FolderView? Take(MailboxId mailbox, FolderId folder)
     {
         if (!_byFolder.Remove((mailbox, folder), out var kept))

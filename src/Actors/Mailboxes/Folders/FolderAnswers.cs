@@ -7,14 +7,17 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Mailboxes.Folders;
 
 /// <summary>
-/// What other nodes with IMAP sessions ask of the mailboxes whose home is here, and what they are told of them.
+/// Handles requests from IMAP sessions on other nodes for mailboxes that this node owns, and sends those nodes change
+/// notifications.
 /// </summary>
 internal sealed class FolderAnswers
 {
-    /// <summary>For so long a node is told of a mailbox after it asked to be.</summary>
+    /// <summary>How long a node receives notifications for a mailbox after it has subscribed.</summary>
     public static readonly TimeSpan WatchFor = TimeSpan.FromMinutes(1);
 
-    /// <summary>Mailboxes that others watch; more are not told of, and looked at by whoever wants to know.</summary>
+    /// <summary>
+    /// The maximum number of subscriptions. Beyond it, other nodes get no notifications and query the store instead.
+    /// </summary>
     private const int WatchesMost = 100_000;
 
     private readonly ConcurrentDictionary<(NodePeer Peer, MailboxId Mailbox), Watch> _watches = new();
@@ -87,7 +90,7 @@ internal sealed class FolderAnswers
             }
         }
 
-        // Repeats the last notification, which is dropped when the link's queue is full.
+        // Repeat the last notification, which may have been dropped because the link's queue was full.
         Tell(tell.From, mailbox, known?.Last ?? default);
     }
 

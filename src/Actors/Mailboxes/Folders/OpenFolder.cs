@@ -5,8 +5,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Mailboxes.Folders;
 
 /// <summary>
-/// A folder that sessions of this node have selected. They share one view, which is updated with what the store has
-/// since its MODSEQ, so sessions are not affected when the mailbox's owner moves or dies.
+/// A folder that sessions on this node have selected. They share one view, which is updated by reading the changes
+/// since its MODSEQ from the store. Sessions are therefore unaffected when the mailbox moves or its owner dies.
 /// </summary>
 public sealed class OpenFolder
 {
@@ -20,7 +20,9 @@ public sealed class OpenFolder
     private readonly FolderId _folder;
     private FolderView? _view;
 
-    /// <summary>Completed by the next read, which starts after everyone who waits for it has asked.</summary>
+    /// <summary>
+    /// Is completed by the next read, which starts only after all its waiters have made their requests.
+    /// </summary>
     private TaskCompletionSource<FolderView?>? _nextRead;
     private bool _isReading;
     private long _highestNotified;
@@ -31,7 +33,9 @@ public sealed class OpenFolder
     private TimeSpan _retryDelay = RetryDelayMin;
     private bool _isRetryPending;
 
-    /// <param name="view">The view from when it was open before; null: it has to be read whole.</param>
+    /// <param name="view">
+    /// The cached view from when the folder was last open, or null if the folder must be read in full.
+    /// </param>
     internal OpenFolder(
         OpenFolders folders, IFolderStore store, MailboxId mailbox, FolderId folder, FolderView? view)
     {
@@ -66,25 +70,27 @@ public sealed class OpenFolder
 
     internal int Sessions { get; set; }
 
-    /// <summary>Epoch of the mailbox's home when it was looked at last.</summary>
+    /// <summary>The epoch of the mailbox's shard at the last check.</summary>
     internal long Epoch { get; set; }
 
     /// <summary>
-    /// Returns a view with every change that this node was notified of, and the change of that MODSEQ. In a cluster,
-    /// notifications may be late or lost. Null: the folder is gone.
+    /// Returns a view that includes the given MODSEQ and every change that this node was notified of, or null if the
+    /// folder is gone. In a cluster, notifications may be late or lost.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public ValueTask<FolderView?> RefreshAsync(ModSeq atLeast) => GetAsync(atLeast, asksStore: false);
 
     /// <summary>
-    /// Returns a view with every write that was acknowledged, at any node, before this call (I11). In a cluster this
-    /// always costs a query. Null: the folder is gone.
+    /// Returns a view that includes every write acknowledged by any node before this call (I11), or null if the folder
+    /// is gone. In a cluster, this always costs a query.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     internal ValueTask<FolderView?> SynchronizeAsync(ModSeq atLeast = default) =>
         GetAsync(atLeast, asksStore: !_folders.AreExact);
 
-    /// <summary>Notifications may have been missed: the store is read before the view is used again.</summary>
+    /// <summary>
+    /// Marks the view as stale because notifications may have been missed. The next use reads the store.
+    /// </summary>
     internal void Doubt()
     {
         Interlocked.Increment(ref _version);
@@ -166,7 +172,9 @@ public sealed class OpenFolder
         return view;
     }
 
-    /// <summary>Idling sessions read only when they are woken, so they are woken again after a failure.</summary>
+    /// <summary>
+    /// Wakes the sessions again after a failed read, because sessions in IDLE read only when they are woken.
+    /// </summary>
     private async Task RetryLaterAsync()
     {
         TimeSpan delay;

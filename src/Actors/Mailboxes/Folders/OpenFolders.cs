@@ -10,14 +10,17 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Mailboxes.Folders;
 
 /// <summary>
-/// Folders as the IMAP sessions of a node use them: read from the store, changed at the home of their mailbox.
+/// Gives the IMAP sessions of a node access to folders. Reads go to the store, and changes go to the node that owns the
+/// mailbox.
 /// </summary>
 public sealed class OpenFolders : IDisposable
 {
-    /// <summary>How often a home elsewhere is told that changes are wanted.</summary>
+    /// <summary>How often subscriptions to other nodes' mailboxes are renewed.</summary>
     private static readonly TimeSpan WatchEvery = FolderAnswers.WatchFor / 3;
 
-    /// <summary>Messages in the views of closed folders, all together; 72 bytes each.</summary>
+    /// <summary>
+    /// The maximum total number of messages in the cached views of closed folders. Each takes 72 bytes.
+    /// </summary>
     private const int ClosedMessagesMost = 128 * 1024;
 
     /// <summary>Counting a larger view costs more than reading the folder's counts from the store.</summary>
@@ -33,7 +36,7 @@ public sealed class OpenFolders : IDisposable
     private readonly ShardAsks? _asks;
     private readonly ITimer? _watching;
 
-    /// <param name="asks">Null: a lone node.</param>
+    /// <param name="asks">Null on a single node.</param>
     public OpenFolders(IFolderStore store, MailboxRegion region, ShardAsks? asks)
     {
         (_store, _region, _asks) = (store, region, asks);
@@ -49,12 +52,14 @@ public sealed class OpenFolders : IDisposable
         }
     }
 
-    /// <summary>On a lone node, open folders hear of each change before it is acknowledged.</summary>
+    /// <summary>
+    /// True on a single node, where open folders are notified of each change before it is acknowledged.
+    /// </summary>
     public bool AreExact => _asks is null;
 
     internal TimeProvider Time => _region.Time;
 
-    /// <summary>Folders that sessions have selected.</summary>
+    /// <summary>The number of folders that sessions have selected.</summary>
     public int Count
     {
         get
@@ -102,7 +107,7 @@ public sealed class OpenFolders : IDisposable
         MailboxId mailbox, FolderId folder, ModSeq since, CancellationToken cancellationToken) =>
         _store.FindRemovedAsync(mailbox, folder, since, cancellationToken);
 
-    /// <summary>For one more session, which gives it back with <see cref="Close"/>.</summary>
+    /// <summary>Opens a folder for a session, which must release it with <see cref="Close"/>.</summary>
     public OpenFolder Open(MailboxId mailbox, FolderId folder)
     {
         OpenFolder? open;
@@ -114,7 +119,7 @@ public sealed class OpenFolders : IDisposable
             {
                 open = new OpenFolder(this, _store, mailbox, folder, _closed.Take(mailbox, folder));
                 others.Add(open);
-                // Before anything is read, so that no change is missed.
+                // Subscribe before the first read, so that no change is missed.
                 _region.News.Add(mailbox, open.Told);
             }
 
@@ -148,16 +153,19 @@ public sealed class OpenFolders : IDisposable
         }
     }
 
-    /// <summary>Makes the change at the mailbox's owner. A large one takes several commits.</summary>
-    /// <param name="bodies">As of <see cref="MailboxProtocol.Change"/>.</param>
-    /// <exception cref="AskFailedException">Nobody knows whether it was made.</exception>
+    /// <summary>Applies a change on the node that owns the mailbox. A large change takes several commits.</summary>
+    /// <param name="bodies">As in <see cref="MailboxProtocol.Change"/>.</param>
+    /// <exception cref="AskFailedException">It is unknown whether the change was made.</exception>
     public ValueTask<MailboxChanged> ChangeAsync(
         MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies) =>
         _changes.ChangeAsync(mailbox, change, bodies);
 
     public void Dispose() => _watching?.Dispose();
 
-    /// <summary>Changes are told here as they are made: what was read and not told of is as it was.</summary>
+    /// <summary>
+    /// Returns whether this node currently receives the mailbox's change notifications. If so, a view stays valid until
+    /// one arrives.
+    /// </summary>
     internal bool HearsOf(MailboxId mailbox) => _asks is null || _region.IsHome(mailbox)
         || (_heard.TryGetValue(mailbox, out var heard)
             && _asks.Time.GetElapsedTime(heard) < FolderAnswers.WatchFor / 2);
@@ -197,7 +205,10 @@ public sealed class OpenFolders : IDisposable
         }
     }
 
-    /// <summary>The home forgets who watches: views are checked against the store until it answers again.</summary>
+    /// <summary>
+    /// The other node drops its subscriptions with the link, so views are checked against the store until it responds
+    /// again.
+    /// </summary>
     private void OnLinkDown(NodePeer peer)
     {
         foreach (var mailbox in _heard.Keys.OrderBy(static mailbox => mailbox.Value))

@@ -5,20 +5,25 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Mailboxes.Folders;
 
 /// <summary>
-/// Up to which UID the sessions of this node have been shown each folder, so that a message is \Recent in only one of
-/// them (RFC 3501 §2.3.2). The store learns it at SELECT only: a commit for each new message would cost too much.
+/// Tracks the highest UID of each folder that sessions on this node have seen, so that a message is \Recent in only one
+/// session (RFC 3501 §2.3.2). The store is updated only at SELECT, because a commit for each new message would cost too
+/// much.
 /// </summary>
 internal sealed class RecentMarks(TimeProvider time)
 {
-    /// <summary>The latest messages of a folder that is forgotten are recent once more.</summary>
+    /// <summary>
+    /// The maximum number of folders tracked. If a folder is evicted, its latest messages become \Recent again.
+    /// </summary>
     private const int FoldersMost = 16 * 1024;
 
     private readonly Lock _gate = new();
     private readonly BoundedCache<(MailboxId, FolderId, UidValidity), Uid> _marks =
         new(FoldersMost, TimeSpan.FromDays(1), time);
 
-    /// <summary>The first UID that no session has been shown before this one is shown the view.</summary>
-    /// <param name="isReadOnly">The messages stay recent for others (RFC 3501 §6.3.2).</param>
+    /// <summary>
+    /// Returns the first UID that no session has seen yet, and marks the view's messages as seen by a session.
+    /// </summary>
+    /// <param name="isReadOnly">If true, the messages stay \Recent for other sessions (RFC 3501 §6.3.2).</param>
     public Uid Take(MailboxId mailbox, FolderView view, bool isReadOnly)
     {
         var key = (mailbox, view.Folder, view.UidValidity);
@@ -34,7 +39,7 @@ internal sealed class RecentMarks(TimeProvider time)
         }
     }
 
-    /// <summary>The store's counts, with no more recent messages than have come since the mark.</summary>
+    /// <summary>Limits the store's RECENT count to the number of UIDs assigned since the mark.</summary>
     public FolderCounts Correct(MailboxId mailbox, FolderRow folder, FolderCounts counts) =>
         counts.Recent > 0 && _marks.TryGet((mailbox, folder.Id, folder.UidValidity), out var mark)
             ? counts with { Recent = (int)Math.Clamp((long)folder.UidNext.Value - mark.Value, 0, counts.Recent) }

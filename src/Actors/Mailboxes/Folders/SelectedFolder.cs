@@ -3,7 +3,10 @@ using MailCluster.Shared.Imap;
 
 namespace MailCluster.Actors.Mailboxes.Folders;
 
-/// <summary>One session's hold on a folder: it hears of changes, and takes new messages as its recent ones.</summary>
+/// <summary>
+/// One session's handle on its selected folder. It receives change notifications and claims new messages as \Recent for
+/// that session.
+/// </summary>
 internal sealed class SelectedFolder
 {
     private readonly OpenFolders _folders;
@@ -23,7 +26,7 @@ internal sealed class SelectedFolder
         _folder.Changed += OnChanged;
     }
 
-    /// <summary>The mailbox may have changed since the last successful <see cref="RefreshAsync"/>.</summary>
+    /// <summary>True if the mailbox may have changed since the last successful <see cref="RefreshAsync"/>.</summary>
     public bool HasChanged => !_isSynchronized || _version != _folder.Version;
 
     /// <summary>
@@ -32,7 +35,7 @@ internal sealed class SelectedFolder
     /// </summary>
     public void RequireSynchronization() => _isSynchronized &= _folders.AreExact;
 
-    /// <param name="wake">Called at each change, on any thread; null: nobody waits.</param>
+    /// <param name="wake">Is called on any thread at each change. Null stops the notifications.</param>
     public void Watch(Action? wake) => _wake = wake;
 
     public async ValueTask<OpenedFolder?> RefreshAsync(ModSeq atLeast)

@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Outbound.Reports;
 
 /// <summary>
-/// Answers mail of users who are away. Which mailboxes have a reply is known in memory, so that mail of all others
-/// costs a look into a set.
+/// Sends out-of-office replies. The set of mailboxes that have a reply is kept in memory, so mail for all others costs
+/// only a set lookup.
 /// </summary>
 public sealed class AutoResponder
 {
@@ -27,13 +27,15 @@ public sealed class AutoResponder
         _actor = system.ActorOf(Props.Create<AutoReplyActor>(parts), "auto-replies");
     }
 
-    /// <summary>A user has changed his reply at this node; others see it within a minute.</summary>
+    /// <summary>
+    /// Reloads the set after a user has changed a reply on this node. Other nodes see the change within a minute.
+    /// </summary>
     public void Changed() => _actor.Tell(AutoReplyActor.Load.Instance);
 
-    /// <summary>The message is in these mailboxes, or will be. Never waits.</summary>
+    /// <summary>Queues the out-of-office replies for an accepted message. It never blocks.</summary>
     internal void Accepted(AcceptedMessage message)
     {
-        // Who seems to have sent junk mostly has not.
+        // Junk gets no reply, because its sender is usually forged.
         if (_away.Numbers.Count == 0 || message.Envelope.From.IsNull || message.Traits.HasFlag(MessageTraits.Junk))
         {
             return;
@@ -45,7 +47,7 @@ public sealed class AutoResponder
             {
                 if (_away.Numbers.Contains(mailbox.Value))
                 {
-                    // The head is the session's until the 250.
+                    // Copy the head, because the session reuses its buffer after the 250.
                     _actor.Tell(new AutoReplyActor.Arrived(
                         mailbox, TraceHeaders.AddressOf(message.Envelope.From), TraceHeaders.AddressOf(recipient.Path),
                         message.Head.ToArray()));
@@ -55,7 +57,7 @@ public sealed class AutoResponder
     }
 }
 
-/// <summary>Mailboxes that have a reply; replaced as a whole.</summary>
+/// <summary>The set of mailboxes that have an out-of-office reply. Each reload replaces the whole set.</summary>
 internal sealed class AwayMailboxes
 {
     public FrozenSet<long> Numbers { get; set => Volatile.Write(ref field, value); } = FrozenSet<long>.Empty;
@@ -65,14 +67,17 @@ internal sealed record AutoReplyParts(
     IAutoReplyStore Store, SenderReports Reports, Spool Spool, AwayMailboxes Away, TimeProvider Time, ILogger Log);
 
 /// <summary>
-/// One reply after the other; what comes while many wait gets none, and its sender may get one next time.
+/// Sends out-of-office replies one at a time. If its queue is full, a message gets no reply, but the sender's next
+/// message may get one.
 /// </summary>
 internal sealed class AutoReplyActor : UntypedActor, IWithTimers
 {
     private const int MailboxesMax = 100_000;
     private const int WaitingMax = 1000;
 
-    /// <summary>Time between replies to one sender: the default of Sieve's vacation (RFC 5230 §4.1).</summary>
+    /// <summary>
+    /// The minimum time between replies to one sender. It is the default of Sieve's vacation (RFC 5230 §4.1).
+    /// </summary>
     private static readonly TimeSpan Interval = TimeSpan.FromDays(7);
 
     private static readonly TimeSpan LoadInterval = TimeSpan.FromMinutes(1);

@@ -12,26 +12,26 @@ public enum ReplyHindrance
 {
     None,
 
-    /// <summary>A report, or something else that wants no answer: the null reverse-path.</summary>
+    /// <summary>The message has a null reverse-path, as bounces do.</summary>
     NullSender,
 
-    /// <summary>Nobody reads what goes to this sender: a list's owner, MAILER-DAEMON, noreply.</summary>
+    /// <summary>The sender is an unattended address, such as a list owner, MAILER-DAEMON or noreply.</summary>
     NobodyReads,
 
-    /// <summary>The user has written to himself.</summary>
+    /// <summary>The user is the sender.</summary>
     OwnMessage,
 
-    /// <summary>A program wrote it.</summary>
+    /// <summary>The message was generated automatically.</summary>
     Automatic,
 
-    /// <summary>It came by a list, or went to many.</summary>
+    /// <summary>The message is mailing list or bulk mail.</summary>
     List,
 
-    /// <summary>To:, Cc: and their like do not name the user.</summary>
+    /// <summary>The user is not named in To:, Cc: or a similar header.</summary>
     NotToUser,
 }
 
-/// <summary>Answers mail of a user who is away (RFC 3834).</summary>
+/// <summary>Decides whether a message gets an out-of-office reply, and composes the reply (RFC 3834).</summary>
 public static class AutomaticReply
 {
     private static readonly HeaderId[] RecipientFields =
@@ -39,13 +39,13 @@ public static class AutomaticReply
         HeaderId.To, HeaderId.Cc, HeaderId.Bcc, HeaderId.ResentTo, HeaderId.ResentCc, HeaderId.ResentBcc,
     ];
 
-    /// <summary>It is the time for it.</summary>
+    /// <summary>Returns whether the current time is within the reply's active period.</summary>
     public static bool IsInForce(AutoReply reply, DateTimeOffset now) =>
         now >= (reply.From ?? DateTimeOffset.MinValue) && now < (reply.Until ?? DateTimeOffset.MaxValue);
 
     /// <param name="octets">The message as stored, or its header.</param>
-    /// <param name="sender">The reverse-path as the wire has it.</param>
-    /// <param name="addresses">The user's own and its aliases.</param>
+    /// <param name="sender">The reverse-path as written in SMTP.</param>
+    /// <param name="addresses">The user's own address and aliases.</param>
     public static ReplyHindrance HindranceOf(
         ReadOnlySpan<byte> octets, string sender, IReadOnlyCollection<string> addresses)
     {
@@ -68,7 +68,7 @@ public static class AutomaticReply
     /// <param name="octets">As in <see cref="HindranceOf"/>.</param>
     /// <param name="sender">The message's sender, who gets the reply (RFC 3834 §4).</param>
     /// <param name="address">The user's address.</param>
-    /// <param name="body">Body id of the reply; makes its Message-ID: unique.</param>
+    /// <param name="body">The body id of the reply, which makes its Message-ID unique.</param>
     public static WrittenMessage Write(
         AutoReply reply, ReadOnlySpan<byte> octets, string sender, string address, BodyId body, DateTimeOffset now)
     {
@@ -84,7 +84,7 @@ public static class AutomaticReply
         return WrittenMessage.Write(from, sender, subject, text, header, body, now);
     }
 
-    /// <summary>Without its tag: user+news@ is user@.</summary>
+    /// <summary>Folds an address and removes its tag, so that user+news@ equals user@.</summary>
     private static string Folded(string address) => !AddressName.TryParse(address, out var name) ? address
         : DomainName.FoldAddress((name.TryWithoutTag(out var untagged) ? untagged : name).ToString());
 
@@ -93,7 +93,7 @@ public static class AutomaticReply
         .SelectMany(field => InternetAddressList.TryParse(field.RawValue, out var list) ? list.Mailboxes : [])
         .Select(mailbox => mailbox.Address);
 
-    /// <summary>Names of lists' programs and of senders that say so themselves (RFC 3834 §2).</summary>
+    /// <summary>Recognizes the addresses of list software and no-reply senders (RFC 3834 §2).</summary>
     private static bool IsUnread(string address)
     {
         var folded = Folded(address);
@@ -108,7 +108,10 @@ public static class AutomaticReply
             || letters.Contains("donotreply", StringComparison.Ordinal);
     }
 
-    /// <summary>X-Auto-Response-Suppress: is how Exchange says it: OOF is "out of office".</summary>
+    /// <summary>
+    /// Recognizes headers that mark automatic mail or suppress replies. X-Auto-Response-Suppress comes from Exchange,
+    /// where OOF means "out of office".
+    /// </summary>
     private static bool IsAutomatic(Header field) => field.Id switch
     {
         HeaderId.AutoSubmitted => !FirstWord(field).Equals("no", StringComparison.OrdinalIgnoreCase),
@@ -123,6 +126,6 @@ public static class AutomaticReply
         ? FirstWord(field).ToUpperInvariant() is "BULK" or "LIST" or "JUNK"
         : field.Field.StartsWith("List-", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Up to a parameter or a comment.</summary>
+    /// <summary>Returns the header's value up to the first parameter, comment or space.</summary>
     private static string FirstWord(Header field) => field.Value.Trim().Split(';', '(', ' ')[0];
 }

@@ -8,17 +8,21 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Actors.Outbound.Reports;
 
 /// <summary>
-/// What a sender hears after his message was accepted: that it is in its mailboxes, when he asked for that
-/// (NOTIFY=SUCCESS), whom a filter has refused, and that a user is away.
+/// Sends the notifications that follow the acceptance of a message: success DSNs (NOTIFY=SUCCESS), bounces for
+/// recipients that a filter refused, and out-of-office replies.
 /// </summary>
-/// <param name="responder">Null: no automatic replies.</param>
+/// <param name="responder">If null, no out-of-office replies are sent.</param>
 public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? responder, Spool spool, TimeProvider time)
 {
     private static readonly RemoteReply Delivered = new(0, "2.0.0", "Delivered to the mailbox");
     private static readonly RemoteReply Expanded = new(0, "2.0.0", "Forwarded to several addresses");
 
-    /// <summary>Before the 250: who gets it gets the report as well.</summary>
-    /// <param name="isSpooled">It is on its way still: who brings it into a mailbox reports that.</param>
+    /// <summary>
+    /// Queues the notifications. It runs before the 250, so a sender who gets that reply also gets the DSN.
+    /// </summary>
+    /// <param name="isSpooled">
+    /// True if the message is still in the spool, which then reports the delivery itself.
+    /// </param>
     internal async ValueTask GiveAsync(
         AcceptedMessage message, bool isSpooled, ImmutableArray<MailboxId> mailboxes)
     {
@@ -38,7 +42,7 @@ public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? respon
                     .Select(recipient => CopyOf(message, recipient, Expanded)));
             }
 
-            // Who seems to have sent junk mostly has not.
+            // Junk is not bounced, because its sender is usually forged.
             if (!message.Envelope.Refused.IsEmpty && !message.Traits.HasFlag(MessageTraits.Junk))
             {
                 await GiveAsync(ReportedAction.Failed, message.Envelope.Refused.Select(refused => CopyOf(
@@ -48,7 +52,7 @@ public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? respon
         }
         catch (StoreUnavailableException)
         {
-            // The message is there; its report is the lesser loss.
+            // The message is already stored. Losing its DSN is better than failing the transaction.
         }
     }
 

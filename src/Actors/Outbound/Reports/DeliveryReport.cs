@@ -6,21 +6,23 @@ using MimeKit;
 namespace MailCluster.Actors.Outbound.Reports;
 
 /// <summary>
-/// Tells a sender what has become of his message: a multipart/report (RFC 6522) of a text for people, the same for
-/// programs (RFC 3464) and what comes back of the message.
+/// Composes a bounce or other DSN. It is a multipart/report (RFC 6522) with a human-readable text, the machine-readable
+/// status (RFC 3464), and the original message or its header.
 /// </summary>
 public static class DeliveryReport
 {
-    /// <summary>Bytes of all quoted replies together, so that a report on many recipients stays small.</summary>
+    /// <summary>The size limit for all quoted replies together, which keeps a DSN for many recipients small.</summary>
     private const int RepliesOctetsMax = 25_000;
 
-    /// <summary>The longest reply line (RFC 5321 §4.5.3.1.5) is always quoted whole.</summary>
+    /// <summary>
+    /// The minimum size allowed per reply, so that the longest reply line (RFC 5321 §4.5.3.1.5) is never cut.
+    /// </summary>
     private const int ReplyOctetsMin = 510;
 
     /// <param name="recipients">
-    /// At least one: those that <see cref="ReportPolicy.Due"/> gives for one attempt.
+    /// The recipients that <see cref="ReportPolicy.Due"/> returns for one attempt; at least one.
     /// </param>
-    /// <param name="body">Body id of the report; makes its Message-ID: unique.</param>
+    /// <param name="body">The body id of the DSN, which makes its Message-ID unique.</param>
     public static WrittenMessage Write(
         ReportedMessage message, ImmutableArray<ReportedRecipient> recipients, BodyId body, DateTimeOffset now)
     {
@@ -34,7 +36,7 @@ public static class DeliveryReport
         var subject = WrittenMessage.SubjectOf(header);
         var gravest = recipients.Min(x => x.Action);
 
-        // Whose answers a person reads (RFC 3464 §2).
+        // Replies to the From address must reach a person (RFC 3464 §2).
         var from = new MailboxAddress("Mail delivery", $"postmaster@{message.HostName}");
         var isClean = WrittenMessage.NeedsSmtpUtf8(from, message.Sender);
         var text = Encoding.UTF8.GetBytes(ReportText.Write(message, recipients, subject));
@@ -52,7 +54,7 @@ public static class DeliveryReport
         };
         if (report.OfType<MimePart>().Any(x => x.ContentTransferEncoding == ContentEncoding.EightBit))
         {
-            // A whole is not narrower than its parts (RFC 2045 §6.4).
+            // A multipart with an 8bit part must itself be labelled 8bit (RFC 2045 §6.4).
             report.Headers.Add(HeaderId.ContentTransferEncoding, "8bit");
         }
 

@@ -7,14 +7,14 @@ using MimeKit.Utils;
 namespace MailCluster.Actors.Outbound.Reports;
 
 /// <summary>
-/// The part of a report for programs: message/delivery-status (RFC 3464 §2), or with addresses in UTF-8
+/// Writes the machine-readable part of a DSN: message/delivery-status (RFC 3464 §2) or, for UTF-8 addresses,
 /// message/global-delivery-status (RFC 6533 §4.1).
 /// </summary>
 internal static class DeliveryStatus
 {
     private const int LineCharactersMax = 78;
 
-    /// <param name="isInternational">UTF-8 may stand in it; else it has US-ASCII only.</param>
+    /// <param name="isInternational">True if the part may contain UTF-8. Otherwise it is US-ASCII only.</param>
     public static byte[] Write(
         ReportedMessage message, ImmutableArray<ReportedRecipient> recipients, bool isInternational)
     {
@@ -41,7 +41,7 @@ internal static class DeliveryStatus
     {
         if (recipient.OriginalRecipient is { } original)
         {
-            // Outside of the international form an address in UTF-8 stays encoded (RFC 6533 §3).
+            // A UTF-8 address stays encoded unless the DSN has the international form (RFC 6533 §3).
             Add(text, "Original-Recipient", ForeignText.OneLine(
                 isInternational || Ascii.IsValid(original) ? original : OriginalRecipient.Encode(original, false)));
         }
@@ -67,7 +67,7 @@ internal static class DeliveryStatus
         var reply = recipient.Reply.ToString();
         if (reply.Length > 0)
         {
-            // "smtp" is for what a host said in its own words (RFC 3461 §9.2).
+            // The type "smtp" is only for replies that came from a remote server (RFC 3461 §9.2).
             var kind = recipient.Reply.Code == 0 ? "x-mailcluster" : "smtp";
             var said = isInternational ? ForeignText.OneLine(reply) : ForeignText.OneAsciiLine(reply);
             AddFolded(text, "Diagnostic-Code", $"{kind}; {said}");
@@ -85,8 +85,8 @@ internal static class DeliveryStatus
     }
 
     /// <summary>
-    /// status-code = DIGIT "." 1*3DIGIT "." 1*3DIGIT (RFC 3464 §2.3.4). A host may have said anything; then it is the
-    /// general code of its class (RFC 3461 §6.3 g).
+    /// Returns a valid status code: DIGIT "." 1*3DIGIT "." 1*3DIGIT (RFC 3464 §2.3.4). If the server sent an invalid
+    /// one, the generic code of the class is used (RFC 3461 §6.3 g).
     /// </summary>
     private static string StatusOf(ReportedRecipient recipient)
     {
@@ -111,7 +111,7 @@ internal static class DeliveryStatus
     private static void Add(StringBuilder text, string name, string value) =>
         text.Append(CultureInfo.InvariantCulture, $"{name}: {value}\r\n");
 
-    /// <summary>A line ends before a space where it can, which readers join again (RFC 5322 §2.2.3).</summary>
+    /// <summary>Adds a field and folds long lines at spaces (RFC 5322 §2.2.3).</summary>
     private static void AddFolded(StringBuilder text, string name, string value)
     {
         text.Append(name).Append(':');

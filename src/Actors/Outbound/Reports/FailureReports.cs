@@ -6,37 +6,39 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Outbound.Reports;
 
-/// <summary>Writes for the caller's commit, and what it calls once they are committed.</summary>
+/// <summary>Operations for the caller to commit, and a callback to invoke after the commit.</summary>
 internal sealed record PlannedWrites(ImmutableArray<StoreOperation> Operations, Action Committed)
 {
     public static readonly PlannedWrites None = new([], static () => { });
 }
 
 /// <summary>
-/// Gives the recipients of a message that fail at about the same time one report. Their domains may have different
-/// homes, so they meet in the store: while other copies are being tried, a failed row is only marked. A little later
-/// one node writes the report and removes all marked rows in one commit, which cannot succeed twice. After a crash
-/// the marked rows become due like retries, and are reported instead of sent.
+/// Combines the recipients of a message that fail at about the same time into one bounce. Different nodes may own their
+/// domains, so they coordinate through the store: while other copies are still being tried, a failed row is only
+/// marked. Shortly afterwards, one node writes the bounce and removes all marked rows in one commit, which cannot
+/// succeed twice. After a crash, the marked rows become due like retries, and are bounced instead of sent.
 /// </summary>
 internal sealed class FailureReports(
     IOutboundStore store, ICommitter committer, SenderReports reports, Action<ImmutableArray<SpoolRow>> committed,
     OutboundOptions options, TimeProvider time, ILogger log)
 {
-    /// <summary>Reports that wait on a timer. Further ones are written when their rows become due.</summary>
+    /// <summary>
+    /// The maximum number of bounces waiting on a timer. Further ones are written when their rows become due.
+    /// </summary>
     private const int WaitingMax = 1000;
 
     private const int FailedCommitsMax = 3;
     private const string NoHost = "-";
     private const string VerbatimMark = "(reply) ";
 
-    /// <summary>How long a failure waits for those of the message's other recipients.</summary>
+    /// <summary>How long a bounce waits for failures of the message's other recipients.</summary>
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
 
     private int _waiting;
 
-    /// <param name="failed">Copies of one message that have just failed for good; at least one.</param>
-    /// <param name="deferred">Copies that the same commit puts off, and that are therefore not waited for.</param>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <param name="failed">The copies of one message that have just failed permanently; at least one.</param>
+    /// <param name="deferred">The copies that the same commit defers. The bounce does not wait for them.</param>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<PlannedWrites> PlanAsync(List<ReportedCopy> failed, List<ReportedCopy> deferred)
     {
         var (body, now) = (failed[0].Row.Body, time.GetUtcNow());
@@ -61,11 +63,12 @@ internal sealed class FailureReports(
             () => _ = mayMoreFail ? ReportLaterAsync(body, settled) : TryReportMarkedAsync(body));
     }
 
-    /// <summary>Reports and removes all rows of a message that are marked as failed.</summary>
+    /// <summary>Bounces and removes all rows of a message that are marked as failed.</summary>
     /// <param name="onlyIfFirst">
-    /// Does nothing unless one of these rows failed first, so that nodes do not race for one report. Null: always.
+    /// If given, the method acts only if one of these rows failed first, so that nodes do not race to write the same
+    /// bounce.
     /// </param>
-    /// <returns>False: some may be left.</returns>
+    /// <returns>False if marked rows may remain.</returns>
     public async Task<bool> TryReportMarkedAsync(BodyId body, HashSet<SpoolId>? onlyIfFirst = null)
     {
         try
@@ -128,8 +131,8 @@ internal sealed class FailureReports(
         ReportPolicy.IsDue(copy.Row.Envelope.Sender, copy.Wishes.Notify, ReportedAction.Failed);
 
     /// <summary>
-    /// The stored last error of a marked row: "mx.b.test: 550 5.1.1 User unknown". If the server spelled its reply
-    /// differently, the reply follows our status: "mx.b.test: 550 5.0.0 (reply) 550 User unknown".
+    /// Formats the last error to store in a marked row, such as "mx.b.test: 550 5.1.1 User unknown". If the server's
+    /// reply has another form, it is quoted after our status: "mx.b.test: 550 5.0.0 (reply) 550 User unknown".
     /// </summary>
     private static string ErrorOf(ReportedCopy copy)
     {
@@ -141,7 +144,10 @@ internal sealed class FailureReports(
         return $"{host}: {codes} {(isPlain ? reply.Text : VerbatimMark + reply)}";
     }
 
-    /// <summary>Reads <see cref="ErrorOf"/>, unless a hold or hand-over at that moment has overwritten it.</summary>
+    /// <summary>
+    /// Parses the text from <see cref="ErrorOf"/>. If a concurrent hold or handoff has overwritten it, a generic error
+    /// is used.
+    /// </summary>
     private static ReportedCopy CopyOf(SpoolRow row)
     {
         if (row.LastError?.Split(' ', 4) is not [[.. var host, ':'], var number, var status, var text]

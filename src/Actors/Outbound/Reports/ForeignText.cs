@@ -2,15 +2,20 @@ using System.Text;
 
 namespace MailCluster.Actors.Outbound.Reports;
 
-/// <summary>What strangers wrote (replies, addresses, subjects), so that it is text wherever it is put.</summary>
+/// <summary>
+/// Sanitizes untrusted text, such as remote replies, addresses and subjects, so that it is safe in headers and message
+/// bodies.
+/// </summary>
 internal static class ForeignText
 {
-    /// <summary>Longest text: with a field's name it fits on a line of 998 octets (RFC 5322 §2.1.1).</summary>
+    /// <summary>
+    /// The maximum size in bytes, chosen so that the text and a field name fit in a line of 998 (RFC 5322 §2.1.1).
+    /// </summary>
     public const int OctetsMax = 900;
 
     /// <summary>
-    /// One line: control characters, ends of lines in any script and marks that turn the direction of text are spaces.
-    /// What is longer is cut.
+    /// Returns the text as one line, truncated to the limit. Control characters, Unicode line separators and
+    /// bidirectional marks become spaces.
     /// </summary>
     public static string OneLine(string text, int octetsMax = OctetsMax)
     {
@@ -30,11 +35,11 @@ internal static class ForeignText
         return line.ToString();
     }
 
-    /// <summary>As <see cref="OneLine"/>, with "?" for what is not US-ASCII.</summary>
+    /// <summary>Works like <see cref="OneLine"/>, and also replaces non-ASCII characters with "?".</summary>
     public static string OneAsciiLine(string text) =>
         string.Concat(OneLine(text).EnumerateRunes().Select(x => x.IsAscii ? (char)x.Value : '?'));
 
-    /// <summary>Joiners stay, for words of some languages are others without them.</summary>
+    /// <summary>Zero-width joiners are allowed, because they change the meaning of words in some languages.</summary>
     private static bool IsHarmless(Rune rune) => !Rune.IsControl(rune) && rune.Value is not (
         0x061C or 0x200E or 0x200F or (>= 0x2028 and <= 0x202E) or (>= 0x2066 and <= 0x2069) or 0xFEFF);
 }

@@ -4,16 +4,16 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Outbound.Reports;
 
-/// <summary>One recipient's copy of which its sender may hear.</summary>
-/// <param name="Host">The host that replied last; empty: ours.</param>
+/// <summary>One recipient's copy of a message and its delivery result, as input for a DSN.</summary>
+/// <param name="Host">The server that replied last, or empty if the result is local.</param>
 internal sealed record ReportedCopy(SpoolRow Row, string Host, RemoteReply Reply)
 {
     public ReportWishes Wishes => Row.Envelope.Wishes;
 }
 
-/// <summary>A report with its copies, for the unit that writes down what it reports.</summary>
-/// <param name="Operations">None: nobody is to hear of it.</param>
-/// <param name="Rows">The report's rows, to announce to their homes after the commit.</param>
+/// <summary>A DSN that is ready to be committed together with the result that it reports.</summary>
+/// <param name="Operations">The writes that queue the DSN. Empty if no DSN is to be sent.</param>
+/// <param name="Rows">The DSN's spool rows, which must be announced to their owning nodes after the commit.</param>
 internal sealed record ReportMail(ImmutableArray<StoreOperation> Operations, ImmutableArray<SpoolRow> Rows)
 {
     public static readonly ReportMail None = new([], []);

@@ -3,12 +3,12 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Outbound.Reports;
 
-/// <summary>Decides which reports a sender gets (RFC 3461 §5.2, §6).</summary>
+/// <summary>Decides which DSNs a sender gets (RFC 3461 §5.2, §6).</summary>
 public static class ReportPolicy
 {
     /// <summary>
-    /// Never for the null sender: a report about a report would go around for ever (RFC 3461 §5.2). Success is told to
-    /// who asked for it, failure to who did not say otherwise.
+    /// Returns whether a DSN is due. The null sender never gets one, because bounces could then loop (RFC 3461 §5.2).
+    /// Success is reported only on request, and failure unless the sender opted out.
     /// </summary>
     public static bool IsDue(string sender, NotifyOn notify, ReportedAction action)
     {
@@ -22,9 +22,9 @@ public static class ReportPolicy
     }
 
     /// <summary>
-    /// Whom the one report about an attempt names: the others of its recipients are not mentioned (RFC 3461 §5.2.8).
+    /// Selects the recipients that the DSN for one attempt lists. The others must not be mentioned (RFC 3461 §5.2.8).
     /// </summary>
-    /// <returns>Empty: no report.</returns>
+    /// <returns>Empty if no DSN is due.</returns>
     public static ImmutableArray<ReportedRecipient> Due(string sender, IEnumerable<ReportedRecipient> recipients) =>
         [.. recipients.Where(x => IsDue(sender, x.Notify, x.Action))];
 }

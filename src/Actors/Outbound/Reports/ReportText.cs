@@ -4,13 +4,15 @@ using System.Text;
 
 namespace MailCluster.Actors.Outbound.Reports;
 
-/// <summary>The part of a report for people: what happened, why, and whether anybody still tries.</summary>
+/// <summary>
+/// Writes the human-readable part of a DSN: what happened, why, and whether delivery will be retried.
+/// </summary>
 internal static class ReportText
 {
     private const string Indent = "    ";
     private const int LineCharactersMax = 78;
 
-    /// <param name="subject">The message's subject; empty: it has none.</param>
+    /// <param name="subject">The subject of the original message, or empty if it has none.</param>
     public static string Subject(ReportedAction gravest, string subject)
     {
         var what = gravest switch
@@ -73,7 +75,7 @@ internal static class ReportText
         }
     }
 
-    /// <summary>Ends with an empty line.</summary>
+    /// <summary>Returns the paragraph that gives the reason, followed by an empty line.</summary>
     private static string Reason(ReportedRecipient recipient, string? host)
     {
         var reply = ForeignText.OneLine(recipient.Reply.ToString()).Trim();

@@ -2,55 +2,54 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Outbound.Reports;
 
-/// <summary>Action: of a report (RFC 3464 §2.3.3), the gravest first.</summary>
+/// <summary>The Action field of a DSN (RFC 3464 §2.3.3), most severe first.</summary>
 public enum ReportedAction
 {
-    /// <summary>Nobody tries again.</summary>
+    /// <summary>Delivery has failed permanently.</summary>
     Failed,
 
-    /// <summary>It is tried again.</summary>
+    /// <summary>Delivery will be retried.</summary>
     Delayed,
 
-    /// <summary>Handed to a host that reports no successes.</summary>
+    /// <summary>The message was passed to a server that does not send success DSNs.</summary>
     Relayed,
 
-    /// <summary>An alias has led to several addresses.</summary>
+    /// <summary>An alias expanded to several addresses.</summary>
     Expanded,
 
-    /// <summary>In the mailbox.</summary>
+    /// <summary>The message was delivered to the mailbox.</summary>
     Delivered,
 }
 
-/// <summary>What has become of a message for one recipient.</summary>
+/// <summary>The delivery result for one recipient.</summary>
 /// <param name="Address">
-/// The address as written in SMTP. For a forwarded copy it is our user's own: where his mail goes is nobody's
-/// business (RFC 3464 §4.2).
+/// The address as written in SMTP. For a forwarded copy, it is our user's own address, because the forwarding target is
+/// confidential (RFC 3464 §4.2).
 /// </param>
-/// <param name="Reply">The last one, of <see cref="Host"/> or of us.</param>
-/// <param name="Notify">What NOTIFY= of RCPT asked for.</param>
+/// <param name="Reply">The last reply from <see cref="Host"/>, or a locally generated one.</param>
+/// <param name="Notify">The NOTIFY parameter of RCPT.</param>
 public sealed record ReportedRecipient(string Address, ReportedAction Action, RemoteReply Reply, NotifyOn Notify)
 {
     /// <summary>As in <see cref="ReportWishes"/>.</summary>
     public string? OriginalRecipient { get; init; }
 
-    /// <summary>The host elsewhere that replied or was tried; null: none was.</summary>
+    /// <summary>The remote server that replied or was tried, or null if there was none.</summary>
     public string? Host { get; init; }
 
     public DateTimeOffset? LastAttempt { get; init; }
 
-    /// <summary>When attempts at a delayed copy end; null: not said.</summary>
+    /// <summary>When retries of a delayed copy will end. If null, the DSN omits it.</summary>
     public DateTimeOffset? TriedUntil { get; init; }
 }
 
-/// <summary>The message that a report is about.</summary>
+/// <summary>The message that a DSN reports on.</summary>
 /// <param name="HostName">Our host name.</param>
-/// <param name="QueueId">The id that the client was told at the end of its data.</param>
-/// <param name="Sender">The reverse-path as the wire has it; never the null one.</param>
+/// <param name="QueueId">The id that the client received in the reply to its message data.</param>
+/// <param name="Sender">The reverse-path as written in SMTP. It is never the null sender.</param>
 /// <param name="Octets">
-/// The stored message: all its octets, or at least its header. More than <see cref="ReturnedMessage.OctetsMax"/> are
-/// of no use.
+/// The stored message, or at least its header. Bytes beyond <see cref="ReturnedMessage.OctetsMax"/> are not used.
 /// </param>
-/// <param name="IsWhole"><paramref name="Octets"/> are all there are.</param>
+/// <param name="IsWhole">True if <paramref name="Octets"/> holds the whole message.</param>
 public sealed record ReportedMessage(
     string HostName, string QueueId, string Sender, DateTimeOffset Arrived, ReadOnlyMemory<byte> Octets, bool IsWhole)
 {
@@ -59,9 +58,9 @@ public sealed record ReportedMessage(
     /// <summary>As in <see cref="ReportWishes"/>.</summary>
     public string? EnvelopeId { get; init; }
 
-    /// <summary>MAIL had SMTPUTF8.</summary>
+    /// <summary>True if MAIL had the SMTPUTF8 parameter.</summary>
     public bool IsSmtpUtf8 { get; init; }
 
-    /// <summary>MAIL had REQUIRETLS; the report then goes the same way (RFC 8689 §5).</summary>
+    /// <summary>True if MAIL had REQUIRETLS, which then applies to the DSN too (RFC 8689 §5).</summary>
     public bool RequiresTls { get; init; }
 }

@@ -10,24 +10,27 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Outbound.Reports;
 
 /// <summary>
-/// Writes what a sender is to hear and finds where he is, at one of our mailboxes or elsewhere: rows of the spool like
-/// any, committed with what they report, so that there is one report whatever crashes.
+/// Creates DSNs and out-of-office replies and routes them to the sender, whether local or remote. They are ordinary
+/// spool rows. A DSN that is committed together with the result that it reports is created exactly once, even after a
+/// crash.
 /// </summary>
 /// <param name="hostName">Our host name.</param>
 public sealed class SenderReports(
     RecipientRoutes routes, IBodyStore bodies, ISpoolStore spool, string hostName, OutboundOptions options,
     OutboundMetrics metrics, TimeProvider time, ILoggerFactory log)
 {
-    /// <summary>Most octets of a message that are returned, so that a report fits into the head of a body.</summary>
+    /// <summary>
+    /// The maximum number of bytes returned from a message, so that the DSN fits in the head of a body.
+    /// </summary>
     private const int ReturnedOctetsMax = 40 * 1024;
 
-    /// <summary>When the parts had to be encoded and did not fit.</summary>
+    /// <summary>The lower limit that is used if transfer encoding has made the DSN too large.</summary>
     private const int ReturnedOctetsLeast = 8 * 1024;
 
     private readonly ILogger _log = log.CreateLogger("MailCluster.Outbound");
 
     /// <param name="copies">Copies of one message.</param>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<ReportMail> WriteAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
     {
         var report = await DraftAsync(action, copies);
@@ -43,7 +46,7 @@ public sealed class SenderReports(
         }
     }
 
-    /// <summary>Writes a report without counting it, for a commit that may lose against another node's.</summary>
+    /// <summary>Creates a DSN without counting it in the metrics, because another node's commit may win.</summary>
     /// <inheritdoc cref="WriteAsync"/>
     internal async ValueTask<ReportMail> DraftAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
     {
@@ -79,7 +82,7 @@ public sealed class SenderReports(
 
         if (verdict is not RecipientVerdict.Local to)
         {
-            // Who cannot be told of a failure is told of nothing (RFC 5321 §6.1).
+            // If the sender's address is undeliverable, the DSN is dropped (RFC 5321 §6.1).
             OutboundLog.NoReport(_log, first.Envelope.Sender, verdict.GetType().Name);
             return ReportMail.None;
         }
@@ -91,13 +94,16 @@ public sealed class SenderReports(
             report = DeliveryReport.Write(await MessageAsync(first, ReturnedOctetsLeast), due, body, now);
         }
 
-        // A report quotes the header, so it needs the same protection as the message (RFC 8689 §5).
+        // A DSN quotes the header, so it needs the same protection as the message (RFC 8689 §5).
         return MailOf(report, body, to, now, (first.Remote?.Marks ?? SpoolMarks.None) & SpoolMarks.RequiresTls);
     }
 
-    /// <summary>An automatic reply, from the null sender; none when nobody is there to read it.</summary>
+    /// <summary>
+    /// Creates an out-of-office reply from the null sender. Nothing is created if the user is suspended or the sender
+    /// is undeliverable.
+    /// </summary>
     /// <param name="header">Header of the message that is answered.</param>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<ReportMail> AnswerAsync(
         AutoReply reply, ReadOnlyMemory<byte> header, string sender, string address, DateTimeOffset now)
     {
@@ -111,7 +117,7 @@ public sealed class SenderReports(
         var body = bodies.NextId();
         var mail = AutomaticReply.Write(reply, header.Span, sender, address, body, now);
 
-        // A copy that another tenant forwards is signed as this server's mail, which it would not be with a user.
+        // If another tenant forwards the reply, omit the user, so that it is signed as this server's own mail.
         var user = to.Elsewhere.All(target => target.Queue.Tenant == tenant) ? address : null;
         return mail.Octets.Length > BodyLayout.HeadOctetsMax
             ? ReportMail.None : MailOf(mail, body, to, now, user: user);
@@ -122,7 +128,7 @@ public sealed class SenderReports(
         var row = copy.Row;
         var original = copy.Wishes.OriginalRecipient;
 
-        // Where a user's mail is forwarded to is nobody's business (RFC 3464 §4.2).
+        // A user's forwarding target is confidential (RFC 3464 §4.2).
         var address = row.Remote is { ForwardedBy: not null }
             && original?.Split(';', 2) is [_, var own] ? own : row.Envelope.Recipient;
         return new(address, action, copy.Reply, copy.Wishes.Notify)
@@ -150,7 +156,10 @@ public sealed class SenderReports(
         };
     }
 
-    /// <summary>A body that the store has lost is reported without its text, or its row would never expire.</summary>
+    /// <summary>
+    /// Reads the body, or returns 0 if the store has lost it. Otherwise its row could never be bounced and would never
+    /// expire.
+    /// </summary>
     private async ValueTask<int> ReadOrNothingAsync(BodyId body, byte[] octets)
     {
         try
@@ -168,7 +177,9 @@ public sealed class SenderReports(
         }
     }
 
-    /// <summary>Makes the rows of mail from the null sender, so that nobody answers it.</summary>
+    /// <summary>
+    /// Creates the spool rows for a generated message. It has the null sender, so that it is never answered.
+    /// </summary>
     /// <param name="user">The address for which an automatic reply is sent; its suspension stops the reply.</param>
     private ReportMail MailOf(
         WrittenMessage mail, BodyId body, RecipientVerdict.Local to, DateTimeOffset now,

@@ -9,24 +9,26 @@ using MimeKit.Utils;
 namespace MailCluster.Actors.Outbound.Reports;
 
 /// <summary>
-/// A message that the server answers a sender with. Its reverse-path is the null one, so that nobody answers it
+/// A DSN or automatic reply that the server has composed. It has the null reverse-path, so that it is never answered
 /// (RFC 3834 §3.3, RFC 3461 §6.1).
 /// </summary>
-/// <param name="Recipient">Whom it goes to, as the wire has it.</param>
+/// <param name="Recipient">The recipient as written in SMTP.</param>
 /// <param name="Octets">The message, beginning with "Return-Path: &lt;&gt;".</param>
 /// <param name="Body">Value for BODY= of MAIL.</param>
-/// <param name="IsSmtpUtf8">MAIL needs SMTPUTF8: there is UTF-8 in its addresses, and so in its header.</param>
+/// <param name="IsSmtpUtf8">
+/// True if MAIL needs SMTPUTF8 because the addresses, and thus the header, contain UTF-8.
+/// </param>
 public sealed record WrittenMessage(string Recipient, byte[] Octets, SmtpBodyKind Body, bool IsSmtpUtf8)
 {
-    /// <summary>Most ids kept in References:, which grows with every answer.</summary>
+    /// <summary>The maximum number of ids in the References header, which otherwise grows with every reply.</summary>
     private const int ReferencesMax = 20;
 
     private const int MessageIdCharactersMax = 250;
 
-    /// <summary>Without the CRLF.</summary>
+    /// <summary>The maximum line length, not counting the CRLF.</summary>
     private const int LineOctetsMax = 998;
 
-    /// <summary>The header of a stored message; without any field when it has none.</summary>
+    /// <summary>Parses the header of a stored message. The list is empty if there is no valid header.</summary>
     internal static HeaderList HeaderOf(ReadOnlySpan<byte> octets)
     {
         var scanner = new HeaderScanner([]);
@@ -42,18 +44,18 @@ public sealed record WrittenMessage(string Recipient, byte[] Octets, SmtpBodyKin
         }
     }
 
-    /// <summary>Subject: of what is answered, on one line; empty: it has none.</summary>
+    /// <summary>Returns the subject on one line, or an empty string if there is none.</summary>
     internal static string SubjectOf(HeaderList header) =>
         ForeignText.OneLine(header[HeaderId.Subject] ?? string.Empty, octetsMax: 200).Trim();
 
     /// <summary>
-    /// Then the way takes octets above 127 everywhere (RFC 6531 §3.1). Of our own address the domain has a form in
-    /// US-ASCII.
+    /// Returns whether the addresses require SMTPUTF8, in which case the whole path is 8-bit clean (RFC 6531 §3.1). Our
+    /// own domain is not checked, because it always has an ASCII form.
     /// </summary>
     internal static bool NeedsSmtpUtf8(MailboxAddress from, string recipient) =>
         !Ascii.IsValid(recipient) || !Ascii.IsValid(from.LocalPart);
 
-    /// <param name="body">Its own number makes Message-ID: unique.</param>
+    /// <param name="body">The body id of the new message, which makes its Message-ID unique.</param>
     /// <param name="answered">The header of the message that is answered.</param>
     internal static WrittenMessage Write(
         MailboxAddress from, string recipient, string subject, MimeEntity content, HeaderList answered, BodyId body,
@@ -82,8 +84,10 @@ public sealed record WrittenMessage(string Recipient, byte[] Octets, SmtpBodyKin
             recipient, octets, Ascii.IsValid(octets) ? SmtpBodyKind.SevenBit : SmtpBodyKind.EightBitMime, isSmtpUtf8);
     }
 
-    /// <summary>A part with these octets, encoded only where the way may not take them as they are.</summary>
-    /// <param name="isClean">The way takes octets above 127.</param>
+    /// <summary>
+    /// Creates a MIME part. It is transfer-encoded only if the content might not survive transport as it is.
+    /// </summary>
+    /// <param name="isClean">True if the path is known to be 8-bit clean.</param>
     internal static MimePart Part(string type, string subtype, byte[] octets, bool isClean) => new(type, subtype)
     {
         Content = new MimeContent(new MemoryStream(octets)),
@@ -94,8 +98,8 @@ public sealed record WrittenMessage(string Recipient, byte[] Octets, SmtpBodyKin
     };
 
     /// <summary>
-    /// Lines as mail may have them (RFC 5322 §2.1.1, RFC 2045 §2.8). What came with BODY=BINARYMIME may be something
-    /// else.
+    /// Returns whether the content consists of valid mail lines (RFC 5322 §2.1.1, RFC 2045 §2.8). A message received
+    /// with BODY=BINARYMIME may not.
     /// </summary>
     internal static bool IsText(ReadOnlySpan<byte> octets)
     {
@@ -117,7 +121,7 @@ public sealed record WrittenMessage(string Recipient, byte[] Octets, SmtpBodyKin
         return true;
     }
 
-    /// <summary>In-Reply-To: and References: (RFC 5322 §3.6.4).</summary>
+    /// <summary>Sets the In-Reply-To and References headers (RFC 5322 §3.6.4).</summary>
     private static void Refer(MimeMessage message, HeaderList answered, bool isSmtpUtf8)
     {
         bool Fits(string id) => id.Length <= MessageIdCharactersMax && (isSmtpUtf8 || Ascii.IsValid(id));
