@@ -4,12 +4,12 @@ using System.Text;
 namespace MailCluster.Frontend;
 
 /// <summary>
-/// The runtime alone knows Unicode, US-ASCII and ISO-8859-1; MimeKit would read mail in any other charset as one of
-/// these.
+/// Registers the legacy code pages. By default .NET supports only Unicode, US-ASCII and ISO-8859-1, so MimeKit would
+/// decode mail in any other charset wrongly.
 /// </summary>
 internal static class Charsets
 {
-    /// <summary>Before all else: MimeKit remembers which charsets it did not find.</summary>
+    /// <summary>Must run first, because MimeKit caches failed charset lookups.</summary>
     [ModuleInitializer]
     public static void Register() => Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
 }

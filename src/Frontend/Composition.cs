@@ -36,19 +36,21 @@ using ActorSystem = Akka.Actor.ActorSystem;
 
 namespace MailCluster.Frontend;
 
-/// <summary>Puts a node together: reads like the deployment, from the store outwards to the ports.</summary>
+/// <summary>The composition root. It builds a node, starting with the store and ending with the listeners.</summary>
 internal static class Composition
 {
-    /// <summary>An admin request is some names; this is far above any.</summary>
+    /// <summary>The default body limit for admin requests, most of which contain only a few names.</summary>
     private const long AdminRequestOctetsMax = 256 * 1024;
 
-    /// <summary>Opens the store and makes every part; no port is open before <see cref="Node.StartAsync"/>.</summary>
+    /// <summary>
+    /// Opens the store and registers all services. Ports open later, in <see cref="Node.StartAsync"/>.
+    /// </summary>
     public static async Task<Node> OpenAsync(MailClusterOptions options, Stream logOutput, TimeProvider time)
     {
         ProcessHeaps.LimitArenas();
         var foundation = Foundation.Make(options.Log, logOutput, time);
 
-        // Needs nothing of the store, so another core makes it meanwhile.
+        // The actor system does not depend on the store, so create it in parallel.
         var actors = Task.Run(() => NodeActors.Create(
             "mailcluster", new NodeSetup(time, foundation.Loggers, new ActorsMetrics(foundation.Meters))));
         try
@@ -294,12 +296,12 @@ internal static class Composition
         services.AddHostedService(provider => provider.GetRequiredService<MailEdges>()).AddHostedService<EdgeDrain>();
     }
 
-    /// <summary>Looked at by a clock as well.</summary>
+    /// <summary>Captures the instances, because a timer may call the result while services are disposed.</summary>
     private static Func<IEnumerable<CertificateInUse>> CertificatesInUse(
         CertificateShelf shelf, ClusterNode? cluster) =>
         () => [.. shelf.InUse, .. cluster?.Links.Certificates ?? []];
 
-    /// <summary>Looked at by a clock, which may come once more while the services are taken down.</summary>
+    /// <summary>Captures the instances, because a timer may call the result while services are disposed.</summary>
     private static Func<DiskReading> DiskReadings(DriveInfo disk, IMailStore store) =>
         () => new(disk.AvailableFreeSpace, store.ReusableOctets);
 

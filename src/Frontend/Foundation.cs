@@ -4,7 +4,7 @@ using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend;
 
-/// <summary>What every part needs to be made: log and metrics. Made first, ends last.</summary>
+/// <summary>Logging and metrics, which all other services need. They are created first and disposed last.</summary>
 internal sealed class Foundation : IDisposable
 {
     private readonly ServiceProvider _services;
@@ -17,7 +17,7 @@ internal sealed class Foundation : IDisposable
         _lines = lines;
         Loggers = services.GetRequiredService<ILoggerFactory>();
         Meters = services.GetRequiredService<IMeterFactory>();
-        // Before any instrument is made, so that none is missed.
+        // Create the exporter before any instrument, so that it sees all of them.
         Exporter = new PrometheusExporter(Meters, Loggers.CreateLogger<PrometheusExporter>());
         ProcessMetrics.Observe(Meters.Create(PrometheusExporter.MeterName));
     }
@@ -28,7 +28,7 @@ internal sealed class Foundation : IDisposable
 
     public PrometheusExporter Exporter { get; }
 
-    /// <summary>Once: from now on a collector gets traces and metrics, if one is named.</summary>
+    /// <summary>Starts exporting traces and metrics, if a collector is configured. Call it only once.</summary>
     public void Export(TelemetryOptions options, string node) => _telemetry = TelemetryExport.Start(options, node);
 
     public static Foundation Make(LogOptions options, Stream output, TimeProvider time)
@@ -38,9 +38,9 @@ internal sealed class Foundation : IDisposable
         services.AddMetrics();
         services.AddLogging(logging => logging
             .SetMinimumLevel(options.Level)
-            // The platform's own lines about requests and connections would be one more for each of ours.
+            // ASP.NET Core's request and connection logs would duplicate ours.
             .AddFilter("Microsoft", options.Level > LogLevel.Warning ? options.Level : LogLevel.Warning)
-            // A start or end that fails is told by the command, without a stack trace.
+            // The command reports a failed start or shutdown itself, without a stack trace.
             .AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.Critical)
             .AddProvider(lines));
         return new Foundation(services.BuildServiceProvider(), lines);
@@ -51,7 +51,7 @@ internal sealed class Foundation : IDisposable
         _telemetry?.Dispose();
         Exporter.Dispose();
         _services.Dispose();
-        // The container does not end what it did not make; the last lines wait here.
+        // The container does not dispose instances that it did not create. This flushes the last lines.
         _lines.Dispose();
     }
 }

@@ -23,18 +23,18 @@ using ActorSystem = Akka.Actor.ActorSystem;
 
 namespace MailCluster.Frontend;
 
-/// <summary>One address of one binding.</summary>
+/// <summary>One address on which a listener accepts connections.</summary>
 internal sealed record OpenListener(string Binding, IPEndPoint Endpoint);
 
-/// <summary>What the ready file says: the process and, for each binding, where it listens.</summary>
+/// <summary>The content of the ready file: the process id and the addresses of each listener.</summary>
 internal sealed record ReadyReport(int Pid, IReadOnlyDictionary<string, string[]> Listeners);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true)]
 [JsonSerializable(typeof(ReadyReport))]
 internal sealed partial class ReadyJson : JsonSerializerContext;
 
-/// <summary>A node from opened store to drained end.</summary>
-/// <param name="http">What Kestrel listens at: HTTP and links.</param>
+/// <summary>The life cycle of a node, from the opened store to the end of its drain.</summary>
+/// <param name="http">Kestrel's listeners, for HTTP and for links between nodes.</param>
 internal sealed class Node(
     MailClusterOptions options, Foundation foundation, IMailStore store, ClusterNode? cluster, WebApplication app,
     List<(string Binding, ListenOptions Options)> http) : IAsyncDisposable
@@ -51,14 +51,14 @@ internal sealed class Node(
 
     public PrometheusExporter Metrics => foundation.Exporter;
 
-    /// <summary>Once the node has started.</summary>
+    /// <summary>The open listeners. Valid only after the node has started.</summary>
     public IReadOnlyList<OpenListener> Listeners =>
     [
         .. (_edges?.Addresses ?? []).Select(one => new OpenListener(one.Binding, one.Endpoint)),
         .. http.Select(one => new OpenListener(one.Binding, one.Options.IPEndPoint!)),
     ];
 
-    /// <summary>Makes what is otherwise made when the ports open, so that every instrument exists.</summary>
+    /// <summary>Creates the services that are normally created at startup, so that every instrument exists.</summary>
     public void MakeEveryPart()
     {
         _ = (app.Services.GetRequiredService<EdgeServices>(), app.Services.GetRequiredService<RetentionSweep>(),
@@ -67,7 +67,7 @@ internal sealed class Node(
             app.Services.GetRequiredService<OriginMetrics>());
         if (cluster is null)
         {
-            // What a lone node has not; a cluster's node has them all.
+            // A single node never creates the cluster metrics, so create them here.
             var meters = foundation.Meters;
             _ = (new ClusterMetrics(meters), new AskMetrics(meters), new MaildropMetrics(meters),
                 new LinkMetrics(meters));
@@ -75,10 +75,10 @@ internal sealed class Node(
         }
     }
 
-    /// <summary>Opens the ports; when it returns, clients are served.</summary>
+    /// <summary>Opens the ports. When it returns, the node is serving clients.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        // The slow parts that do not need each other, side by side.
+        // Initialize the slow, independent services in parallel.
         await Task.WhenAll(
             Task.Run(app.Services.GetRequiredService<CertificateShelf>, cancellationToken),
             Task.Run(app.Services.GetRequiredService<MessageAcceptor>, cancellationToken),
@@ -88,7 +88,7 @@ internal sealed class Node(
         await app.StartAsync(cancellationToken);
         if (cluster is not null)
         {
-            // What other nodes ask for is there before the first link.
+            // Register the handler for requests from other nodes before the first link opens.
             _ = app.Services.GetRequiredService<MessageImporter>();
             await cluster.StartAsync(
                 app.Services.GetRequiredService<ShardAsks>(), app.Services.GetRequiredService<IShardResidents>(),
@@ -109,7 +109,7 @@ internal sealed class Node(
         await app.Services.GetRequiredService<UsersWithoutKeys>().LoadAsync(cancellationToken);
     }
 
-    /// <summary>Until SIGTERM or SIGINT, and then until every session has ended or DrainTimeout is over.</summary>
+    /// <summary>Runs until SIGTERM or SIGINT, and then until all sessions end or DrainTimeout expires.</summary>
     public Task RunAsync(CancellationToken cancellationToken) => app.WaitForShutdownAsync(cancellationToken);
 
     public ReadyReport Report() => new(Environment.ProcessId, Listeners
@@ -118,7 +118,7 @@ internal sealed class Node(
         .GroupBy(listener => listener.Binding)
         .ToDictionary(group => group.Key, group => group.Select(listener => listener.Endpoint.ToString()).ToArray()));
 
-    /// <summary>Whole or not at all: whoever waits for the file reads all of it.</summary>
+    /// <summary>Writes the file atomically, so that a process waiting for it never reads a partial file.</summary>
     public void WriteReadyFile(string file)
     {
         var beside = $"{file}.new";
@@ -128,7 +128,7 @@ internal sealed class Node(
 
     public async ValueTask DisposeAsync()
     {
-        // Actors first, while what they write to is there, and no client before them.
+        // Close the clients first, then stop the actors while the store that they write to is still open.
         if (_edges is not null)
         {
             await _edges.DisposeAsync();

@@ -30,15 +30,17 @@ using RouteOptions = MailCluster.Remote.Routing.RouteOptions;
 
 namespace MailCluster.Frontend;
 
-/// <summary>Puts together what sends mail to other hosts: from the queue over DNS to their connections.</summary>
+/// <summary>Registers the services for outbound delivery: the queue, DNS, routing and the SMTP client.</summary>
 internal static class RemoteMail
 {
     private const int SecretOctets = 32;
 
-    /// <summary>A long queue does not take the processor from the rest of the start and the first clients.</summary>
+    /// <summary>
+    /// Delays the first queue scan, so that a long queue does not slow startup and the first clients.
+    /// </summary>
     private static readonly TimeSpan FirstLookDelay = TimeSpan.FromSeconds(1);
 
-    /// <param name="tenants">Customers that routes name, by that name.</param>
+    /// <param name="tenants">The ids of the tenants that routes refer to, by name.</param>
     public static void Add(
         IServiceCollection services, MailClusterOptions options, ClusterNode? cluster,
         IReadOnlyDictionary<string, TenantId> tenants)
@@ -84,7 +86,7 @@ internal static class RemoteMail
         {
             HostName = hostName,
 
-            // Not the exchangers: a gateway that is our MX may also be the smart host of a route.
+            // Leave out the MX hosts: a gateway that is our MX may also be the smart host of a route.
             OwnNames = [DomainName.ToAscii(options.Node.Name)],
             Roots = authorities.Count > 0 ? authorities : null,
             ConnectionsPerHostMax = mail.Queue.TransfersPerDomain,
@@ -118,7 +120,7 @@ internal static class RemoteMail
         Services = [.. ServicesOf(options)],
     };
 
-    /// <summary>Keeps no answer of DNS: an operator asks again as soon as a missing record is published.</summary>
+    /// <summary>Disables DNS caching, because administrators check again right after publishing a record.</summary>
     private static DomainRecords RecordsOf(IServiceProvider provider)
     {
         var time = provider.GetRequiredService<TimeProvider>();
@@ -131,14 +133,15 @@ internal static class RemoteMail
     }
 
     /// <summary>
-    /// Where this node listens on the port that it sends to. At its other addresses that port may be another server's.
+    /// Returns the addresses at which this node listens on the outbound port. On the machine's other addresses, that
+    /// port may belong to another server.
     /// </summary>
     private static IEnumerable<IPAddress> OwnAddresses(MailClusterOptions options) => options.Smtp.Bindings
         .SelectMany(static binding => binding.Endpoints)
         .Where(endpoint => endpoint.Port == options.Outbound.Port)
         .SelectMany(static endpoint => AddressesBehind(endpoint.Address));
 
-    /// <summary>A wildcard stands for all addresses of its family that the machine has at the start.</summary>
+    /// <summary>Expands a wildcard to the machine's addresses of the same family, as of startup.</summary>
     private static IPAddress[] AddressesBehind(IPAddress bound)
     {
         if (!bound.Equals(IPAddress.Any) && !bound.Equals(IPAddress.IPv6Any))
@@ -157,12 +160,14 @@ internal static class RemoteMail
         }
         catch (NetworkInformationException)
         {
-            // A sandbox may forbid the question. A loop is still found by our name in the answer to EHLO.
+            // A sandbox may forbid listing addresses. A mail loop is still detected by our name in the EHLO reply.
             return [];
         }
     }
 
-    /// <summary>For mail programs, over TLS from the first octet on, as RFC 8314 wants them to connect.</summary>
+    /// <summary>
+    /// The services to advertise to mail clients: only those with implicit TLS, as RFC 8314 recommends.
+    /// </summary>
     private static IEnumerable<MailService> ServicesOf(MailClusterOptions options)
     {
         if (options.Smtp.Bindings.Any(
@@ -182,7 +187,7 @@ internal static class RemoteMail
         }
     }
 
-    /// <summary>Ids of the customers that routes name; one that is not there is a fault of the configuration.</summary>
+    /// <summary>Looks up the tenants that routes refer to. An unknown tenant is a configuration error.</summary>
     public static async Task<IReadOnlyDictionary<string, TenantId>> TenantsAsync(
         ImmutableArray<RemoteRouteOptions> routes, ITenantStore store)
     {
@@ -232,8 +237,8 @@ internal static class RemoteMail
     }
 
     /// <summary>
-    /// Makes the reverse-paths of forwarded mail: the same on all nodes, and after a restart, since reports come back
-    /// for weeks.
+    /// Returns the secret that signs the rewritten senders of forwarded mail. It must be the same on all nodes and
+    /// survive restarts, because bounces can arrive weeks later.
     /// </summary>
     private static ReadOnlyMemory<byte> ForwardingSecret(MailClusterOptions options, ClusterNode? cluster)
     {

@@ -8,7 +8,7 @@ using Spectre.Console;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>"backup" and "restore": the embedded store as one file.</summary>
+/// <summary>The "backup" and "restore" commands, which copy the SQLite store to and from a single file.</summary>
 internal static class BackupCommand
 {
     private const string OfPostgres =
@@ -77,7 +77,8 @@ internal static class BackupCommand
     }
 
     /// <summary>
-    /// What root restores is read by the node's user, whom the directory belongs to; .NET gives no file away.
+    /// After a restore as root, gives the files to the owner of the data directory, so that the node can read them.
+    /// .NET has no API for this, so it runs chown.
     /// </summary>
     private static void FollowOwner(string directory)
     {

@@ -4,16 +4,15 @@ using MailCluster.Frontend.Sasl;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Reads a configuration as serve would, and says what would not be in force.</summary>
+/// <summary>Validates a configuration as "serve" would, and lists the settings that have no effect.</summary>
 internal static class CheckConfigCommand
 {
     public static Command Make(Terminal terminal)
     {
-        var config = new Option<string?>(
-            "--config")
-            {
-                Description = "The file to check. Without it, the defaults and the environment are checked.",
-            };
+        var config = new Option<string?>("--config")
+        {
+            Description = "The file to check. Without it, the defaults and the environment are checked.",
+        };
         var command = new Command("check-config", "Checks a configuration without starting anything") { config };
         command.SetExamples("check-config --config /etc/mailcluster/mailcluster.json");
         command.SetAction(arguments =>

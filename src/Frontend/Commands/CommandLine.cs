@@ -6,12 +6,10 @@ using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>The program's commands, and the one place where a failure becomes a message and an exit code.</summary>
+/// <summary>Defines the program's commands, and turns their failures into messages and exit codes.</summary>
 internal static class CommandLine
 {
-    /// <summary>
-    /// What begins with "@" is a value as well, such as a password; the library would read a file of that name.
-    /// </summary>
+    /// <summary>Turns off response files, so that an argument such as a password can begin with "@".</summary>
     private static readonly ParserConfiguration Parsing = new() { ResponseFileTokenReplacer = null };
 
     public static async Task<int> RunAsync(string[] arguments, Terminal terminal)
@@ -38,7 +36,7 @@ internal static class CommandLine
 
         try
         {
-            // Signals are the node's own affair: it drains, which takes longer than any time-out of the parser.
+            // The node handles signals itself, because draining takes longer than the parser's timeout.
             return await parsed.InvokeAsync(new InvocationConfiguration
             {
                 EnableDefaultExceptionHandler = false,
@@ -64,7 +62,7 @@ internal static class CommandLine
         }
         catch (Exception defect)
         {
-            // Not the abort of a process that crashed: what the command had begun was ended in order.
+            // Exit with a code instead of crashing: the command has already cleaned up after itself.
             await terminal.Error.WriteLineAsync($"Internal error. Please report this bug: {defect}");
             return ExitCode.Defect;
         }

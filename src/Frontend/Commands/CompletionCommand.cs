@@ -3,7 +3,7 @@ using System.CommandLine;
 namespace MailCluster.Frontend.Commands;
 
 /// <summary>
-/// "completion": a script that has the shell ask this program what may come next, by System.CommandLine's "[suggest]".
+/// The "completion" command. Its scripts get suggestions from this program through System.CommandLine's "[suggest]".
 /// </summary>
 internal static class CompletionCommand
 {

@@ -3,7 +3,7 @@ using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>docs/configuration.md from the definitions that the loader reads with.</summary>
+/// <summary>Generates docs/configuration.md from the option definitions that the loader uses.</summary>
 internal static class ConfigurationDocument
 {
     private const string Introduction = """

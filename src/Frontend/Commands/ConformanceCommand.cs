@@ -3,7 +3,7 @@ using MailCluster.Frontend.Conformance;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Plays what the requirements say against any server, and says row by row what it saw.</summary>
+/// <summary>Runs the conformance checks against any mail server and prints the result of each.</summary>
 internal static class ConformanceCommand
 {
     public static Command Make(Terminal terminal, TimeProvider time)
@@ -87,7 +87,7 @@ internal static class ConformanceCommand
         terminal.Line(Summary(judgements));
     }
 
-    /// <summary>A bar would end a cell, and "&lt;" begin an element.</summary>
+    /// <summary>Prints a Markdown table. Cells are escaped, because "|" and "&lt;" have a meaning there.</summary>
     private static void Markdown(Terminal terminal, IReadOnlyList<Judgement> judgements)
     {
         terminal.Line("| ID | clause | expected | seen | verdict |");

@@ -7,8 +7,8 @@ using Spectre.Console;
 namespace MailCluster.Frontend.Commands;
 
 /// <summary>
-/// Two users to try the node with. Their passwords are made at first start and kept, so that every start shows the
-/// same.
+/// The two users of "serve --demo". Their passwords are generated at the first start and saved, so that later starts
+/// show the same ones.
 /// </summary>
 internal sealed class DemoTenant
 {
@@ -22,7 +22,7 @@ internal sealed class DemoTenant
 
     private DemoTenant(string[] passwords) => _passwords = passwords;
 
-    /// <summary>Null when the store has domains of somebody's own.</summary>
+    /// <summary>Creates the demo users if needed. Returns null if the store already has real domains.</summary>
     public static async Task<DemoTenant?> OpenAsync(Node node, CancellationToken cancellationToken)
     {
         var directory = node.Store.Directory;
@@ -58,7 +58,7 @@ internal sealed class DemoTenant
         return new DemoTenant(passwords);
     }
 
-    /// <summary>What to type to see it work.</summary>
+    /// <summary>Prints the passwords, and commands that send and read a test message.</summary>
     public void Show(Node node, Terminal terminal)
     {
         terminal.Line("");

@@ -10,7 +10,7 @@ using MailCluster.LoadTest.Sink;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>"load": simulated clients against a server, and the ledger of what it acknowledged.</summary>
+/// <summary>The "load" command. It runs simulated clients and records acknowledged messages in a ledger.</summary>
 internal sealed class LoadCommand
 {
     private readonly Argument<string?> _scenario = new("scenario")
@@ -216,7 +216,7 @@ internal sealed class LoadCommand
             ? ExitCode.Refused : ExitCode.Done;
     }
 
-    /// <summary>The first signal ends the run with what there is, the second one ends the program.</summary>
+    /// <summary>The first signal ends the run early and reports its results. The second one ends the process.</summary>
     private static PosixSignalRegistration EndBy(PosixSignal signal, CancellationTokenSource interrupt) =>
         PosixSignalRegistration.Create(signal, context =>
         {

@@ -9,12 +9,16 @@ using Spectre.Console;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>A run as it goes: a table on a terminal, a line a second elsewhere, JSON lines for machines.</summary>
+/// <summary>
+/// Shows the progress of a load run: a live table on a terminal, otherwise one text or JSON line per second.
+/// </summary>
 internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
 {
     private const int RowsMax = 1024;
 
-    /// <summary>From the loop's thread; a terminal that is slower misses seconds, the load does not wait.</summary>
+    /// <summary>
+    /// Written by the load loop. If the terminal is slow, rows are dropped so that the load is not delayed.
+    /// </summary>
     private readonly Channel<RunSecond> _seconds = Channel.CreateBounded<RunSecond>(
         new BoundedChannelOptions(RowsMax) { FullMode = BoundedChannelFullMode.DropOldest });
 
@@ -116,7 +120,7 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
         }
     }
 
-    /// <summary>Ten columns have to go into a terminal of 80: no lines between them.</summary>
+    /// <summary>Prints the totals. The table has no borders, so that ten columns fit into 80 characters.</summary>
     private void ShowTotals(string[][] rows)
     {
         string[] columns = ["Client", "Arrived", "Done", "Failed", "Left", "per s", "p50 ms", "p99 ms", "p99.9 ms", "max ms"];

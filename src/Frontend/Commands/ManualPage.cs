@@ -4,7 +4,7 @@ using MailCluster.Actors;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>mailcluster(1) from the commands' own descriptions, for man(1): macros of man(7).</summary>
+/// <summary>Generates the man page mailcluster(1) from the commands' descriptions, using man(7) macros.</summary>
 internal static class ManualPage
 {
     public static string Write(RootCommand root)
@@ -80,7 +80,7 @@ internal static class ManualPage
         }
     }
 
-    /// <summary>A backslash, a hyphen and a dot or quote at the beginning of a line mean something to roff.</summary>
+    /// <summary>Escapes backslashes, hyphens, and a leading dot or quote, which are special in roff.</summary>
     private static string Text(string text)
     {
         var escaped = text.ReplaceLineEndings(" ").Replace("\\", "\\e", StringComparison.Ordinal)

@@ -3,7 +3,7 @@ using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>docs/metrics.md from the instruments of a node that is put together but not started.</summary>
+/// <summary>Generates docs/metrics.md from the instruments of a node that is built but not started.</summary>
 internal static class MetricsDocument
 {
     private const string Introduction = """

@@ -6,7 +6,7 @@ using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>What the command line changes of a scenario's file.</summary>
+/// <summary>The command-line options that override values in a scenario file.</summary>
 internal sealed class ScenarioChanges
 {
     private readonly Option<string?> _duration = new("--duration")

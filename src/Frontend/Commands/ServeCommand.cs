@@ -18,10 +18,11 @@ internal static class ServeCommand
 
     public static Command Make(Terminal terminal)
     {
-        var config =
-            new Option<string?>("--config") { Description =
-            "The configuration file (JSON with comments). Without it, the node uses the defaults and listens on "
-            + "loopback." };
+        var config = new Option<string?>("--config")
+        {
+            Description = "The configuration file (JSON with comments). Without it, the node uses the defaults and "
+                + "listens on loopback.",
+        };
         var data = new Option<string?>("--data") { Description = "The data directory; overrides Node.DataDirectory." };
         var users = new Option<int>("--seed-users")
         {
@@ -36,14 +37,15 @@ internal static class ServeCommand
                 result.AddError($"--seed-users takes a number from 0 to {UserSeeding.UsersMax}.");
             }
         });
-        var demo =
-            new Option<bool>("--demo") { Description =
-            "Creates example.test with the users alice and bob if the store is empty, and shows how to try them." };
-        var readyFile = new Option<string?>(
-            "--ready-file")
-            {
-                Description = "Writes the process id and the listeners to this JSON file once the node is ready.",
-            };
+        var demo = new Option<bool>("--demo")
+        {
+            Description = "Creates example.test with the users alice and bob if the store is empty, "
+                + "and shows how to try them.",
+        };
+        var readyFile = new Option<string?>("--ready-file")
+        {
+            Description = "Writes the process id and the listeners to this JSON file once the node is ready.",
+        };
         var offset = new Option<int>("--port-offset")
         {
             Description = "Adds this number to every port, to run a second node on one machine. Use --url to direct "
@@ -57,7 +59,7 @@ internal static class ServeCommand
         return command;
     }
 
-    /// <summary>Who tries the program finds IMAP open, as SMTP and POP3 are.</summary>
+    /// <summary>The demo opens IMAP listeners too, unless some are configured.</summary>
     private static MailClusterOptions WithImap(MailClusterOptions options, bool isDemo) =>
         isDemo && options.Imap.Bindings.IsEmpty
             ? options with { Imap = options.Imap with { Bindings = ImapOptions.DemoBindings } } : options;

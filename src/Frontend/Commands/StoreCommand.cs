@@ -7,7 +7,7 @@ using MailCluster.Storage.Sqlite;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>What is done to a store that no node has open.</summary>
+/// <summary>Maintenance commands that run while no node has the store open.</summary>
 internal static class StoreCommand
 {
     public static Command Make(Terminal terminal)

@@ -6,7 +6,7 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>The options that say which server is judged, and by which limits.</summary>
+/// <summary>The options of "conformance" that name the server under test and its configured limits.</summary>
 internal sealed class TargetOptions
 {
     private static readonly Target Defaults = new() { Smtp = new Place("", 1) };

@@ -6,17 +6,17 @@ using Spectre.Console;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Users for load tests: user0001@example.test with pass0001, each with a salt of its own.</summary>
+/// <summary>Creates users for load tests, such as user0001@example.test with pass0001. Each has its own salt.</summary>
 internal static class UserSeeding
 {
     public const int UsersMax = 1_000_000;
 
-    /// <summary>Users of one commit: enough to make the fsync nothing, few enough to show progress.</summary>
+    /// <summary>Users per commit: enough to amortize the fsync, and few enough to show progress.</summary>
     private const int BatchUsers = 500;
 
     private const int PageRows = 1000;
 
-    /// <summary>Makes those that are missing; when none is, only reads their names.</summary>
+    /// <summary>Creates the users that do not exist yet.</summary>
     public static async Task RunAsync(Node node, int count, Terminal terminal, CancellationToken cancellationToken)
     {
         var directory = node.Store.Directory;

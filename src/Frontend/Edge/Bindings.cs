@@ -10,9 +10,9 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge;
 
-/// <summary>What every listener has, whatever it speaks.</summary>
+/// <summary>The protocol-independent settings of a listener.</summary>
 /// <param name="Places">
-/// Over all addresses of the binding on this node (OXSMTP-EV-15); of POP3 over all its bindings.
+/// The connection slots on this node (OXSMTP-EV-15). All POP3 listeners share one instance, as do all IMAP listeners.
 /// </param>
 internal sealed record BindingEdge(
     string Name,
@@ -25,17 +25,17 @@ internal sealed record BindingEdge(
     ConnectionPlaces Places)
 {
     /// <summary>
-    /// What connections and messages of a source are counted under: bindings of one scope count together.
+    /// The key under which per-client limits are counted. Listeners with the same scope share their counts.
     /// </summary>
     public string Scope { get; init; } = Name;
 
-    /// <summary>Which sources, and how much of each.</summary>
+    /// <summary>Which client addresses may connect, and their limits.</summary>
     public SourceRules Sources { get; init; } = SourceRules.Everybody;
 
-    /// <summary>New connections are refused while disk or memory is short (OXSMTP-EV-12).</summary>
+    /// <summary>True if new connections are refused while disk space or memory is low (OXSMTP-EV-12).</summary>
     public bool RefusesWhenShort { get; init; }
 
-    /// <summary>Who comes here is nobody's user: the first to be turned away when there is too much to do.</summary>
+    /// <summary>True for a gateway listener. Its clients are the first to be rejected under overload.</summary>
     public bool IsForStrangers { get; init; }
 
     public bool IsProxy(IPAddress peer)
@@ -50,34 +50,35 @@ internal sealed record BindingEdge(
     }
 }
 
-/// <summary>A binding with what it speaks.</summary>
+/// <summary>A listener together with its protocol settings.</summary>
 internal abstract record MailBinding(BindingEdge Edge)
 {
-    /// <summary>After the handshake, where TLS comes first.</summary>
+    /// <summary>Creates the protocol driver for a connection. With implicit TLS, call it after the handshake.</summary>
     public abstract IProtocolDriver Open(ISessionTurns turns, EdgeServices services);
 }
 
-/// <param name="MaxAcknowledgementDelay">From the end of a message to its 250, once it is durable (OXSMTP-EV-18).
+/// <param name="MaxAcknowledgementDelay">
+/// How long the 250 for a durably stored message may wait for delivery (OXSMTP-EV-18).
 /// </param>
 internal sealed record SmtpBinding(BindingEdge Edge, SmtpSessionOptions Session, TimeSpan MaxAcknowledgementDelay)
     : MailBinding(Edge)
 {
     /// <summary>
-    /// Instead of <see cref="Session"/> while users of the binding have no SCRAM keys; null: it has nothing else to
-    /// offer them.
+    /// Replaces <see cref="Session"/> while some of the listener's users have no SCRAM credentials. Null if the
+    /// listener offers no SCRAM, or has no password mechanism to fall back on.
     /// </summary>
     public SmtpSessionOptions? WithoutScram { get; init; }
 
-    /// <summary>Look at each message in this order before it is accepted.</summary>
+    /// <summary>The inspectors that check each message before it is accepted, in order.</summary>
     public ImmutableArray<IMessageInspector> Inspectors { get; init; } = [];
 
     /// <summary>
-    /// Ours in Authentication-Results: of messages from strangers, who may not use it themselves; null: nothing writes
-    /// this field.
+    /// Our authserv-id. Authentication-Results headers that use it are removed from unauthenticated clients' mail. Null
+    /// if the listener does not check senders.
     /// </summary>
     public string? AuthservId { get; init; }
 
-    /// <summary>Hosts that send to any other host without a login.</summary>
+    /// <summary>The clients that may relay to any domain without authentication.</summary>
     public ImmutableArray<IPNetwork> RelayFrom { get; init; } = [];
 
     public bool MayRelay(IPAddress client)
@@ -104,7 +105,7 @@ internal sealed record SmtpBinding(BindingEdge Edge, SmtpSessionOptions Session,
     }
 }
 
-/// <param name="MaxConnectionsPerUser">Over all bindings and nodes; null: no limit.</param>
+/// <param name="MaxConnectionsPerUser">The limit across all listeners and nodes; null means no limit.</param>
 internal sealed record ImapBinding(
     BindingEdge Edge,
     ImapSessionOptions Session,
@@ -112,7 +113,7 @@ internal sealed record ImapBinding(
     TimeSpan AuthenticatedTimeout,
     int? MaxConnectionsPerUser) : MailBinding(Edge)
 {
-    /// <summary>As <see cref="SmtpBinding.WithoutScram"/>.</summary>
+    /// <summary>See <see cref="SmtpBinding.WithoutScram"/>.</summary>
     public ImapSessionOptions? WithoutScram { get; init; }
 
     public override IProtocolDriver Open(ISessionTurns turns, EdgeServices services)
@@ -125,7 +126,7 @@ internal sealed record ImapBinding(
     }
 }
 
-/// <param name="MaxConnectionsPerUser">Over all bindings and nodes; null: no limit.</param>
+/// <param name="MaxConnectionsPerUser">The limit across all listeners and nodes; null means no limit.</param>
 internal sealed record Pop3Binding(
     BindingEdge Edge,
     Pop3SessionOptions Session,
@@ -133,7 +134,7 @@ internal sealed record Pop3Binding(
     TimeSpan AuthenticatedTimeout,
     int? MaxConnectionsPerUser) : MailBinding(Edge)
 {
-    /// <summary>As <see cref="SmtpBinding.WithoutScram"/>.</summary>
+    /// <summary>See <see cref="SmtpBinding.WithoutScram"/>.</summary>
     public Pop3SessionOptions? WithoutScram { get; init; }
 
     public override IProtocolDriver Open(ISessionTurns turns, EdgeServices services)

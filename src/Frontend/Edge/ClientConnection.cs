@@ -18,11 +18,10 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace MailCluster.Frontend.Edge;
 
 /// <summary>
-/// One client: its pipes (plain, later over TLS), who it is, and its clocks. It has one owner at a time, a stage of the
-/// edge's graph and then its session actor. What comes from elsewhere (the timer wheel, a drain) only tells the
-/// session.
+/// One client connection: its pipes (plain or TLS), addresses and timeouts. It has one owner at a time: first a stage
+/// of the accept graph, then its session actor. The timer wheel and the drain only send messages to the session.
 /// </summary>
-#pragma warning disable CA1001 // CloseAsync ends all it owns, and its owner always calls that.
+#pragma warning disable CA1001 // CloseAsync disposes of everything, and the owner always calls it.
 internal sealed class ClientConnection : ITimed
 #pragma warning restore CA1001
 {
@@ -45,10 +44,11 @@ internal sealed class ClientConnection : ITimed
     private volatile bool _isOver;
     private volatile bool _isHeld;
 
-    /// <param name="transport">Accepted just now.</param>
-    /// <param name="clock">On which it has its place until <see cref="CloseAsync"/>.</param>
-    /// <param name="connectionTimeout">From the start of the connection, whatever flows (OXSMTP-EV-01); null: no
-    /// limit.</param>
+    /// <param name="transport">A connection that was just accepted.</param>
+    /// <param name="clock">Tracks the connection's timeouts until <see cref="CloseAsync"/>.</param>
+    /// <param name="connectionTimeout">
+    /// The maximum duration of the connection, even if it is active (OXSMTP-EV-01); null means no limit.
+    /// </param>
     /// <param name="inactivityTimeout">See <see cref="InactivityTimeout"/>.</param>
     public ClientConnection(
         ConnectionContext transport, IdleClock clock, TimeSpan? connectionTimeout, TimeSpan inactivityTimeout)
@@ -68,10 +68,10 @@ internal sealed class ClientConnection : ITimed
 
     public PipeWriter Output { get; private set; }
 
-    /// <summary>Names the connection in the permits that it holds.</summary>
+    /// <summary>Identifies the connection in the limit counters.</summary>
     public long Id { get; init; }
 
-    /// <summary>The client; behind a proxy the one that the PROXY header names.</summary>
+    /// <summary>The client's address. Behind a proxy, it comes from the PROXY header.</summary>
     public IPEndPoint Remote
     {
         get;
@@ -84,18 +84,18 @@ internal sealed class ClientConnection : ITimed
         }
     }
 
-    /// <summary>What limits count <see cref="Remote"/> by.</summary>
+    /// <summary>The key under which limits count <see cref="Remote"/>.</summary>
     public SourceKey Source { get; private set; }
 
     public IPEndPoint Local { get; set; }
 
-    /// <summary>What it was given when it was let in, and gives back at its end.</summary>
+    /// <summary>The admission result, including the slots to release when the connection closes.</summary>
     public ConnectionPlace Place { get; set; }
 
-    /// <summary>Why it ended; null: it goes on.</summary>
+    /// <summary>Why the connection ended; null while it is open.</summary>
     public ConnectionEndReason? Ended { get; set; }
 
-    /// <summary>Null while the connection is plain.</summary>
+    /// <summary>Null until TLS is active.</summary>
     public TlsFacts? Tls { get; private set; }
 
     /// <inheritdoc cref="ConnectionClocks.InactivityTimeout"/>
@@ -118,16 +118,16 @@ internal sealed class ClientConnection : ITimed
 
     public TimeSpan Age => _clock.Time.GetElapsedTime(_accepted);
 
-    /// <summary>Milliseconds without a command.</summary>
+    /// <summary>The time since the client's last activity.</summary>
     public long IdleMilliseconds => _clocks.Idle(_clock.ExactMilliseconds);
 
     /// <inheritdoc cref="ConnectionClocks.Expired"/>
     public ConnectionEndReason? Expired => _clocks.Expired;
 
-    /// <summary>Cancelled when the client has closed its side or is gone.</summary>
+    /// <summary>Cancelled when the client closes its side or disconnects.</summary>
     public CancellationToken Gone => _transport.ConnectionClosed;
 
-    /// <summary>A buffer is held that is given back when the client pauses.</summary>
+    /// <summary>Sets whether the session holds a buffer that should be released when the client goes idle.</summary>
     public void WantRest(bool isHolding)
     {
         _clocks.WantsRest = isHolding;
@@ -144,21 +144,19 @@ internal sealed class ClientConnection : ITimed
         Wind();
     }
 
-    /// <summary>From now on its clocks and a drain speak to the session.</summary>
+    /// <summary>Sets the session that receives this connection's timeout and drain signals.</summary>
     public void BelongTo(IActorRef session) => Volatile.Write(ref _session, session);
 
     /// <summary>Null until a user has logged in. Read on any thread.</summary>
     public ConnectionLogin? Login { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>
-    /// Counts octets that arrived, and with them starts the inactivity clock anew (OXSMTP-EV-04, TMR-02).
-    /// </summary>
+    /// <summary>Counts received bytes and restarts the idle timeout (OXSMTP-EV-04, TMR-02).</summary>
     public void Received(long octets)
     {
         OctetsIn += octets;
         if (_holdsHandshake)
         {
-            // A read has ended.
+            // A read has completed, so SslStream has released its handshake buffer.
             _holdsHandshake = false;
             _clocks.WantsRest = false;
         }
@@ -167,7 +165,7 @@ internal sealed class ClientConnection : ITimed
         _clocks.Touch(_clock.ExactMilliseconds);
     }
 
-    /// <summary>So many octets leave with the next flush.</summary>
+    /// <summary>Counts the bytes that the next flush will send.</summary>
     public void Sending(long octets)
     {
         OctetsOut += octets;
@@ -177,10 +175,12 @@ internal sealed class ClientConnection : ITimed
         }
     }
 
-    /// <summary>The client pauses.</summary>
+    /// <summary>Releases the compressor while the client is idle.</summary>
     public void Rest() => _compressed?.Rest();
 
-    /// <summary>What the client took is a sign of life: a slow reader of a large message is not idle.</summary>
+    /// <summary>
+    /// Restarts the idle timeout after a write, so that a slow reader of a large message is not cut off.
+    /// </summary>
     public void Sent() => _clocks.Touch(_clock.ExactMilliseconds);
 
     public void Hold(TimeSpan interval)
@@ -190,7 +190,7 @@ internal sealed class ClientConnection : ITimed
         _isHeld = true;
     }
 
-    /// <summary>A reply is held back, and the wheel knows until when.</summary>
+    /// <summary>True while a reply is being delayed and the timer for it is set.</summary>
     public bool IsHeld => _isHeld;
 
     public void EndHold()
@@ -209,7 +209,7 @@ internal sealed class ClientConnection : ITimed
         Wind();
     }
 
-    /// <summary>Ends the connection's time for another reason than a clock.</summary>
+    /// <summary>Marks the connection for closing, for a reason other than a timeout.</summary>
     public void Expire(ConnectionEndReason why)
     {
         _clocks.Expire(why, _clock.ExactMilliseconds);
@@ -225,8 +225,8 @@ internal sealed class ClientConnection : ITimed
     }
 
     /// <summary>
-    /// Before the reply that invites to a handshake is sent: what was pipelined in plain text is dropped (RFC 3207
-    /// §4.2, RFC 2595 §4). After it, what is read may be the handshake's first octets.
+    /// Discards pipelined plaintext input (RFC 3207 §4.2, RFC 2595 §4). Call it before sending the reply to STARTTLS,
+    /// because any input after that reply may be part of the handshake.
     /// </summary>
     public void DropEarlyInput()
     {
@@ -240,8 +240,10 @@ internal sealed class ClientConnection : ITimed
         }
     }
 
-    /// <summary>From the first octet (RFC 8314 §3), or after <see cref="DropEarlyInput"/> and its reply.</summary>
-    /// <returns>Null: the handshake failed or was cancelled.</returns>
+    /// <summary>
+    /// Runs the TLS handshake: at connect (RFC 8314 §3), or after <see cref="DropEarlyInput"/> and the STARTTLS reply.
+    /// </summary>
+    /// <returns>Null if the handshake failed or was cancelled.</returns>
     public async ValueTask<SslStream?> HandshakeAsync(
         CertificateShelf certificates, CancellationToken cancellationToken)
     {
@@ -260,20 +262,20 @@ internal sealed class ClientConnection : ITimed
         }
     }
 
-    /// <summary>After a handshake: what is read and written from now on is inside of TLS.</summary>
+    /// <summary>Switches all further input and output to TLS, after a successful handshake.</summary>
     public void Secure(SslStream tls)
     {
         _tls = tls;
         Tls = new TlsFacts(TlsFacts.NameOf(tls.SslProtocol), tls.NegotiatedCipherSuite.ToString());
         Input = PipeReader.Create(tls, ReaderOptions);
         Output = PipeWriter.Create(tls, WriterOptions);
-        // The stream keeps the 8 KiB of its handshake until a read has ended, and that of an idle client does not. Only
-        // until the first command: what comes after that may be waited for.
+        // SslStream keeps its 8 KiB handshake buffer until a read completes, so the read of an idle client is cancelled
+        // to free it. This applies only before the first command, since later input may be needed.
         _holdsHandshake = true;
         WantRest(true);
     }
 
-    /// <summary>What is read and written from now on is compressed (RFC 4978 §3).</summary>
+    /// <summary>Compresses all further input and output (RFC 4978 §3).</summary>
     public void Compress()
     {
         _uncompressed = (Input, Output);
@@ -284,19 +286,19 @@ internal sealed class ClientConnection : ITimed
     }
 
     /// <summary>
-    /// What one of these mechanisms can bind to, if any does. tls-unique is not offered: under TLS 1.2 it binds only
-    /// with the extended master secret (RFC 7677 §4), of which the platform does not tell; nor does it give what
-    /// tls-exporter needs (RFC 9266).
+    /// Returns the channel binding, if one of these mechanisms uses it. Only tls-server-end-point is supported.
+    /// tls-unique is safe in TLS 1.2 only with the extended master secret (RFC 7677 §4), which .NET does not report.
+    /// .NET also lacks the API that tls-exporter needs (RFC 9266).
     /// </summary>
     public ChannelBinding? BindingFor(ImmutableArray<string> mechanisms) =>
         mechanisms.Contains(SaslMechanisms.ScramSha256Plus) && _tls?.LocalCertificate is X509Certificate2 certificate
             ? EndPointBinding.Of(certificate) : null;
 
-    /// <summary>No further octet is sent.</summary>
+    /// <summary>Closes the connection without sending any more data.</summary>
     public void Abort() =>
         _transport.Abort(new ConnectionAbortedException("The client did not read the final reply in time."));
 
-    /// <summary>Ends the session from any thread: the drain's time is over, or its user is disabled.</summary>
+    /// <summary>Ends the session from any thread, because the drain has timed out or the user is disabled.</summary>
     public void TellToEnd(ConnectionEndReason why)
     {
         if (Volatile.Read(ref _session) is { } session)
@@ -310,10 +312,12 @@ internal sealed class ClientConnection : ITimed
         }
     }
 
-    /// <summary>Who has no session yet will hear of the drain in place of the greeting.</summary>
+    /// <summary>
+    /// Tells the session that the node is draining. A connection without one is refused at its greeting.
+    /// </summary>
     public void TellOfDrain() => Volatile.Read(ref _session)?.Tell(Signal.Drain, ActorRefs.NoSender);
 
-    /// <summary>On the clock's thread.</summary>
+    /// <summary>Called by the timer wheel, on the timer's thread.</summary>
     public long Due(long now)
     {
         var next = _clocks.Next;
@@ -328,7 +332,7 @@ internal sealed class ClientConnection : ITimed
             return TimerWheel.Never;
         }
 
-        // No session yet, or none any more: who waits for a PROXY header is woken, who takes no octet is cut off.
+        // There is no session. Cancel a wait for the PROXY header, or abort a client that does not read.
         switch (_clocks.Look(now, isClientSlow: false))
         {
             case DueNow.LastLine:
@@ -343,8 +347,7 @@ internal sealed class ClientConnection : ITimed
     }
 
     /// <summary>
-    /// What is sent from now on leaves with the end of the connection, in one segment instead of two or three (TCP_CORK
-    /// of Linux, tcp(7)).
+    /// Corks the socket (TCP_CORK, Linux tcp(7)), so that the last reply and the FIN go out in one segment.
     /// </summary>
     public void GatherLast()
     {
@@ -364,7 +367,7 @@ internal sealed class ClientConnection : ITimed
     }
 
     /// <summary>
-    /// Its session has ended; a client under TLS is told so. Then only <see cref="CloseAsync"/> is left.
+    /// Detaches the ended session and shuts down TLS. Only <see cref="CloseAsync"/> may be called afterwards.
     /// </summary>
     public async ValueTask LeaveSessionAsync()
     {
@@ -387,7 +390,7 @@ internal sealed class ClientConnection : ITimed
         {
             if (Expired is null)
             {
-                // close_notify, so that the client can tell the end from a cut (RFC 8446 §6.1).
+                // Send close_notify, so that the client can tell a clean close from truncation (RFC 8446 §6.1).
                 await tls.ShutdownAsync().ConfigureAwait(false);
             }
         }
@@ -400,7 +403,7 @@ internal sealed class ClientConnection : ITimed
         await tls.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Gives back the buffers of the pipes that were put over the transport's own.</summary>
+    /// <summary>Releases the buffers of the TLS or compression pipes that wrap the transport.</summary>
     private async ValueTask CompleteAsync()
     {
         try
@@ -414,7 +417,7 @@ internal sealed class ClientConnection : ITimed
         }
     }
 
-    /// <summary>Until the client has taken what was sent, or is cut off.</summary>
+    /// <summary>Closes the socket. Completes when the remaining output is sent or the connection is aborted.</summary>
     public async ValueTask CloseAsync()
     {
         try
@@ -435,6 +438,6 @@ internal sealed class ClientConnection : ITimed
         }
     }
 
-    /// <summary>The wheel calls when the next clock runs out, or before.</summary>
+    /// <summary>Makes sure that the timer wheel calls back no later than the next deadline.</summary>
     private void Wind() => _place.NoLaterThan(_clocks.Next);
 }

@@ -7,8 +7,7 @@ using Microsoft.AspNetCore.Connections;
 namespace MailCluster.Frontend.Edge;
 
 /// <summary>
-/// Where every connection begins and ends, whoever owns it in between: what it is given it gives back, and one line of
-/// the log says why it ended.
+/// Opens and closes all client connections. Closing releases the connection's slots and logs why it ended.
 /// </summary>
 internal sealed class Connections(
     IdleClock clock, ConnectionAdmission admission, EdgeMetrics metrics, ILogger<Connections> log)
@@ -22,9 +21,9 @@ internal sealed class Connections(
         };
     }
 
-    /// <summary>A step that comes before the session.</summary>
-    /// <param name="step">Gives null, or why the connection ends.</param>
-    /// <returns>False: the connection has ended.</returns>
+    /// <summary>Runs a step before the session exists, such as reading the PROXY header.</summary>
+    /// <param name="step">Returns null to continue, or the reason to close the connection.</param>
+    /// <returns>False if the connection has ended.</returns>
     public async ValueTask<bool> TakeStepAsync(
         ClientConnection connection, BindingEdge binding, Func<ClientConnection, ValueTask<ConnectionEndReason?>> step)
     {
@@ -53,9 +52,9 @@ internal sealed class Connections(
     }
 
     /// <summary>
-    /// Nobody has to wait for it: it throws nothing, and the clock cuts off who does not take what was said.
+    /// Closes a connection. Callers need not await it: it never throws, and a timer aborts a client that does not read.
     /// </summary>
-    /// <param name="driver">Null: it had no session.</param>
+    /// <param name="driver">Null if the connection never had a session.</param>
     public async Task EndAsync(
         ClientConnection connection, BindingEdge binding, ConnectionEndReason reason, IProtocolDriver? driver = null)
     {
@@ -65,7 +64,7 @@ internal sealed class Connections(
         {
             await connection.LeaveSessionAsync().ConfigureAwait(false);
 
-            // Free its place before the close, so that a client that reconnects at once is not counted twice.
+            // Free the slot before closing, so that a client that reconnects at once is not counted twice.
             admission.Leave(connection, binding);
             Account(connection, binding, reason, driver);
         }
@@ -90,7 +89,7 @@ internal sealed class Connections(
         metrics.Ended(binding.Protocol, reason, connection.Age);
         metrics.ProtocolErrors(
             binding.Protocol, driver?.ProtocolErrors ?? (reason == ConnectionEndReason.ProxyHeader ? 1 : 0));
-        // An endpoint [::] has IPv4 clients under mapped addresses.
+        // A listener on [::] sees IPv4 clients as IPv4-mapped addresses.
         var address = connection.Remote.Address;
         EdgeLog.ConnectionEnded(
             log, binding.Protocol, binding.Name, address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address, reason,

@@ -8,12 +8,12 @@ using MailCluster.Shared;
 namespace MailCluster.Frontend.Edge;
 
 /// <summary>
-/// The first thing of a stop (I7): not ready any more, sessions are told, transactions run to their end; what is left
-/// after DrainTimeout, or at a second signal, is cut with its last line. Listeners close only after that, so a late
-/// client hears 421 and no reset. In a cluster other nodes become home of its mailboxes at once, and the sessions that
-/// are left here ask them there.
+/// The first step of a shutdown (I7). It marks the node as not ready, notifies the sessions, and lets transactions
+/// finish. After DrainTimeout or a second signal, the remaining sessions get a final reply and are closed. Listeners
+/// close only afterwards, so a late client gets 421 instead of a reset. In a cluster, other nodes take over the
+/// mailboxes at once, and the remaining sessions access them there.
 /// </summary>
-/// <param name="shards">Null: a lone node has nobody to give its mailboxes to.</param>
+/// <param name="shards">Null on a single node, which has no peer to take over its mailboxes.</param>
 internal sealed class EdgeDrain(
     NodeStatus status, IdleClock clock, MailClusterOptions options, TimeProvider time, ILogger<EdgeDrain> log,
     IShardDrain? shards = null)
@@ -58,7 +58,7 @@ internal sealed class EdgeDrain(
         while (clock.Count > 0 && time.GetElapsedTime(started) < options.Node.DrainTimeout
             && !enough.IsCancellationRequested)
         {
-            // Again and again: an idle client is sent away once its grace is over.
+            // Repeat the request, because an idle client is disconnected only after its grace period.
             clock.RequestDrain();
             await WaitAsync(enough.Token).ConfigureAwait(false);
         }

@@ -14,21 +14,23 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace MailCluster.Frontend.Edge;
 
-/// <summary>Turns configured bindings into what the edge needs of them.</summary>
+/// <summary>Builds the runtime settings of the listeners from the configuration.</summary>
 internal static class EdgeEndpoints
 {
-    /// <summary>Octets that wait in a connection's pipe in each direction (I8).</summary>
+    /// <summary>The maximum number of bytes buffered in each direction of a connection (I8).</summary>
     public const long PipeOctetsMax = 64 * 1024;
 
-    /// <summary>Limit scope that all POP3 bindings share; no binding's name is blank.</summary>
+    /// <summary>
+    /// The limit scope shared by one protocol's listeners. No listener's name can be only whitespace.
+    /// </summary>
     private const string Pop3Scope = " ";
 
     /// <inheritdoc cref="Pop3Scope"/>
     private const string ImapScope = "  ";
 
     /// <summary>
-    /// A session never blocks, so it runs on the thread where its octets arrive: no hop between threads per command.
-    /// What can block or takes long (the store, password derivation) has threads of its own.
+    /// Sessions never block, so they run on the thread that receives their data, which saves a thread switch per
+    /// command. Blocking or slow work, such as the store and password hashing, has its own threads.
     /// </summary>
     public static void ConfigureTransport(SocketTransportOptions transport)
     {
@@ -38,11 +40,13 @@ internal static class EdgeEndpoints
         transport.Backlog = 4096;
     }
 
-    /// <summary>The same below the transport; the runtime reads it at the first socket of the process.</summary>
+    /// <summary>
+    /// Enables inline completions in the socket layer. Call it before the process creates any socket.
+    /// </summary>
     public static void PreferInlineCompletions() =>
         Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
-    /// <summary>Every mail binding that is configured.</summary>
+    /// <summary>Returns all configured SMTP, POP3 and IMAP listeners.</summary>
     public static IEnumerable<MailBinding> Of(
         MailClusterOptions options, SaslOffer sasl, bool canTls, BindingInspectors inspectors)
     {
@@ -68,7 +72,7 @@ internal static class EdgeEndpoints
         }
     }
 
-    /// <param name="canSend">To other hosts: delivery reports can reach senders there.</param>
+    /// <param name="canSend">True if outbound delivery is on, so that DSNs can reach remote senders.</param>
     public static SmtpBinding Smtp(
         SmtpBindingOptions options, string nodeName, SaslOffer sasl, bool canTls, bool canSend = false)
     {
@@ -140,7 +144,7 @@ internal static class EdgeEndpoints
         };
     }
 
-    /// <param name="places">Shared by all bindings (MaxConnections).</param>
+    /// <param name="places">The connection slots that all listeners of the protocol share (MaxConnections).</param>
     public static Pop3Binding Pop3(
         AccessBindingOptions options, MailClusterOptions all, SaslOffer sasl, bool canTls, ConnectionPlaces places)
     {
@@ -160,7 +164,7 @@ internal static class EdgeEndpoints
         all.Pop3.AuthenticatedConnectionTimeout,
         LimitOf(all.Pop3.MaxConnectionsPerUser))
         {
-            // USER and PASS are there without any mechanism.
+            // USER and PASS work even if no SASL mechanism is left.
             WithoutScram = takesPasswords && others.Length < mechanisms.Length ? Session(others) : null,
         };
 
@@ -216,6 +220,6 @@ internal static class EdgeEndpoints
         };
     }
 
-    /// <summary>What nobody can reach is not counted.</summary>
+    /// <summary>Treats int.MaxValue as no limit, which avoids counting the connections.</summary>
     private static int? LimitOf(int? setting) => setting is { } limit and < int.MaxValue ? limit : null;
 }

@@ -10,18 +10,18 @@ using MailCluster.Shared;
 namespace MailCluster.Frontend.Edge;
 
 /// <summary>
-/// The way of a connection, one graph per binding: from its listeners (which shed what is too much before it comes
-/// here) to the session actor that owns it from then on. The handshake of implicit TLS is the session's first step: a
-/// stage has a bound, and clients who stall would fill it.
+/// The stream graph of one listener. It takes each accepted connection through the PROXY header and admission to a
+/// session actor. The implicit TLS handshake runs in the session instead, because stalling clients would fill a bounded
+/// stage.
 /// </summary>
-/// <param name="sessions">The parent of the sessions.</param>
+/// <param name="sessions">The parent actor of all sessions.</param>
 internal sealed class EdgeGraph(Connections connections, ConnectionAdmission admission, IActorRef sessions)
 {
-    /// <summary>Connections of a binding that wait at once, for their PROXY header or for their permit.</summary>
+    /// <summary>How many of a listener's connections may wait in each stage (PROXY header, admission).</summary>
     private const int WaitingMax = 4096;
 
     /// <returns>
-    /// Shutdown of the switch stops accepting; the task ends when the last connection was handed over.
+    /// A switch that stops accepting, and a task that completes when the last connection has been handed over.
     /// </returns>
     public (UniqueKillSwitch Switch, Task<Done> Ended) Run(
         MailBinding binding, ImmutableArray<Accepts> listeners, IMaterializer materializer) =>
@@ -44,7 +44,7 @@ internal sealed class EdgeGraph(Connections connections, ConnectionAdmission adm
     private AskStage<ClientConnection> ReadProxyHeader(BindingEdge binding) => Ask(binding, connection =>
         binding.IsProxy(connection.Remote.Address) ? ProxyHeaders.ReadAsync(connection) : default);
 
-    /// <summary>Who is refused passes as well: its session says why.</summary>
+    /// <summary>Refused connections pass this stage too, because their session sends the refusal.</summary>
     private AskStage<ClientConnection> Admit(BindingEdge binding) => Ask(binding, async connection =>
     {
         connection.Place = await admission.EnterAsync(connection, binding).ConfigureAwait(false);

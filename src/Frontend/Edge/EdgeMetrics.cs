@@ -7,7 +7,7 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge;
 
-/// <summary>Instruments of the edge; tags come from closed sets only.</summary>
+/// <summary>The metrics of client connections. All tag values come from fixed sets.</summary>
 internal sealed class EdgeMetrics
 {
     private static readonly string[] Protocols = ["smtp", "pop3", "imap"];
@@ -53,15 +53,13 @@ internal sealed class EdgeMetrics
             .WithSeries(("protocol", ["pop3"]), ("class", ["ok", "err"]))
             .WithSeries(("protocol", ["imap"]), ("class", ["ok", "no", "bad"]));
         _protocolErrors = meter.CreateCounter<long>(
-            "mailcluster.edge.protocol.errors", "{error}",
-            "Malformed or out-of-sequence client input, by protocol.")
+            "mailcluster.edge.protocol.errors", "{error}", "Malformed or out-of-sequence client input, by protocol.")
             .WithSeries(("protocol", Protocols));
         _refusals = meter.CreateCounter<long>(
             "mailcluster.smtp.refusals", "{reply}", "SMTP 4xx and 5xx replies, by reason.")
             .WithSeries(("reason", SmtpRefusals.Names));
         _received = meter.CreateCounter<long>(
-            "mailcluster.smtp.messages", "{message}",
-            "Messages received in full, by verdict (accepted, refused).")
+            "mailcluster.smtp.messages", "{message}", "Messages received in full, by verdict (accepted, refused).")
             .WithSeries(("verdict", ["accepted", "refused"]));
         _receivedOctets =
             meter.CreateCounter<long>("mailcluster.smtp.messages.octets", "By", "Total size of accepted messages.");
@@ -105,7 +103,7 @@ internal sealed class EdgeMetrics
             "mailcluster.smtp.tarpitted", "{reply}", "Error replies delayed by TarpitInterval or AuthTarpitInterval.");
     }
 
-    /// <summary>Messages and octets sent by POP3, then by IMAP.</summary>
+    /// <summary>Creates the counters for messages and bytes sent: POP3 first, then IMAP.</summary>
     private static (Counter<long>, Counter<long>, Counter<long>, Counter<long>) Sent(Meter meter) => (
         meter.CreateCounter<long>("mailcluster.pop3.messages", "{message}", "Messages sent by RETR and TOP."),
         meter.CreateCounter<long>(
@@ -124,7 +122,7 @@ internal sealed class EdgeMetrics
         _duration.Record(age.TotalSeconds, tag);
     }
 
-    /// <param name="reason">Of a closed set, see <see cref="ConnectionRefusal"/>.</param>
+    /// <param name="reason">The label of a <see cref="ConnectionRefusal"/>.</param>
     public void Refused(string protocol, string reason) =>
         _greetings.Add(1, new KeyValuePair<string, object?>("protocol", protocol), new KeyValuePair<string,
             object?>("reason", reason));
@@ -136,7 +134,7 @@ internal sealed class EdgeMetrics
         new KeyValuePair<string, object?>("who", isStranger ? "stranger" : "user"),
         new KeyValuePair<string, object?>("why", why == ShedReason.Turn ? "turn" : "commit"));
 
-    /// <summary>One more waits for its first turn, or one less.</summary>
+    /// <summary>Adjusts the number of connections that are queued under overload.</summary>
     public void Waiting(bool isStranger, int change) =>
         _waiting.Add(change, new KeyValuePair<string, object?>("who", isStranger ? "stranger" : "user"));
 

@@ -19,7 +19,7 @@ using MailCluster.Remote.Dns;
 
 namespace MailCluster.Frontend.Edge;
 
-/// <summary>What the drivers carry out effects with: one set per node.</summary>
+/// <summary>The services that the protocol drivers use. There is one instance per node.</summary>
 internal sealed class EdgeServices(
     IMailStore store,
     AccountDirectory directory,
@@ -51,7 +51,7 @@ internal sealed class EdgeServices(
 
     public AccountDirectory Directory => directory;
 
-    /// <summary>Where recipients lead, other hosts included.</summary>
+    /// <summary>Resolves recipients to local mailboxes and remote addresses.</summary>
     public RecipientRoutes Recipients => recipients;
 
     public ClientNames ClientNames => clientNames;
@@ -62,7 +62,7 @@ internal sealed class EdgeServices(
 
     public LoginWatch LoginWatch => loginWatch;
 
-    /// <summary>While there are any, SCRAM is not offered to them.</summary>
+    /// <summary>The users without SCRAM credentials. While there are any, their listeners do not offer SCRAM.</summary>
     public UsersWithoutKeys WithoutKeys => withoutKeys;
 
     public SourceLimits Limits => limits;
@@ -77,7 +77,7 @@ internal sealed class EdgeServices(
 
     public Maildrops Maildrops => maildrops;
 
-    /// <summary>For IMAP.</summary>
+    /// <summary>Used by IMAP sessions.</summary>
     public OpenFolders Folders => folders;
 
     /// <inheritdoc cref="Folders"/>
@@ -91,12 +91,12 @@ internal sealed class EdgeServices(
     /// <inheritdoc cref="Folders"/>
     public MessageSearch Search { get; } = new(store.Bodies, messages, store.TextIndex, indexer, log);
 
-    /// <summary>For POP3 clients that did not say UTF8.</summary>
+    /// <summary>Downgrades messages for POP3 clients that have not sent UTF8.</summary>
     public SurrogateMaildrops Surrogates => surrogates;
 
     public ShortestRetention Retention => retention;
 
-    /// <summary>Nothing that a transaction needs can be read or written now.</summary>
+    /// <summary>True while the store is unavailable for both reads and writes.</summary>
     public bool IsStoreAway => store.IsAway;
 
     public IBodyStore Bodies => store.Bodies;
@@ -111,7 +111,7 @@ internal sealed class EdgeServices(
 
     public ILogger Log { get; } = log;
 
-    /// <summary>Our names in "by" of Received: (OXSMTP-EV-06); of all nodes when there is a cluster.</summary>
+    /// <summary>The names of all our nodes, to count our own Received headers (OXSMTP-EV-06).</summary>
     public ImmutableArray<string> NodeNames => cluster?.Names ?? _ownName;
 
     public BodyStaging NewStaging() => new(store.Bodies, store.Committer);

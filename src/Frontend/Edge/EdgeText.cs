@@ -4,7 +4,7 @@ namespace MailCluster.Frontend.Edge;
 
 internal static class EdgeText
 {
-    /// <summary>An IPv4 client of a dual-stack listener is shown as what it is.</summary>
+    /// <summary>Formats an address, showing an IPv4-mapped address as plain IPv4.</summary>
     public static string Of(IPAddress address) => (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
         .ToString();
 }

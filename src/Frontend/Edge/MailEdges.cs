@@ -16,14 +16,14 @@ using Microsoft.AspNetCore.Connections;
 
 namespace MailCluster.Frontend.Edge;
 
-/// <summary>The mail ports of a node: opened at its start, closed after its drain.</summary>
+/// <summary>The node's mail listeners. They open at startup and close after the drain.</summary>
 internal sealed class MailEdges(
     MailClusterOptions options, SaslOffer sasl, CertificateShelf certificates, MailTransport transport,
     ActorSystem system, EdgeServices services, Connections connections, ConnectionAdmission admission, IdleClock clock,
     BindingInspectors inspectors, ILogger<MailEdges> log)
     : IHostedService, IAsyncDisposable
 {
-    /// <summary>After the drain: for those who came late and were told so.</summary>
+    /// <summary>How long connections that arrived after the drain get to receive their refusal.</summary>
     private static readonly TimeSpan LastLines = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
@@ -32,7 +32,7 @@ internal sealed class MailEdges(
     private readonly List<Task> _graphs = [];
     private readonly CancellationTokenSource _stop = new();
 
-    /// <summary>Where clients reach each binding, once the node has started.</summary>
+    /// <summary>The addresses of each listener, available once the node has started.</summary>
     public List<(string Binding, IPEndPoint Endpoint)> Addresses { get; } = [];
 
     public Task StartAsync(CancellationToken cancellationToken)
@@ -57,8 +57,7 @@ internal sealed class MailEdges(
             await listener.UnbindAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        // Who was accepted is handed over and hears the last line; a proxy that never sends its header is not waited
-        // for.
+        // Let accepted connections get their final reply. Do not wait for a proxy that never sends its header.
         var started = clock.Time.GetTimestamp();
         while (clock.Count > 0 && clock.Time.GetElapsedTime(started) < LastLines)
         {
@@ -94,7 +93,9 @@ internal sealed class MailEdges(
         return new Accepts(listener);
     }
 
-    /// <summary>A defect in a stage ends its graph, not the sessions: the next one accepts where it was.</summary>
+    /// <summary>
+    /// Restarts the graph if a stage fails. Sessions are not affected, and no pending accept is lost.
+    /// </summary>
     private async Task ServeAsync(MailBinding binding, Func<(UniqueKillSwitch Switch, Task<Done> Ended)> run)
     {
         while (true)

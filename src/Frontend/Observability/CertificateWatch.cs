@@ -5,8 +5,7 @@ using MailCluster.Remote.Certificates;
 namespace MailCluster.Frontend.Observability;
 
 /// <summary>
-/// Says that a certificate ends while there is time to renew it: as a figure, once a day in the log, and as advice at
-/// /health/ready.
+/// Warns about certificates that expire soon: in a metric, once a day in the log, and at /health/ready.
 /// </summary>
 internal sealed class CertificateWatch : IDisposable
 {
@@ -18,8 +17,8 @@ internal sealed class CertificateWatch : IDisposable
     private readonly ILogger _log;
     private readonly ITimer _timer;
 
-    /// <param name="inUse">Those of now: a renewed one is another.</param>
-    /// <param name="warning">Zero: nothing is said.</param>
+    /// <param name="inUse">Returns the current certificates, which change when one is renewed.</param>
+    /// <param name="warning">How long before expiry to warn; zero disables the warning.</param>
     public CertificateWatch(
         Func<IEnumerable<CertificateInUse>> inUse, TimeSpan warning, IMeterFactory meters, TimeProvider time,
         ILogger<CertificateWatch> log)
@@ -34,7 +33,7 @@ internal sealed class CertificateWatch : IDisposable
         _timer = time.CreateTimer(_ => Say(), null, TimeSpan.Zero, LookInterval);
     }
 
-    /// <summary>One sentence for each that ends soon, or has.</summary>
+    /// <summary>One warning for each certificate that expires soon or has expired.</summary>
     public IReadOnlyList<string> Advice
     {
         get
@@ -46,7 +45,9 @@ internal sealed class CertificateWatch : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    /// <summary>One that lives for days only is renewed in its last ones: a quarter of its life is enough.</summary>
+    /// <summary>
+    /// The warning period is at most a quarter of the lifetime, because short-lived certificates are renewed late.
+    /// </summary>
     public static bool IsDue(CertificateInUse one, DateTimeOffset now, TimeSpan warning)
     {
         var quarter = (one.Until - one.From) / 4;
@@ -69,7 +70,7 @@ internal sealed class CertificateWatch : IDisposable
         }
         catch (Exception e)
         {
-            // Whatever it is: on a thread of the clock it would be the end of the node.
+            // Catch everything: an exception on a timer thread would crash the process.
             ObservabilityLog.ResourceUnreadable(_log, "certificate expiry dates", e.Message);
         }
     }

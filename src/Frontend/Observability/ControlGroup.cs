@@ -30,18 +30,18 @@ internal sealed class ControlGroup
     }
 
     /// <param name="Inactive">
-    /// With <paramref name="Active"/> the pages of files, which the kernel drops when it needs room: counted as used, a
-    /// store larger than the container would look short of memory just because it was read.
+    /// With <paramref name="Active"/>, the keys of the page cache in memory.stat. The kernel can reclaim the cache. If
+    /// it counted as used, just reading a large store would look like a memory shortage.
     /// </param>
     private sealed record Layout(string Limit, string Used, string Inactive, string Active);
 
     /// <summary>
-    /// The group of this process and those around it as far as they can be seen; none when it has none.
+    /// Returns the control group of this process and its visible ancestors. Empty if the process has no group.
     /// </summary>
-    /// <exception cref="IOException">/proc/self has neither of the two files.</exception>
+    /// <exception cref="IOException">/proc/self/cgroup or /proc/self/mountinfo cannot be read.</exception>
     public static ImmutableArray<ControlGroup> Find(string root)
     {
-        // "4:memory:/path" is v1, "0::/path" v2. A controller is in one of the two hierarchies: v1 where it is named.
+        // "4:memory:/path" is v1 and "0::/path" is v2. If a v1 line lists the memory controller, v1 applies.
         string? own = null;
         var layout = Second;
         foreach (var line in File.ReadLines(Path.Combine(root, "proc/self/cgroup")))
@@ -62,11 +62,11 @@ internal sealed class ControlGroup
         return own is not null && Mount(root, layout) is var (from, at) ? Climb(root, from, at, own, layout) : [];
     }
 
-    /// <summary>Null: none is set at this level. The topmost group of v2 has no such file.</summary>
+    /// <summary>Returns null if this group has no limit. The root group of v2 has no limit file.</summary>
     public long? ReadLimit() => _limit.Exists ? _limit.Read().Number() : null;
 
-    /// <summary>Octets that cannot be had back by dropping pages of files.</summary>
-    /// <exception cref="IOException">The group is gone or is not what it should be.</exception>
+    /// <summary>Returns the bytes in use, excluding the page cache.</summary>
+    /// <exception cref="IOException">The group no longer exists, or its files are malformed.</exception>
     public long ReadUsed()
     {
         var used = _used.Read().Number() ?? throw new IOException("the control group's memory usage is not a number");
@@ -75,7 +75,8 @@ internal sealed class ControlGroup
     }
 
     /// <summary>
-    /// proc(5): "36 35 98:0 /from /at rw,noatime master:1 - cgroup cgroup rw,memory". Octal escapes stand for blanks.
+    /// Finds the cgroup mount. A line looks like "36 35 98:0 /from /at rw,noatime master:1 - cgroup cgroup rw,memory",
+    /// with spaces in paths escaped in octal (proc(5)).
     /// </summary>
     private static (string From, string At)? Mount(string root, Layout layout)
     {
@@ -96,7 +97,7 @@ internal sealed class ControlGroup
     private static ImmutableArray<ControlGroup> Climb(string root, string from, string at, string own, Layout layout)
     {
         var top = Path.Join(root, at);
-        // In a container the mount begins at its own group, whose path from outside nobody can follow here.
+        // In a container, the mount starts at the container's own group, so the host's path does not exist here.
         var below = from == "/" ? own
             : own.StartsWith(from + "/", StringComparison.Ordinal) ? own[from.Length..] : "/";
         var groups = ImmutableArray.CreateBuilder<ControlGroup>();

@@ -3,13 +3,12 @@ using System.Buffers.Text;
 namespace MailCluster.Frontend.Observability;
 
 /// <summary>
-/// A small file of the kernel's with figures in it. Read once a second for as long as the node lives, so into a buffer
-/// that stays.
+/// Reads numbers from a small kernel file. The buffer is reused, because the file is read every second.
 /// </summary>
-/// <param name="path">May name a file that is not there.</param>
+/// <param name="path">The file does not have to exist.</param>
 internal sealed class FigureFile(string path)
 {
-    /// <summary>Above what /proc/self/status and memory.stat have; a line beyond it is not looked at.</summary>
+    /// <summary>Larger than /proc/self/status and memory.stat. Anything beyond this size is ignored.</summary>
     private const int OctetsMax = 8 * 1024;
 
     private readonly byte[] _buffer = new byte[OctetsMax];
@@ -17,12 +16,12 @@ internal sealed class FigureFile(string path)
 
     public bool Exists => File.Exists(path);
 
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <exception cref="IOException">The file cannot be read.</exception>
     public FigureFile Read()
     {
         using var file = File.OpenHandle(path);
         _length = 0;
-        // The kernel gives some files a line at a time.
+        // The kernel returns some files one line per read.
         while (_length < OctetsMax && RandomAccess.Read(file, _buffer.AsSpan(_length), _length) is > 0 and var octets)
         {
             _length += octets;
@@ -31,11 +30,11 @@ internal sealed class FigureFile(string path)
         return this;
     }
 
-    /// <summary>The one number that the file is; null when it is a word ("max").</summary>
+    /// <summary>Parses the whole file as a number. Returns null if it contains a word, such as "max".</summary>
     public long? Number() => Parse(_buffer.AsSpan(0, _length));
 
-    /// <summary>Of the line that begins with this name: "name 1234", "Name:   1234 kB".</summary>
-    /// <exception cref="IOException">There is none.</exception>
+    /// <summary>Returns the number on the line that starts with this name: "name 1234" or "Name:   1234 kB".</summary>
+    /// <exception cref="IOException">There is no such line.</exception>
     public long Number(ReadOnlySpan<byte> name)
     {
         var lines = _buffer.AsSpan(0, _length);
@@ -52,7 +51,7 @@ internal sealed class FigureFile(string path)
         throw new IOException($"{path} has no value for {System.Text.Encoding.ASCII.GetString(name)}");
     }
 
-    /// <summary>Above the range, which is how cgroup v1 says "none": the largest number.</summary>
+    /// <summary>Clamps to long.MaxValue, because cgroup v1 writes "no limit" as a huge number.</summary>
     private static long? Parse(ReadOnlySpan<byte> text) =>
         Utf8Parser.TryParse(text.Trim(" \t\n"u8), out ulong figure, out _)
             ? (long)Math.Min(figure, long.MaxValue) : null;

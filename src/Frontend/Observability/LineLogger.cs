@@ -7,7 +7,7 @@ using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Observability;
 
-/// <summary>One line per entry, as text or as a JSON object with the entry's fields under their own names.</summary>
+/// <summary>Writes each log entry as one line: plain text, or a JSON object with named fields.</summary>
 internal sealed class LineLogger(string category, LogFormat format, LogQueue queue, TimeProvider time) : ILogger
 {
     private const int NamesMax = 1000;
@@ -92,7 +92,7 @@ internal sealed class LineLogger(string category, LogFormat format, LogQueue que
         queue.Add(level, buffer.WrittenSpan);
     }
 
-    /// <summary>The names of fields are those of the messages in the code: few, and the same again and again.</summary>
+    /// <summary>Caches the encoded field names. They come from the log templates, so there are only a few.</summary>
     private static JsonEncodedText NameOf(string key)
     {
         if (Names.TryGetValue(key, out var name))
@@ -134,7 +134,7 @@ internal sealed class LineLogger(string category, LogFormat format, LogQueue que
         }
     }
 
-    /// <summary>What a client sent cannot begin a line of its own: control characters become spaces.</summary>
+    /// <summary>Replaces control characters with spaces, so that client input cannot forge a log line.</summary>
     private static void AppendOneLine(StringBuilder line, string text)
     {
         var from = line.Length;

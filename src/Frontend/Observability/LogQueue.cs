@@ -4,15 +4,14 @@ using System.Text;
 namespace MailCluster.Frontend.Observability;
 
 /// <summary>
-/// Lines wait here for one writer thread, so that no connection ever waits for the output. Bounded: as it fills, Debug
-/// is dropped from half on, Information from seven eighths, the rest when it is full; how many were dropped is said
-/// once there is room.
+/// A bounded buffer of log lines with one writer thread, so that no connection waits for the output. Debug lines are
+/// dropped when it is half full, Information lines at seven eighths, and all lines when it is full. The number of
+/// dropped lines is logged with the next write.
 /// </summary>
 internal sealed class LogQueue : IDisposable
 {
     /// <summary>
-    /// How long lines gather before they are written together: a write costs as much as the formatting of several
-    /// lines.
+    /// How long lines are batched before a write. One write costs as much as formatting several lines.
     /// </summary>
     private static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(10);
 
@@ -35,7 +34,7 @@ internal sealed class LogQueue : IDisposable
         _writer.Start();
     }
 
-    /// <summary>Takes a line that ends in LF, or drops it.</summary>
+    /// <summary>Queues a line that ends in LF, or drops it if the buffer is too full.</summary>
     public void Add(LogLevel level, StringBuilder line)
     {
         lock (_gate)
@@ -55,7 +54,7 @@ internal sealed class LogQueue : IDisposable
         _filled.Set();
     }
 
-    /// <summary>The same in UTF-8.</summary>
+    /// <summary>Queues a line that is already encoded as UTF-8.</summary>
     public void Add(LogLevel level, ReadOnlySpan<byte> line)
     {
         lock (_gate)
@@ -71,12 +70,12 @@ internal sealed class LogQueue : IDisposable
         _filled.Set();
     }
 
-    /// <summary>Writes what waits.</summary>
+    /// <summary>Writes the remaining lines and stops the writer.</summary>
     public void Dispose()
     {
         _stopping.Set();
         _filled.Set();
-        // A reader that went away must not hold the process.
+        // A blocked output must not keep the process from exiting.
         if (_writer.Join(TimeSpan.FromSeconds(2)))
         {
             _filled.Dispose();
@@ -140,7 +139,7 @@ internal sealed class LogQueue : IDisposable
         }
         catch (IOException)
         {
-            // Nobody reads: a log has nowhere else to go, and the node serves mail without one.
+            // The output is closed. There is nowhere to report that, and the node can serve mail without a log.
         }
 
         _writing.ResetWrittenCount();

@@ -3,15 +3,15 @@ using MailCluster.Shared.Limits;
 
 namespace MailCluster.Frontend.Observability;
 
-/// <summary>Memory as Linux tells it: /proc of the process and of the machine, and its control groups.</summary>
+/// <summary>Reads the memory usage of the process, its control groups and the machine from /proc and /sys.</summary>
 internal sealed class MemoryFiles
 {
     private readonly FigureFile _status;
     private readonly FigureFile _machine;
     private readonly ImmutableArray<ControlGroup> _groups;
 
-    /// <param name="root">Where /proc and /sys are; another one in tests.</param>
-    /// <exception cref="IOException">/proc is not what it should be.</exception>
+    /// <param name="root">The directory that contains proc and sys. Tests pass their own.</param>
+    /// <exception cref="IOException">The files in /proc cannot be read.</exception>
     public MemoryFiles(string root = "/")
     {
         _status = new(Path.Combine(root, "proc/self/status"));
@@ -19,17 +19,19 @@ internal sealed class MemoryFiles
         _groups = ControlGroup.Find(root);
     }
 
-    /// <summary>Resident set of this process, octets.</summary>
+    /// <summary>Returns the resident set size of this process, in bytes.</summary>
     public long ReadProcess() => _status.Read().Number("VmRSS:"u8) * 1024;
 
-    /// <summary>Every group with a limit of its own, from the process's own upwards, and the machine.</summary>
+    /// <summary>
+    /// Returns the usage and limit of each control group that has a limit, innermost first, and then of the machine.
+    /// </summary>
     public ImmutableArray<MemoryUse> ReadBounds()
     {
         var total = _machine.Read().Number("MemTotal:"u8) * 1024;
         var bounds = ImmutableArray.CreateBuilder<MemoryUse>(_groups.Length + 1);
         foreach (var group in _groups)
         {
-            // Beyond the machine it is no limit: cgroup v1 writes "none" as a number near 2^63.
+            // A limit above the machine's memory has no effect. cgroup v1 writes "no limit" as nearly 2^63.
             if (group.ReadLimit() is { } limit && limit < total)
             {
                 bounds.Add(new(group.ReadUsed(), limit));

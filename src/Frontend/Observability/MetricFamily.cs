@@ -7,13 +7,13 @@ using Prometheus;
 namespace MailCluster.Frontend.Observability;
 
 /// <summary>
-/// One instrument as a family of Prometheus. Series are bounded: beyond <see cref="SeriesMax"/> all new combinations of
-/// tags share one.
+/// Exports one instrument as a Prometheus metric family. After <see cref="SeriesMax"/> series, all new tag combinations
+/// share one overflow series.
 /// </summary>
 internal sealed class MetricFamily
 {
     /// <summary>
-    /// Tags come from closed sets, the largest of which (protocol × end reason) has some 60 combinations.
+    /// A safety limit. Tag values come from fixed sets; protocol × end reason, for example, has about 60 combinations.
     /// </summary>
     public const int SeriesMax = 1000;
 
@@ -41,7 +41,7 @@ internal sealed class MetricFamily
         _byTags = _tagged.GetAlternateLookup<ReadOnlySpan<KeyValuePair<string, object?>>>();
         Kind = MetricName.KindOf(instrument);
         Name = MetricName.Of(instrument, Kind);
-        // An instrument that was never used is exported as 0; what is only observed has no value before that.
+        // An unused instrument is exported as 0. An observable one has no value until it is first read.
         _untagged = Make([], []);
         if (instrument.IsObservable)
         {
@@ -55,14 +55,16 @@ internal sealed class MetricFamily
 
     public string Help => _instrument.Description ?? Name;
 
-    /// <summary>prometheus-net writes it as it is; the text format wants these two escaped.</summary>
+    /// <summary>
+    /// The text format requires backslashes and newlines to be escaped, and prometheus-net does not do it.
+    /// </summary>
     private string EscapedHelp => Help.Replace("\\", "\\\\", StringComparison.Ordinal)
         .Replace("\n", "\\n", StringComparison.Ordinal);
 
     public MetricSeries Find(ReadOnlySpan<KeyValuePair<string, object?>> tags) =>
         tags.IsEmpty ? _untagged : _byTags.TryGetValue(tags, out var series) ? series : Add(tags);
 
-    /// <summary>Begins the series that the instrument will have.</summary>
+    /// <summary>Creates the series that the instrument declared in advance.</summary>
     public void AddKnown()
     {
         foreach (var tags in KnownSeries.Of(_instrument, _knownCount))
@@ -72,7 +74,7 @@ internal sealed class MetricFamily
         }
     }
 
-    /// <summary>After the observable instruments were read: leaves out what this one did not say any more.</summary>
+    /// <summary>Hides the series of an observable instrument that its latest reading did not report.</summary>
     public void HideUnlessMeasured()
     {
         if (_instrument.IsObservable)
@@ -108,7 +110,7 @@ internal sealed class MetricFamily
                 return _overflow ??= Make(["overflow"], ["true"]);
             }
 
-            // Sorted: the order of the tags at the call does not make another series.
+            // Sort the tags, so that passing them in another order does not create another series.
             var sorted = tags.ToArray();
             Array.Sort(sorted, (left, right) => string.CompareOrdinal(left.Key, right.Key));
             series = Make(

@@ -10,8 +10,8 @@ internal enum MetricKind
 }
 
 /// <summary>
-/// What an instrument is called in /metrics: <c>a.b.c</c> with unit s as a counter is <c>a_b_c_seconds_total</c>.
-/// Dashboards and alerts use these names.
+/// Converts instrument names to Prometheus names: the counter <c>a.b.c</c> with unit s becomes
+/// <c>a_b_c_seconds_total</c>. Dashboards and alerts depend on these names.
 /// </summary>
 internal static class MetricName
 {
@@ -20,7 +20,7 @@ internal static class MetricName
         : type == typeof(Counter<>) || type == typeof(ObservableCounter<>) ? MetricKind.Counter
         : MetricKind.Gauge;
 
-    /// <summary>A measurement says how much there is, not how much more or less.</summary>
+    /// <summary>True if the instrument reports absolute values rather than increments.</summary>
     public static bool IsLevel(Instrument instrument) =>
         instrument.IsObservable || Definition(instrument) == typeof(Gauge<>);
 
@@ -39,7 +39,7 @@ internal static class MetricName
             ? $"{name}_total" : name;
     }
 
-    /// <summary>Of an instrument or a tag, in the characters that Prometheus takes.</summary>
+    /// <summary>Replaces the characters that Prometheus does not allow in a metric or label name.</summary>
     public static string Clean(string name) => string.Create(name.Length, name, static (clean, from) =>
     {
         for (var index = 0; index < from.Length; index++)

@@ -1,8 +1,8 @@
 namespace MailCluster.Frontend.Observability;
 
-/// <summary>One combination of tags of one instrument.</summary>
-/// <param name="measure">Of the collector's child: adds to it, observes or sets it; exported from then on.</param>
-/// <param name="hide">Not exported until it is measured again.</param>
+/// <summary>One time series: an instrument with one combination of tags.</summary>
+/// <param name="measure">Records a value in prometheus-net, which also publishes the series.</param>
+/// <param name="hide">Unpublishes the series until its next value.</param>
 internal sealed class MetricSeries(Action<double> measure, Action hide)
 {
     private bool _isMeasured;
@@ -13,7 +13,7 @@ internal sealed class MetricSeries(Action<double> measure, Action hide)
         _isMeasured = true;
     }
 
-    /// <summary>Since the last call; for what is observed anew at each scrape.</summary>
+    /// <summary>Hides the series if it has had no value since the last call. Used for observable instruments.</summary>
     public void HideUnlessMeasured()
     {
         if (!_isMeasured)

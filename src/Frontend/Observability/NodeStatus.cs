@@ -5,7 +5,7 @@ using MailCluster.Frontend.Edge.Accept;
 namespace MailCluster.Frontend.Observability;
 
 /// <summary>
-/// What /health/ready says of the node: starting, serving, draining, what the store says of itself, and what is short.
+/// The state that /health/ready reports: starting, serving or draining, plus store failures and resource shortages.
 /// </summary>
 internal sealed class NodeStatus(
     IMailStore store, ResourceWatch resources, OverloadGate overload, CertificateWatch certificates,
@@ -16,7 +16,7 @@ internal sealed class NodeStatus(
 
     public bool IsDraining => _isDraining;
 
-    /// <summary>Why no new work should come here; empty when it should.</summary>
+    /// <summary>The reasons why the node is not ready. Empty if it is ready.</summary>
     public IReadOnlyList<string> Reasons
     {
         get
@@ -46,16 +46,14 @@ internal sealed class NodeStatus(
     }
 
     /// <summary>
-    /// Why new mail (OXSMTP-EV-12) or new connections (OXSMTP-EV-15) are refused although the node is ready; empty when
-    /// they are taken. No reason to send nobody here: POP3 or whoever is connected is served, and the others are told
-    /// to come again.
+    /// The reasons why a ready node refuses new mail (OXSMTP-EV-12) or new connections (OXSMTP-EV-15). They do not make
+    /// the node unready: open sessions or mailbox access still work, and refused clients are told to retry.
     /// </summary>
     public IReadOnlyList<string> Shortages =>
         new[] { resources.Why, overload.Why, cluster?.Outage }.OfType<string>().ToList();
 
     /// <summary>
-    /// What to see to although the node is ready: settings of the database that may lose acknowledged mail, and
-    /// certificates that end soon.
+    /// Warnings for a ready node: database settings that can lose acknowledged mail, and expiring certificates.
     /// </summary>
     public IReadOnlyList<string> Advice => [.. cluster?.Database.Advice ?? [], .. certificates.Advice];
 

@@ -13,13 +13,13 @@ internal sealed record HealthReport(
 internal sealed partial class HealthJson : JsonSerializerContext;
 
 /// <summary>
-/// What a scraper and an orchestrator ask; open to whoever reaches the port, which is loopback unless configured.
+/// The metrics and health endpoints. They need no authentication; by default the port is open only on loopback.
 /// </summary>
 internal static class ObservabilityEndpoints
 {
     public static void MapObservability(this IEndpointRouteBuilder routes)
     {
-        // Format 0.0.4 for every scraper: OpenMetrics would write some names and values in another way.
+        // Always use text format 0.0.4, because OpenMetrics would change some names and values.
         routes.MapMetrics(settings =>
             {
                 settings.Registry = routes.ServiceProvider.GetRequiredService<PrometheusExporter>().Registry;

@@ -6,7 +6,7 @@ using MailCluster.Actors;
 
 namespace MailCluster.Frontend.Observability;
 
-/// <summary>The process itself under the names that Prometheus client libraries use, read at each scrape.</summary>
+/// <summary>Process metrics with the standard Prometheus names. They are read at each scrape.</summary>
 internal static class ProcessMetrics
 {
     public static void Observe(Meter meter)
@@ -57,7 +57,7 @@ internal static class ProcessMetrics
             "Times a thread waited for a lock.");
     }
 
-    /// <summary>A collection of an older generation is one of the younger too; that is taken out again.</summary>
+    /// <summary>.NET counts each collection for all younger generations too, so those counts are subtracted.</summary>
     private static IEnumerable<Measurement<int>> Collections() =>
         Enumerable.Range(0, GC.MaxGeneration + 1).Select(generation => new Measurement<int>(
             GC.CollectionCount(generation) - (generation < GC.MaxGeneration ? GC.CollectionCount(generation + 1) : 0),
@@ -85,8 +85,8 @@ internal static class ProcessMetrics
     }
 
     /// <summary>
-    /// Entries of a directory. .NET's enumeration asks the kernel for the target of each link: most of a second for
-    /// 20,000 connections, where reading the names takes 20 ms.
+    /// Counts the entries of a directory with readdir. .NET's enumeration also looks up the target of each link, which
+    /// takes most of a second for 20,000 connections instead of 20 ms.
     /// </summary>
     private static double Count(string directory)
     {
@@ -96,7 +96,7 @@ internal static class ProcessMetrics
             return double.NaN;
         }
 
-        // "." and "..", and of the files the one that the directory is read by.
+        // Exclude "." and "..", and in /proc/self/fd also the descriptor that is used to read the directory.
         var count = directory == "/proc/self/fd" ? -3 : -2;
         while (ReadDirectory(handle) != 0)
         {

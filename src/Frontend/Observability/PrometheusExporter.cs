@@ -5,9 +5,8 @@ using Prometheus;
 namespace MailCluster.Frontend.Observability;
 
 /// <summary>
-/// Gives the measurements of every instrument of meter "MailCluster" of one node to collectors of prometheus-net. Its
-/// own MeterAdapter cannot: it puts the meter's name before each name, leaves units and "_total" out, and makes gauges
-/// of counters.
+/// Passes the measurements of one node's "MailCluster" meter to prometheus-net. The library's MeterAdapter is not used,
+/// because it prefixes names with the meter's name, omits units and "_total", and turns counters into gauges.
 /// </summary>
 internal sealed class PrometheusExporter : IDisposable
 {
@@ -20,12 +19,12 @@ internal sealed class PrometheusExporter : IDisposable
     private readonly ILogger _log;
     private long _readings;
 
-    /// <param name="meters">Only its meters: several nodes in one process keep their figures apart.</param>
+    /// <param name="meters">Only this factory's meters are exported, so several nodes can share a process.</param>
     public PrometheusExporter(IMeterFactory meters, ILogger<PrometheusExporter> log)
     {
         _log = log;
         _factory = Metrics.WithCustomRegistry(Registry);
-        // An exemplar for each measurement would be an allocation, and format 0.0.4 has no place for it.
+        // Exemplars would allocate for each measurement, and format 0.0.4 cannot represent them.
         _factory.ExemplarBehavior = ExemplarBehavior.NoExemplars();
         Registry.AddBeforeCollectCallback(ReadAsync);
         _listener.InstrumentPublished = (instrument, listener) =>
@@ -46,7 +45,7 @@ internal sealed class PrometheusExporter : IDisposable
     /// <summary>What /metrics serves.</summary>
     public CollectorRegistry Registry { get; } = Metrics.NewCustomRegistry();
 
-    /// <summary>Everything that /metrics can say, by name.</summary>
+    /// <summary>Returns all metrics that /metrics can report, sorted by name.</summary>
     public IReadOnlyList<(string Name, MetricKind Kind, string Help)> Catalog() =>
         [.. _families.Values.OrderBy(family => family.Name, StringComparer.Ordinal)
             .Select(family => (family.Name, family.Kind, family.Help))];
@@ -61,7 +60,7 @@ internal sealed class PrometheusExporter : IDisposable
         ((MetricFamily)family!).Find(tags).Measure(value);
 
     /// <summary>
-    /// Two instruments of one name (a meter made twice) add to one family: a name may stand once in the text.
+    /// Instruments with the same name share one family, because a name may appear only once in the output.
     /// </summary>
     private MetricFamily Publish(Instrument instrument)
     {
@@ -70,8 +69,8 @@ internal sealed class PrometheusExporter : IDisposable
     }
 
     /// <summary>
-    /// Before each scrape. However many come at once, the observable instruments are read by one of them at a time, and
-    /// for all that came before it began.
+    /// Reads the observable instruments before a scrape. Only one reading runs at a time, and it serves all scrapes
+    /// that arrived before it began.
     /// </summary>
     private async Task ReadAsync(CancellationToken cancellationToken)
     {
@@ -101,7 +100,7 @@ internal sealed class PrometheusExporter : IDisposable
         }
         catch (AggregateException faults)
         {
-            // Of those that could not be read; the others were.
+            // Some instruments threw exceptions. The others were still read.
             ObservabilityLog.InstrumentsUnread(_log, faults);
         }
 

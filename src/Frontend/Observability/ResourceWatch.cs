@@ -6,20 +6,20 @@ using MailCluster.Shared.Limits;
 
 namespace MailCluster.Frontend.Observability;
 
-/// <param name="Free">Octets that the file system of the data directory has left for us.</param>
-/// <param name="Reusable">Octets inside the store's files that it fills again first.</param>
+/// <param name="Free">The bytes available on the data directory's file system.</param>
+/// <param name="Reusable">The free bytes inside the store's files, which it reuses before it grows.</param>
 internal readonly record struct DiskReading(long Free, long Reusable);
 
 /// <summary>
-/// Whether the node is short of disk or memory (OXSMTP-EV-12): real readings, with hysteresis, looked at by a timer and
-/// read by every connection. It holds up new mail only: what is there can be read and deleted, which is what helps.
-/// Near the memory ceiling it first has unused memory given back, so that no mail is refused for garbage.
+/// Detects low disk space or memory (OXSMTP-EV-12), with hysteresis. A timer takes the readings, and connections read
+/// the result. A shortage blocks only new mail, so users can still read and delete messages. Near the memory limit, it
+/// first releases unused memory, so that uncollected garbage does not cause mail to be refused.
 /// </summary>
 internal sealed class ResourceWatch : IResourceShortage, IDisposable
 {
     /// <summary>
-    /// A disk that takes 1 GB/s needs a second for <see cref="BackPressureOptions.MinFreeDisk"/>; a look costs some
-    /// small files.
+    /// Even at 1 GB/s, it takes a second to use up the default <see cref="BackPressureOptions.MinFreeDisk"/>. A check
+    /// only reads a few small files.
     /// </summary>
     public static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
@@ -36,8 +36,8 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
     private long _releases;
     private volatile string? _why;
 
-    /// <param name="release">Gives the process's unused memory back to the system.</param>
-    /// <param name="root">Where /proc and /sys are; another one in tests.</param>
+    /// <param name="release">Returns the process's unused memory to the operating system.</param>
+    /// <param name="root">The directory that contains proc and sys. Tests pass their own.</param>
     public ResourceWatch(
         BackPressureOptions options, Func<DiskReading> disk, Action release, string root, IMeterFactory meters,
         TimeProvider time, ILogger<ResourceWatch> log)
@@ -48,16 +48,16 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
         _memory = new(() => new MemoryFiles(root), LazyThreadSafetyMode.PublicationOnly);
         _log = log;
         Observe(meters.Create("MailCluster"));
-        // Known before the first connection; after that one look at a time, even when a disk takes long to answer.
+        // Check once before the first connection. Each check schedules the next, so slow checks never overlap.
         _timer = time.CreateTimer(static state => ((ResourceWatch)state!).Look(), this, Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan);
         Look();
     }
 
-    /// <summary>A volatile read; no reading is made here.</summary>
+    /// <summary>The result of the last check. Reading it does no I/O.</summary>
     public bool IsShort => _why is not null;
 
-    /// <summary>What is short, for the log and /health/ready; null when nothing is.</summary>
+    /// <summary>Describes the shortage for the log and /health/ready. Null if there is none.</summary>
     public string? Why => _why;
 
     public void Dispose() => _timer.Dispose();
@@ -105,7 +105,7 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
         }
         catch (Exception e)
         {
-            // Whatever it is: on a thread of the clock it would be the end of the node.
+            // Catch everything: an exception on a timer thread would crash the process.
             if (_unreadable.Add(what))
             {
                 ObservabilityLog.ResourceUnreadable(_log, what, e.Message);
@@ -141,7 +141,7 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
         return string.Join("; ", reasons);
     }
 
-    /// <summary>The one nearest to its limit.</summary>
+    /// <summary>Returns the control group or machine that is closest to its memory limit.</summary>
     private static MemoryUse Tightest(ResourceReading reading) =>
         reading.Memories.MaxBy(memory => (double)memory.Used / memory.Limit);
 

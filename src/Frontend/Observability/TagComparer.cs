@@ -1,6 +1,6 @@
 namespace MailCluster.Frontend.Observability;
 
-/// <summary>Finds the tags of a measurement, which are on the stack, among those that are kept.</summary>
+/// <summary>Looks up a measurement's tags, which are a span, among the stored tag arrays without allocating.</summary>
 internal sealed class TagComparer : IEqualityComparer<KeyValuePair<string, object?>[]>,
     IAlternateEqualityComparer<ReadOnlySpan<KeyValuePair<string, object?>>, KeyValuePair<string, object?>[]>
 {
@@ -25,7 +25,9 @@ internal sealed class TagComparer : IEqualityComparer<KeyValuePair<string, objec
         return true;
     }
 
-    /// <summary>Of the values alone: the names are the same for nearly all measurements of an instrument.</summary>
+    /// <summary>
+    /// Hashes only the values, because nearly all measurements of an instrument have the same tag names.
+    /// </summary>
     public int GetHashCode(ReadOnlySpan<KeyValuePair<string, object?>> alternate)
     {
         var hash = 17;

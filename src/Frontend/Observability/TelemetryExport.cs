@@ -9,8 +9,8 @@ using OpenTelemetry.Trace;
 namespace MailCluster.Frontend.Observability;
 
 /// <summary>
-/// Sends traces and metrics to a collector of OpenTelemetry. The names of metrics are those of the instruments, as its
-/// conventions have them; a collector that writes for Prometheus gives them the names of /metrics.
+/// Exports traces and metrics to an OpenTelemetry collector. Metrics keep their instrument names, as OpenTelemetry
+/// specifies. A collector that exports to Prometheus converts them to the names used in /metrics.
 /// </summary>
 internal sealed class TelemetryExport : IDisposable
 {
@@ -18,7 +18,7 @@ internal sealed class TelemetryExport : IDisposable
     private const string TracesEndpoint = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
     private const string MetricsEndpoint = "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT";
 
-    /// <summary>A collector that does not answer must not hold up the end of a node that has drained.</summary>
+    /// <summary>The shutdown timeout. An unresponsive collector must not delay the exit of a drained node.</summary>
     private const int LastMilliseconds = 3000;
 
     private readonly TracerProvider? _traces;
@@ -26,7 +26,7 @@ internal sealed class TelemetryExport : IDisposable
 
     private TelemetryExport(TelemetryOptions options, string node)
     {
-        // Later ones win: the environment names service and node otherwise, if it does.
+        // The environment detector comes last, so that OTEL_* variables can override the service and node names.
         void Describe(ResourceBuilder resource) => resource.Clear()
             .AddService("mailcluster", serviceVersion: ProgramVersion.Text, serviceInstanceId: node).AddTelemetrySdk()
             .AddEnvironmentVariableDetector();
@@ -51,7 +51,7 @@ internal sealed class TelemetryExport : IDisposable
         }
     }
 
-    /// <summary>Null: no endpoint is named, and nothing is measured for one.</summary>
+    /// <summary>Returns null if no endpoint is configured or the SDK is disabled.</summary>
     public static TelemetryExport? Start(TelemetryOptions options, string node) =>
         !(bool.TryParse(Environment.GetEnvironmentVariable("OTEL_SDK_DISABLED"), out var isDisabled) && isDisabled)
             && (IsWanted(options, TracesEndpoint) || IsWanted(options, MetricsEndpoint))
@@ -71,7 +71,7 @@ internal sealed class TelemetryExport : IDisposable
 
     private static bool IsSet(string variable) => Environment.GetEnvironmentVariable(variable) is { Length: > 0 };
 
-    /// <summary>What the environment names stays as the exporter has read it.</summary>
+    /// <summary>Applies the configured endpoint, unless the environment sets one.</summary>
     private static void Direct(OtlpExporterOptions export, TelemetryOptions options, string own, string signal)
     {
         if (options.OtlpEndpoint is not { } endpoint || IsSet(Endpoint) || IsSet(own))

@@ -4,14 +4,14 @@ public enum BindingTls
 {
     None,
 
-    /// <summary>Plain until STARTTLS or STLS (RFC 3207, RFC 2595).</summary>
+    /// <summary>The connection is unencrypted until STARTTLS or STLS (RFC 3207, RFC 2595).</summary>
     StartTls,
 
-    /// <summary>TLS from the first octet (RFC 8314 §3).</summary>
+    /// <summary>The connection uses TLS from the start (RFC 8314 §3).</summary>
     Implicit,
 }
 
-/// <summary>Whose messages are counted together for MessageRateLimit (OXSMTP-EV-08).</summary>
+/// <summary>Selects which messages are counted together for MessageRateLimit (OXSMTP-EV-08).</summary>
 public enum MessageRateSource
 {
     None,
@@ -20,7 +20,9 @@ public enum MessageRateSource
     All,
 }
 
-/// <summary>What a connection is when the home of its source's limit does not answer.</summary>
+/// <summary>
+/// What to do with a connection when the node that counts connections for its IP address does not respond.
+/// </summary>
 public enum LimitFallback
 {
     Refuse,
@@ -35,7 +37,7 @@ public enum StoreKind
 
 public enum LogFormat
 {
-    /// <summary>Text on a terminal, Json when standard output goes elsewhere.</summary>
+    /// <summary>Uses Text on a terminal, and Json when standard output is redirected.</summary>
     Auto,
 
     /// <summary>One line: time, level, area, event, text, fields.</summary>

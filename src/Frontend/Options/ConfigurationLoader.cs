@@ -3,24 +3,26 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>A configuration that may be served.</summary>
-/// <param name="Advice">Allowed, but not what the standards or good sense ask for.</param>
-/// <param name="NotInForce">Paths that somebody set and that do nothing yet.</param>
-/// <param name="DefaultsNotInForce">Definitions that nobody set and whose default does nothing yet either.</param>
+/// <summary>A valid configuration, with its warnings.</summary>
+/// <param name="Advice">Warnings about values that are allowed but not recommended.</param>
+/// <param name="NotInForce">The settings that are set but have no effect, each with what it requires.</param>
+/// <param name="DefaultsNotInForce">The settings that are not set and whose defaults have no effect yet.</param>
 public sealed record LoadedConfiguration(
     MailClusterOptions Options,
     ImmutableArray<string> Advice,
     ImmutableArray<(string Path, string Waits)> NotInForce,
     ImmutableArray<string> DefaultsNotInForce);
 
-/// <summary>File, then environment, then strict reading: what is not understood is not guessed.</summary>
+/// <summary>
+/// Loads the configuration file and then the environment. Unknown keys and invalid values are errors.
+/// </summary>
 public static class ConfigurationLoader
 {
     private const string Root = "MailCluster";
 
-    /// <param name="file">Null: defaults and environment.</param>
-    /// <param name="dataDirectory">Wins over Node.DataDirectory.</param>
-    /// <exception cref="ConfigurationFaultException">With every fault at once.</exception>
+    /// <param name="file">The configuration file, or null to use only the defaults and the environment.</param>
+    /// <param name="dataDirectory">Overrides Node.DataDirectory.</param>
+    /// <exception cref="ConfigurationFaultException">The configuration is invalid. All errors are reported.</exception>
     public static LoadedConfiguration Load(string? file, string? dataDirectory = null)
     {
         var builder = new ConfigurationBuilder();
@@ -56,7 +58,7 @@ public static class ConfigurationLoader
         return Load(builder.AddEnvironmentVariables().Build(), null, dataDirectory);
     }
 
-    /// <summary>Every key with its definition, in the order of the file.</summary>
+    /// <summary>Returns the definition of every key, in the order in which they are read.</summary>
     public static ImmutableArray<OptionDefinition> Describe()
     {
         var reading = new OptionReading(describes: true);
@@ -90,7 +92,9 @@ public static class ConfigurationLoader
             [.. Frontend.Options.NotInForce.Keys.Select(entry => entry.Key).Where(key => !given.Contains(key))]);
     }
 
-    /// <summary>The file may hold nothing beside the one section; the environment of course holds more.</summary>
+    /// <summary>
+    /// Rejects top-level keys other than "MailCluster" in the file. The environment may contain others.
+    /// </summary>
     private static void CheckRoot(IConfigurationRoot configuration, OptionReading reading)
     {
         foreach (var key in configuration.Providers.First().GetChildKeys([], null)
@@ -138,7 +142,7 @@ public static class ConfigurationLoader
         }
     }
 
-    /// <summary>What only a cluster needs is asked for where there is one.</summary>
+    /// <summary>Checks the settings that a cluster requires, if the store is PostgreSQL.</summary>
     private static void CheckCluster(MailClusterOptions options, OptionReading reading)
     {
         if (options.Store.Kind != StoreKind.PostgreSql)
@@ -182,7 +186,7 @@ public static class ConfigurationLoader
         var seen = new HashSet<string>();
         foreach (var (definition, path) in reading.Given)
         {
-            // A section is named by its keys, a list by the list.
+            // Report only the outermost path: for a list, the list itself and not each element.
             if (NotInForce.Find(definition, store) is { } entry && seen.Add(path) && !Covers(path))
             {
                 yield return (path, entry.Waits);

@@ -4,7 +4,7 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>IMAP; one set of limits for all bindings, as for POP3.</summary>
+/// <summary>The IMAP settings. All IMAP listeners share one set of limits.</summary>
 public sealed record ImapOptions(
     ImmutableArray<AccessBindingOptions> Bindings,
     Shared.Sasl.LoginType LoginType,
@@ -12,7 +12,7 @@ public sealed record ImapOptions(
     TimeSpan AuthenticatedConnectionTimeout,
     int MaxCommandSize)
 {
-    /// <summary>The listeners of <c>serve --demo</c> where none is configured.</summary>
+    /// <summary>The listeners that <c>serve --demo</c> opens if none are configured.</summary>
     public static readonly ImmutableArray<AccessBindingOptions> DemoBindings =
     [
         AccessBindingOptions.Demo("imap", BindingTls.StartTls, 2143),
@@ -21,13 +21,13 @@ public sealed record ImapOptions(
 
     public ImmutableArray<string> AuthMechanisms { get; init; } = SmtpBindingOptions.PresetMechanisms;
 
-    /// <summary>0: never.</summary>
+    /// <summary>Failed logins after which the connection is closed; 0 means no limit.</summary>
     public int MaxLogonFailures { get; init; } = 3;
 
-    /// <summary>Octets of a message that is appended.</summary>
+    /// <summary>The maximum size of an APPEND message, in bytes.</summary>
     public long MaxMessageSize { get; init; } = DefaultMessageSize;
 
-    /// <summary>Null: no limit. On one node.</summary>
+    /// <summary>The connection limit of one node; null means no limit.</summary>
     public int? MaxConnections { get; init; } = int.MaxValue;
 
     public int? MaxConnectionFromSingleIP { get; init; } = int.MaxValue;

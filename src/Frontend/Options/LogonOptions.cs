@@ -3,7 +3,7 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Options;
 
-/// <param name="Realm">Of Kerberos, or a domain of NTLM; compared without case.</param>
+/// <param name="Realm">A Kerberos realm or an NTLM domain. Case is ignored.</param>
 /// <param name="Domain">The mail domain of its users.</param>
 public sealed record RealmOptions(string Realm, string Domain)
 {
@@ -25,19 +25,19 @@ public sealed record RealmOptions(string Realm, string Domain)
     }
 }
 
-/// <summary>How users prove who they are.</summary>
-/// <param name="NtlmUserFile">Null: what NTLM_USER_FILE names.</param>
-/// <param name="KerberosKeytabFile">Null: what KRB5_KTNAME names.</param>
+/// <summary>The authentication settings (the Accounts section).</summary>
+/// <param name="NtlmUserFile">If null, the file in NTLM_USER_FILE is used.</param>
+/// <param name="KerberosKeytabFile">If null, the file in KRB5_KTNAME is used.</param>
 public sealed record LogonOptions(
     int ScramIterations, int MaxCachedLogons, string? NtlmUserFile, string? KerberosKeytabFile,
     ImmutableArray<RealmOptions> Realms)
 {
     public RealmMap RealmMap => new(Realms.Select(entry => KeyValuePair.Create(entry.Realm, entry.Domain)));
 
-    /// <summary>Null: not counted.</summary>
+    /// <summary>Null means that failures are not counted per IP address.</summary>
     public int? MaxLogonFailuresPerSource { get; init; }
 
-    /// <summary>Null: not counted.</summary>
+    /// <summary>Null means that failures are not counted per user.</summary>
     public int? MaxLogonFailuresPerUser { get; init; }
 
     public TimeSpan LogonFailureWindow { get; init; }

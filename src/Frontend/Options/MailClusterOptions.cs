@@ -5,8 +5,8 @@ using System.Net;
 namespace MailCluster.Frontend.Options;
 
 /// <summary>
-/// The whole tree, section "MailCluster". Each record's Read is the only place that knows a key, its range and its
-/// default.
+/// The whole "MailCluster" configuration section. Each key, its range and its default are defined only in the Read
+/// method of the record that holds it.
 /// </summary>
 public sealed record MailClusterOptions
 {
@@ -41,8 +41,7 @@ public sealed record MailClusterOptions
     public required TelemetryOptions Telemetry { get; init; }
 
     /// <summary>
-    /// Every port that a node opens, in the order to open them: a listener's name for logs and the ready file, and its
-    /// addresses.
+    /// All listeners of the node, in the order in which they are opened. The name appears in logs and the ready file.
     /// </summary>
     public IEnumerable<(string Key, string Name, ImmutableArray<IPEndPoint> Endpoints)> Listeners
     {
@@ -72,8 +71,8 @@ public sealed record MailClusterOptions
     }
 
     /// <summary>
-    /// host:port for the other nodes: what was said, else the first address of Cluster.Endpoint that is one; null:
-    /// there is none.
+    /// The host:port at which other nodes reach this one. It is Node.AdvertisedAddress if that is set, or else the
+    /// first Cluster.Endpoint with a specific address and port. Null if there is neither.
     /// </summary>
     public string? AdvertisedAddress => Node.AdvertisedAddress ?? Cluster.Endpoints
         .FirstOrDefault(endpoint => !endpoint.Address.Equals(IPAddress.Any)

@@ -3,31 +3,31 @@ using MailCluster.Remote.Milter;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>What becomes of a message that a milter could not judge.</summary>
+/// <summary>What to do with a message when the milter fails.</summary>
 public enum MilterFallback
 {
     Accept,
 
-    /// <summary>451 4.7.1.</summary>
+    /// <summary>Replies 451 4.7.1.</summary>
     Defer,
 
-    /// <summary>550 5.7.1.</summary>
+    /// <summary>Replies 550 5.7.1.</summary>
     Refuse,
 }
 
-/// <summary>What becomes of a message that is too big for a milter.</summary>
+/// <summary>What to do with a message that is too big for a milter.</summary>
 public enum TooBigForMilter
 {
     Accept,
 
-    /// <summary>552 5.3.4.</summary>
+    /// <summary>Replies 552 5.3.4.</summary>
     Refuse,
 }
 
-/// <summary>One filter of an SMTP binding.</summary>
+/// <summary>One milter of an SMTP listener.</summary>
 public sealed record MilterOptions
 {
-    /// <summary>Null only while the configuration is at fault.</summary>
+    /// <summary>Null only if the configuration is invalid.</summary>
     public required MilterAddress? Address { get; init; }
 
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(1);

@@ -3,8 +3,8 @@ using System.Net;
 
 namespace MailCluster.Frontend.Options;
 
-/// <param name="Name">Host name in greetings and Received:, unique in the cluster.</param>
-/// <param name="AdvertisedAddress">host:port where other nodes reach this one; a cluster's only.</param>
+/// <param name="Name">The host name in greetings and Received headers. It is unique in the cluster.</param>
+/// <param name="AdvertisedAddress">The host:port at which other nodes reach this one. Used only in a cluster.</param>
 public sealed record NodeOptions(string Name, string DataDirectory, string? AdvertisedAddress, TimeSpan DrainTimeout)
 {
     internal static NodeOptions Read(OptionReader reader, string hostName)
@@ -44,7 +44,7 @@ public sealed record StoreOptions(StoreKind Kind, string ConnectionString)
         reader.OptionalText("ConnectionString", "The Npgsql connection string of the PostgreSQL database.", "") ?? "");
 }
 
-/// <summary>One certificate, picked by the name that the client asks for (RFC 6066 §3).</summary>
+/// <summary>One server certificate, selected by the host name that the client sends (SNI, RFC 6066 §3).</summary>
 public sealed record CertificateOptions(ImmutableArray<string> Names, string CertificateFile, string KeyFile)
 {
     internal static CertificateOptions Read(OptionReader reader)
@@ -68,7 +68,7 @@ public sealed record CertificateOptions(ImmutableArray<string> Names, string Cer
     }
 }
 
-/// <param name="ExpiryWarning">Zero: nothing is said of certificates that end.</param>
+/// <param name="ExpiryWarning">How long before a certificate expires to warn; zero disables the warning.</param>
 public sealed record TlsOptions(
     ImmutableArray<CertificateOptions> Certificates, bool SelfSignedFallback, TimeSpan ExpiryWarning)
 {
@@ -87,10 +87,10 @@ public sealed record TlsOptions(
             + "manual renewal. 0 disables the warning."));
 }
 
-/// <summary>When a node takes less, or nothing new.</summary>
-/// <param name="MaxProcessMemory">Null: 85 % of the container's or machine's limit.</param>
-/// <param name="MaxTurnDelay">Zero: connections may wait as long as they do, and are let in at once.</param>
-/// <param name="MaxCommitDelay">Zero: messages may wait as long as they do.</param>
+/// <summary>The thresholds at which a node rejects new mail or new connections.</summary>
+/// <param name="MaxProcessMemory">Null means 85% of the container's or machine's memory limit.</param>
+/// <param name="MaxTurnDelay">The CPU overload threshold. With zero, connections are never queued or rejected.</param>
+/// <param name="MaxCommitDelay">The threshold for a slow store; zero disables the check.</param>
 public sealed record BackPressureOptions(
     long MinFreeDisk, long? MaxProcessMemory, TimeSpan MaxTurnDelay = default, TimeSpan MaxCommitDelay = default)
 {
@@ -119,7 +119,7 @@ public sealed record BackPressureOptions(
             + "messages wait, or get 451 4.3.0 if the commit queue is full. 0 disables the check."));
 }
 
-/// <summary>PostgreSQL only.</summary>
+/// <summary>The cluster settings. They apply only with PostgreSQL.</summary>
 public sealed record ClusterOptions(
     ImmutableArray<IPEndPoint> Endpoints, TimeSpan LeaseDuration, bool MutualTls, string? CertificateFile,
     string? KeyFile, string? CaFile)
@@ -138,7 +138,7 @@ public sealed record ClusterOptions(
             "The certificate (PEM) of the CA that issues the nodes' certificates. Required with MutualTls."));
 }
 
-/// <summary>Where /metrics, /health and the admin API are.</summary>
+/// <summary>The HTTP endpoint for /metrics, /health and the admin API.</summary>
 public sealed record HttpOptions(ImmutableArray<IPEndPoint> Endpoints, string AdminTokenFile)
 {
     internal static HttpOptions Read(OptionReader reader, string dataDirectory) => new(

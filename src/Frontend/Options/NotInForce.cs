@@ -2,19 +2,19 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>A key, or one value of a key, that is accepted and does nothing yet.</summary>
-/// <param name="Key">A definition's key; it covers every key below it.</param>
-/// <param name="Waits">What it waits for.</param>
+/// <summary>A configuration key that is accepted but has no effect.</summary>
+/// <param name="Key">The key as it appears in the definitions. It includes all keys below it.</param>
+/// <param name="Waits">The feature or setting that the key requires.</param>
 public sealed record NotInForceKey(string Key, string Waits);
 
 /// <summary>
-/// The one list of what is accepted ahead of its feature. A feature that is built takes its line out.
+/// Lists the keys that are accepted but have no effect. Remove a key when its feature is implemented.
 /// </summary>
 public static class NotInForce
 {
     public static readonly ImmutableArray<NotInForceKey> Keys = [];
 
-    /// <summary>In force on PostgreSQL only: a lone node has nobody to be reached by.</summary>
+    /// <summary>The keys that apply only with PostgreSQL, because a single node has no peers.</summary>
     public static readonly ImmutableArray<NotInForceKey> OfLoneNode =
     [
         new("Node.AdvertisedAddress", Cluster),
@@ -24,7 +24,7 @@ public static class NotInForce
 
     private const string Cluster = "Store.Kind PostgreSql";
 
-    /// <summary>Null when the key is in force.</summary>
+    /// <summary>Returns null if the key has an effect with this kind of store.</summary>
     public static NotInForceKey? Find(string definition, StoreKind store) =>
         Find(Keys, definition) ?? (store == StoreKind.Sqlite ? Find(OfLoneNode, definition) : null);
 

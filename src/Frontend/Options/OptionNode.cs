@@ -1,8 +1,6 @@
 namespace MailCluster.Frontend.Options;
 
-/// <summary>
-/// A key of the merged sources (file, then environment) that remembers whether somebody asked for it.
-/// </summary>
+/// <summary>One key of the merged configuration (file and environment), with its value and child keys.</summary>
 internal sealed class OptionNode
 {
     private OptionNode(string path, string? value, Dictionary<string, OptionNode> children)
@@ -12,10 +10,10 @@ internal sealed class OptionNode
         Children = children;
     }
 
-    /// <summary>Colon-separated, from the root.</summary>
+    /// <summary>The full path of the key, separated by colons.</summary>
     public string Path { get; }
 
-    /// <summary>Null for <c>null</c> in JSON and for a section; an empty JSON list is the empty text.</summary>
+    /// <summary>Null for a section and for a JSON <c>null</c>. An empty JSON array gives the empty string.</summary>
     public string? Value { get; }
 
     public IReadOnlyDictionary<string, OptionNode> Children { get; }

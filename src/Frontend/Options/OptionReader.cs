@@ -6,8 +6,8 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Frontend.Options;
 
 /// <summary>
-/// Reads one section. Every call names a key with its kind, range, default and reason, so that the same line parses the
-/// value, words the error and writes the documentation; what no call named is an unknown key.
+/// Reads one configuration section. Each call declares a key with its type, range, default and description. Parsing,
+/// error messages and the documentation all come from that declaration. Keys that no call declares are errors.
 /// </summary>
 internal sealed class OptionReader(OptionNode? node, string path, string definitionPath, OptionReading reading)
 {
@@ -28,7 +28,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
             why,
             (string text, out int value) => TryNumber(text, min, max, out value));
 
-    /// <summary>A number or none: <c>null</c> in a file, <c>unlimited</c> anywhere.</summary>
+    /// <summary>Reads a number, or returns null for <c>null</c> (in a file) or <c>unlimited</c>.</summary>
     public int? Limit(string key, int? preset, int min, int max, string why, string? presetText = null) =>
         Scalar<int?>(key, "number", $"a whole number from {min} to {max}, or null (\"unlimited\") for no limit", preset,
             presetText ?? (preset is { } number ? OptionText.Write(number) : "null"), why,
@@ -67,7 +67,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
         Scalar(key, "flag", "true or false", preset, preset ? "true" : "false", why,
             (string text, out bool value) => bool.TryParse(text, out value));
 
-    /// <summary>Neither when it is not given, or null.</summary>
+    /// <summary>Returns null if the key is absent or null.</summary>
     public bool? OptionalFlag(string key, string why) =>
         Scalar<bool?>(key, "flag", "true, false or null", null, "null", why,
             (string text, out bool? value) =>
@@ -108,7 +108,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
         Values(key, "texts that are not empty", preset, OptionText.Write(preset), why,
             (string text, out string value) => (value = text).Trim().Length > 0) ?? [];
 
-    /// <summary>A list or none; an empty list is not the same as none.</summary>
+    /// <summary>Reads an optional list. An empty list is different from null.</summary>
     public ImmutableArray<string>? OptionalTexts(string key, string why) =>
         Values(key, "texts that are not empty, or null", null, "null", why,
             (string text, out string value) => (value = text).Trim().Length > 0, nullable: true);
@@ -141,7 +141,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
         return ReadInto(child, Path(key), Definition(key), read);
     }
 
-    /// <param name="preset">Taken whole when the key is absent; a list that is given replaces it.</param>
+    /// <param name="preset">The default list, used if the key is absent. A configured list replaces all of it.</param>
     public ImmutableArray<T> Sections<T>(
         string key, string presetText, string why, ImmutableArray<T> preset, Func<OptionReader, T> read)
     {
@@ -158,7 +158,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
 
         if (list.Children.Count == 0)
         {
-            // "[]" comes as an empty text.
+            // The JSON provider turns "[]" into an empty string.
             if (list.Value is not "")
             {
                 reading.Faults.Add(new(list.Path, list.Value, "a list of sections in square brackets"));
@@ -176,7 +176,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
         return items.ToImmutable();
     }
 
-    /// <summary>To be called when every key was named.</summary>
+    /// <summary>Reports unknown keys. Call it after all keys of the section have been read.</summary>
     public void End()
     {
         if (node is null)
@@ -304,7 +304,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
     }
 
     /// <summary>
-    /// By index; the environment may name an element that the file does not have, but not skip one silently.
+    /// Returns the elements in index order. The environment may add elements, but a gap in the indexes is an error.
     /// </summary>
     private List<OptionNode> Ordered(OptionNode list, string allowed)
     {

@@ -1,7 +1,7 @@
 namespace MailCluster.Frontend.Options;
 
-/// <summary>What one pass over the tree gathers.</summary>
-/// <param name="describes">Also gather the definitions, for the documentation.</param>
+/// <summary>Collects the results of one pass over the configuration.</summary>
+/// <param name="describes">Whether to collect the definitions too, for the documentation.</param>
 internal sealed class OptionReading(bool describes)
 {
     public bool Describes { get; } = describes;
@@ -9,12 +9,12 @@ internal sealed class OptionReading(bool describes)
     public List<ConfigurationFault> Faults { get; } = [];
 
     /// <summary>
-    /// Allowed, but not what the standards or good sense ask for; check-config shows it, serve logs it.
+    /// Warnings about values that are allowed but not recommended. check-config prints them and serve logs them.
     /// </summary>
     public List<string> Advice { get; } = [];
 
     public List<OptionDefinition> Definitions { get; } = [];
 
-    /// <summary>Every key and list element that somebody set, with the key of its definition.</summary>
+    /// <summary>Every key and list element that is set, with the key of its definition.</summary>
     public List<(string Definition, string Path)> Given { get; } = [];
 }

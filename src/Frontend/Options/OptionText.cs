@@ -5,7 +5,7 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>How values are spelled: each pair reads what the other writes.</summary>
+/// <summary>Parses and formats configuration values.</summary>
 internal static class OptionText
 {
     private static readonly string[] DurationFormats = [@"hh\:mm\:ss", @"hh\:mm\:ss\.FFFFFFF", @"d\.hh\:mm\:ss"];
@@ -22,7 +22,7 @@ internal static class OptionText
     public static string Write<T>(ImmutableArray<T> values) =>
         values.IsEmpty ? "[]" : $"[{string.Join(", ", values.Select(value => $"\"{value}\""))}]";
 
-    /// <summary>"127.0.0.1:2525,[::1]:2525". Port 0 lets the system choose; the ready file then says which.</summary>
+    /// <summary>Parses "127.0.0.1:2525,[::1]:2525". Port 0 is allowed and lets the system pick a port.</summary>
     public static bool TryEndpoints(string text, out ImmutableArray<IPEndPoint> value)
     {
         var endpoints = ImmutableArray.CreateBuilder<IPEndPoint>();
@@ -44,7 +44,7 @@ internal static class OptionText
     public static string Write(ImmutableArray<IPEndPoint> value) => string.Join(',', value);
 
     /// <summary>
-    /// A CIDR, or an address for itself alone. Host bits must be zero, so that a slip does not pass for a range.
+    /// Parses a CIDR range or a single address. Host bits must be zero, so that a typo is not accepted as a range.
     /// </summary>
     public static bool TryNetwork(string text, out IPNetwork value)
     {

@@ -4,11 +4,11 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>One POP3 or IMAP listener; what is not about the socket is set for all of them.</summary>
+/// <summary>One POP3 or IMAP listener. Limits and timeouts are set for the whole protocol, not here.</summary>
 public sealed record AccessBindingOptions(
     string Name, ImmutableArray<IPEndPoint> Endpoints, BindingTls Tls, ImmutableArray<IPNetwork> ProxyProtocolFrom)
 {
-    /// <summary>Of a POP3 binding; null: those of all.</summary>
+    /// <summary>The SASL mechanisms of a POP3 listener; null to use Pop3.AuthMechanisms.</summary>
     public ImmutableArray<string>? AuthMechanisms { get; init; }
 
     internal static AccessBindingOptions Demo(string name, BindingTls tls, int port) =>
@@ -27,7 +27,7 @@ public sealed record AccessBindingOptions(
             + "empty by default, because the header can claim any client address."));
 }
 
-/// <summary>POP3 (MS-STANXPOP3); one set of limits for all bindings, as Exchange has it.</summary>
+/// <summary>The POP3 settings (MS-STANXPOP3). All listeners share one set of limits, as in Exchange.</summary>
 public sealed record Pop3Options
 {
     public ImmutableArray<AccessBindingOptions> Bindings { get; init; } =
@@ -44,17 +44,20 @@ public sealed record Pop3Options
 
     public int MaxCommandSize { get; init; } = 512;
 
-    /// <summary>0: never.</summary>
+    /// <summary>Failed logins after which the connection is closed; 0 means no limit.</summary>
     public int MaxLogonFailures { get; init; } = 3;
 
-    /// <summary>Null: no limit. On one node.</summary>
+    /// <summary>The connection limit of one node; null means no limit.</summary>
     public int? MaxConnections { get; init; } = int.MaxValue;
 
     public int? MaxConnectionFromSingleIP { get; init; } = int.MaxValue;
 
     public int? MaxConnectionsPerUser { get; init; } = 16;
 
-    /// <summary>Null: neither refused nor sent as it is.</summary>
+    /// <summary>
+    /// How UTF-8 headers are served without UTF8 mode: null downgrades them, true refuses the message, and false sends
+    /// it unchanged.
+    /// </summary>
     public bool? RequireUtf8Mode { get; init; }
 
     public ImmutableArray<string> MechanismsOf(AccessBindingOptions binding) =>

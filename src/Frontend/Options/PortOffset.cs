@@ -3,10 +3,10 @@ using System.Net;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>Every port of a configuration moved by one number: a second node beside the first.</summary>
+/// <summary>Adds an offset to every configured port, so that two nodes can run on one machine.</summary>
 internal static class PortOffset
 {
-    /// <exception cref="ConfigurationFaultException">A port would leave 1 to 65535.</exception>
+    /// <exception cref="ConfigurationFaultException">A port would be outside 1 to 65535.</exception>
     public static MailClusterOptions Apply(MailClusterOptions options, int offset)
     {
         var faults = options.Listeners
@@ -39,7 +39,7 @@ internal static class PortOffset
         ImmutableArray<AccessBindingOptions> bindings, int offset) =>
         [.. bindings.Select(binding => binding with { Endpoints = Move(binding.Endpoints, offset) })];
 
-    /// <summary>Port 0 stays: the system chooses.</summary>
+    /// <summary>Port 0 is left unchanged, because it lets the system pick a port.</summary>
     private static ImmutableArray<IPEndPoint> Move(ImmutableArray<IPEndPoint> endpoints, int offset) =>
     [
         .. endpoints.Select(

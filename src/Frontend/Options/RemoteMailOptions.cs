@@ -6,24 +6,24 @@ using MailCluster.Remote.Routing;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>Mail for other hosts.</summary>
+/// <summary>The settings for outbound delivery.</summary>
 public sealed record RemoteMailOptions
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
-    /// <summary>Off: what is accepted for other hosts waits.</summary>
+    /// <summary>When delivery is off, outbound mail waits in the queue.</summary>
     public bool IsOn => Queue.IsOn;
 
-    /// <summary>Null: the node's name.</summary>
+    /// <summary>The EHLO name; null to use the node's name.</summary>
     public string? HostName { get; init; }
 
-    /// <summary>Empty: <see cref="HostName"/>.</summary>
+    /// <summary>The hosts for MX records. If empty, <see cref="HostName"/> is used.</summary>
     public ImmutableArray<string> Exchangers { get; init; } = [];
 
     public required OutboundOptions Queue { get; init; }
 
-    /// <summary>Empty: the system's.</summary>
+    /// <summary>The DNS resolvers. If empty, the system's resolvers are used.</summary>
     public ImmutableArray<IPEndPoint> Resolvers { get; init; } = [];
 
     public DnsTrust ResolverTrust { get; init; }
@@ -36,7 +36,7 @@ public sealed record RemoteMailOptions
 
     public int Port { get; init; } = 25;
 
-    /// <summary>PEM; null: the system's authorities alone.</summary>
+    /// <summary>A PEM file with additional CA certificates; null to trust only the system's CAs.</summary>
     public string? AuthorityFile { get; init; }
 
     public bool UsesMtaSts { get; init; } = true;

@@ -3,13 +3,13 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>What a host of a route has to show before it gets mail.</summary>
+/// <summary>The TLS policy for the hosts of a route.</summary>
 public enum RouteTls
 {
-    /// <summary>A valid certificate where a password goes, else TLS when the host offers it.</summary>
+    /// <summary>Requires a valid certificate if a password is sent, and otherwise uses opportunistic TLS.</summary>
     Automatic,
 
-    /// <summary>In the clear.</summary>
+    /// <summary>Never uses TLS.</summary>
     None,
 
     /// <summary>TLS with any certificate.</summary>
@@ -19,14 +19,14 @@ public enum RouteTls
     Verified,
 }
 
-/// <summary>Hosts that take mail of some domains instead of those that DNS names.</summary>
-/// <param name="Tenant">By name; null: everybody's mail.</param>
-/// <param name="Hosts">A name or address and a port; none: as DNS says.</param>
+/// <summary>A route that sends mail for some domains to fixed hosts instead of their MX hosts.</summary>
+/// <param name="Tenant">The name of the tenant whose mail uses the route; null for all tenants.</param>
+/// <param name="Hosts">The smart hosts. If empty, the MX records are used.</param>
 public sealed record RemoteRouteOptions(
     string Domain, string? Tenant, ImmutableArray<(string Host, int Port)> Hosts, RouteTls Tls, string? User,
     string? PasswordFile)
 {
-    /// <summary>TLS comes before the greeting there (RFC 8314 §3.3).</summary>
+    /// <summary>The port that uses implicit TLS (RFC 8314 §3.3).</summary>
     public const int TlsPort = 465;
 
     private const int SmtpPort = 25;

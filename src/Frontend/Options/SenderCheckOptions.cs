@@ -2,25 +2,25 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>Whether a binding finds out who messages from outside are really from.</summary>
+/// <summary>Whether a listener checks inbound mail with SPF, DKIM, ARC and DMARC.</summary>
 public enum SenderChecks
 {
     Off,
 
-    /// <summary>The results stand in Authentication-Results: and change nothing.</summary>
+    /// <summary>Only records the results in an Authentication-Results header.</summary>
     Report,
 
-    /// <summary>What DMARC asks for is done as the recipient's customer wants it.</summary>
+    /// <summary>Also enforces DMARC, as configured for the recipient's tenant.</summary>
     Policy,
 }
 
-/// <summary>What all bindings that check senders have in common.</summary>
+/// <summary>The settings shared by all listeners that check senders.</summary>
 public sealed record SenderCheckOptions
 {
-    /// <summary>authserv-id of RFC 8601 §2.5; null: the name by which the node sends.</summary>
+    /// <summary>The authserv-id (RFC 8601 §2.5); null to use the node's EHLO name.</summary>
     public string? Name { get; init; }
 
-    /// <summary>Domains whose ARC seals are believed.</summary>
+    /// <summary>The domains whose ARC seals are trusted.</summary>
     public ImmutableArray<string> TrustedSealers { get; init; } = [];
 
     public bool ChecksSenderId { get; init; }

@@ -4,10 +4,10 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>One SMTP listener: an Exchange receive connector.</summary>
+/// <summary>One SMTP listener. It corresponds to a receive connector in Exchange.</summary>
 public sealed record SmtpBindingOptions
 {
-    /// <summary>What a list of mechanisms is when nobody gives one, for SMTP and POP3.</summary>
+    /// <summary>The default SASL mechanisms for SMTP, POP3 and IMAP.</summary>
     public static readonly ImmutableArray<string> PresetMechanisms =
         [SaslMechanisms.Ntlm, SaslMechanisms.Gssapi, .. SaslMechanisms.OfOurOwn];
 
@@ -19,22 +19,24 @@ public sealed record SmtpBindingOptions
 
     public required Shared.Smtp.SmtpRole Role { get; init; }
 
-    /// <summary>Limits count over all of them.</summary>
+    /// <summary>The addresses to listen on. The listener's limits apply to all of them together.</summary>
     public required ImmutableArray<IPEndPoint> Endpoints { get; init; }
 
     public required BindingTls Tls { get; init; }
 
-    /// <summary>Connections from here must begin with a PROXY header; from elsewhere none is looked for.</summary>
+    /// <summary>
+    /// Connections from these addresses must begin with a PROXY header. Others are not checked for one.
+    /// </summary>
     public ImmutableArray<IPNetwork> ProxyProtocolFrom { get; init; } = [];
 
-    /// <summary>Null: the node's name and "ESMTP".</summary>
+    /// <summary>The greeting text after the host name; null for the default.</summary>
     public string? Banner { get; init; }
 
     public ImmutableArray<IPNetwork> RemoteIPRanges { get; init; } = [];
 
     public ImmutableArray<IPNetwork> BlockedIPRanges { get; init; } = [];
 
-    /// <summary>Hosts of our own that send to any other host without a login.</summary>
+    /// <summary>The clients that may relay to any domain without authentication.</summary>
     public ImmutableArray<IPNetwork> RelayFrom { get; init; } = [];
 
     public ImmutableArray<string> AuthMechanisms { get; init; } = PresetMechanisms;
@@ -43,10 +45,10 @@ public sealed record SmtpBindingOptions
 
     public bool RequireTlsForPlaintextAuth { get; init; } = true;
 
-    /// <summary>OXSMTP-EV-01.</summary>
+    /// <summary>The maximum duration of a connection (OXSMTP-EV-01).</summary>
     public required TimeSpan ConnectionTimeout { get; init; }
 
-    /// <summary>OXSMTP-EV-02.</summary>
+    /// <summary>The idle timeout (OXSMTP-EV-02).</summary>
     public TimeSpan ConnectionInactivityTimeout { get; init; } = FiveMinutes;
 
     public int? MaxInboundConnections { get; init; } = 5000;
@@ -61,7 +63,7 @@ public sealed record SmtpBindingOptions
 
     public int MaxHopCount { get; init; } = 30;
 
-    /// <summary>0: not looked at.</summary>
+    /// <summary>The limit on Received headers from our own nodes; 0 disables the check.</summary>
     public int MaxLocalHopCount { get; init; } = 8;
 
     public int MaxRecipientsPerMessage { get; init; } = 200;
@@ -70,10 +72,10 @@ public sealed record SmtpBindingOptions
 
     public long MaxMessageSize { get; init; } = 36 * 1024 * 1024;
 
-    /// <summary>0 and null: never.</summary>
+    /// <summary>Protocol errors after which the connection is closed; 0 or null means no limit.</summary>
     public int? MaxProtocolErrors { get; init; } = 5;
 
-    /// <summary>0: never.</summary>
+    /// <summary>Failed logins after which the connection is closed; 0 means no limit.</summary>
     public int MaxLogonFailures { get; init; } = 3;
 
     public TimeSpan TarpitInterval { get; init; } = TimeSpan.FromSeconds(5);
@@ -82,7 +84,7 @@ public sealed record SmtpBindingOptions
 
     public ImmutableArray<string> SaslSupportedText { get; init; } = [SaslMechanisms.Ntlm];
 
-    /// <summary>Null: every user.</summary>
+    /// <summary>Null allows all users.</summary>
     public ImmutableArray<string>? AllowedUsers { get; init; }
 
     public LimitFallback WhenLimitHomeUnreachable { get; init; }
@@ -91,7 +93,7 @@ public sealed record SmtpBindingOptions
 
     public SenderChecks SenderChecks { get; init; }
 
-    /// <summary>Filters that look at each message before it is accepted, asked in this order.</summary>
+    /// <summary>The filters that inspect each message before it is accepted, in order.</summary>
     public ImmutableArray<MilterOptions> Milters { get; init; } = [];
 
     internal static SmtpBindingOptions Demo(

@@ -3,22 +3,25 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Frontend.Options;
 
-/// <summary>How the sender hears that a mailbox is full.</summary>
+/// <summary>The SMTP reply for a full mailbox.</summary>
 public enum OverQuotaReply
 {
-    /// <summary>452 4.2.2: it tries again.</summary>
+    /// <summary>452 4.2.2: the sending server retries.</summary>
     Temporary,
 
-    /// <summary>552 5.2.2: it gives up.</summary>
+    /// <summary>552 5.2.2: the sending server bounces the message.</summary>
     Permanent,
 }
 
-/// <summary>For mailboxes of which neither they nor their domain or tenant say otherwise.</summary>
-/// <param name="Removed">What can be brought back.</param>
+/// <summary>The default mailbox limits. A tenant, domain or mailbox can override them.</summary>
+/// <param name="Removed">How long removed messages and users can be restored.</param>
 public sealed record StorageQuotaOptions(
     MailboxLimits Preset, OverQuotaReply OverQuotaReply, TimeSpan RetentionSweepInterval, RemovedKeeping Removed)
 {
-    /// <summary>As long as it is known which were brought back (SqliteStoreOptions.ImportMarksFor).</summary>
+    /// <summary>
+    /// Removed mail must not outlive the marks that record which messages were already restored
+    /// (SqliteStoreOptions.ImportMarksFor).
+    /// </summary>
     private static readonly TimeSpan KeptMax = TimeSpan.FromDays(90);
 
     internal static StorageQuotaOptions Read(OptionReader reader) => new(

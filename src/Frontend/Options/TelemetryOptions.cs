@@ -6,7 +6,7 @@ public enum OtlpProtocol
     HttpProtobuf,
 }
 
-/// <param name="OtlpEndpoint">Null: what the environment says, or nothing is exported.</param>
+/// <param name="OtlpEndpoint">If null, the endpoint comes from the environment, or nothing is exported.</param>
 public sealed record TelemetryOptions(Uri? OtlpEndpoint, OtlpProtocol OtlpProtocol, int TracesPerThousand)
 {
     internal static TelemetryOptions Read(OptionReader reader)

@@ -1,6 +1,6 @@
 namespace MailCluster.Frontend.Options;
 
-/// <summary>How long it can be said what became of a message.</summary>
+/// <summary>The retention limits of the message trace.</summary>
 public sealed record TraceOptions(TimeSpan KeepFor, int MaxEvents)
 {
     internal static TraceOptions Read(OptionReader reader) => new(

@@ -2,12 +2,12 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Sasl;
 
-/// <summary>The context that one connection's exchange has under way; none most of the time.</summary>
+/// <summary>Holds a connection's security context during an NTLM or GSSAPI exchange. It is empty otherwise.</summary>
 internal sealed class ContextSlot : IDisposable
 {
     private SecurityContext? _context;
 
-    /// <summary>Instead of one that an earlier exchange left.</summary>
+    /// <summary>Creates a new context and disposes of any that an earlier exchange left.</summary>
     public SecurityContext Open(SaslPackage package)
     {
         Dispose();
@@ -16,7 +16,7 @@ internal sealed class ContextSlot : IDisposable
 
     public SecurityContext Current => _context ?? throw new InvalidOperationException("No context is open.");
 
-    /// <summary>The exchange is over, or the connection.</summary>
+    /// <summary>Called when the exchange or the connection ends.</summary>
     public void Dispose()
     {
         _context?.Dispose();

@@ -5,8 +5,7 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Frontend.Sasl;
 
 /// <summary>
-/// An exchange whose outcome is counted and, when it failed, said at Debug; a success keeps the last use of an app
-/// password.
+/// Wraps a SASL exchange to count its outcome, log failures at Debug, and record the last use of an app password.
 /// </summary>
 internal sealed class CountedExchange(
     ISaslExchange exchange, string protocol, string mechanism, EdgeMetrics metrics, ILogger log,

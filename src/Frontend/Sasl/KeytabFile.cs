@@ -5,18 +5,18 @@ using System.Text;
 namespace MailCluster.Frontend.Sasl;
 
 /// <summary>
-/// Whose keys a Kerberos keytab holds, for the administrator and for what is offered; the keys themselves are the
-/// library's. The format is MIT's, version 2, in network order.
+/// Lists the principals in a Kerberos keytab (MIT format version 2, big-endian). The list is logged and decides which
+/// protocols offer GSSAPI. Only the GSS library uses the keys themselves.
 /// </summary>
 internal static class KeytabFile
 {
-    /// <summary>A keytab of a host has some dozens of keys; this is far above.</summary>
+    /// <summary>A generous limit: a host's keytab has a few dozen keys.</summary>
     private const int OctetsMax = 1024 * 1024;
 
     /// <returns>Principals in the form "smtp/mx1.example.test@EXAMPLE.TEST", each once, in the file's order.</returns>
-    /// <exception cref="InvalidDataException">It is no keytab.</exception>
-    /// <exception cref="IOException">It cannot be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be read.</exception>
+    /// <exception cref="InvalidDataException">The file is not a keytab.</exception>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">Access to the file is denied.</exception>
     public static ImmutableArray<string> ReadPrincipals(string file)
     {
         if (new FileInfo(file).Length > OctetsMax)
@@ -34,7 +34,7 @@ internal static class KeytabFile
         var principals = ImmutableArray.CreateBuilder<string>();
         while (TryTake(ref rest, sizeof(int), out var size))
         {
-            // A negative size is room that a removed key left.
+            // A negative size marks the gap left by a deleted key.
             var length = BinaryPrimitives.ReadInt32BigEndian(size);
             if (!TryTake(ref rest, Math.Abs((long)length), out var entry))
             {
@@ -50,7 +50,9 @@ internal static class KeytabFile
         return principals.ToImmutable();
     }
 
-    /// <summary>The number of components, the realm, the components; a text has its length in 16 bits.</summary>
+    /// <summary>
+    /// Reads the component count, the realm and the components. Each string has a 16-bit length prefix.
+    /// </summary>
     private static bool TryReadPrincipal(ReadOnlySpan<byte> entry, out string principal)
     {
         principal = string.Empty;

@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 namespace MailCluster.Frontend.Sasl;
 
 /// <summary>
-/// The first message of NTLM ([MS-NLMP] §2.2.1.1) of clients that have no Version to tell and leave the field out, as
-/// curl does. gss-ntlmssp reads no message without the field, and would miss it again in the third message once signing
-/// has been asked for. Here nothing is signed, so the wish is dropped; such a client sends no MIC over its messages.
+/// Repairs an NTLM NEGOTIATE message ([MS-NLMP] §2.2.1.1) that omits the Version field, as curl's does. gss-ntlmssp
+/// requires the field, and if signing was requested it also requires it in the third message. We never sign, so the
+/// signing flags are cleared. That is safe because such clients send no MIC over their messages.
 /// </summary>
 internal static class NtlmNegotiate
 {

@@ -6,9 +6,8 @@ using MailCluster.Storage;
 namespace MailCluster.Frontend.Sasl;
 
 /// <summary>
-/// gss-ntlmssp compares the name that a client sends with its users file to the letter, and curl sends the mail address
-/// that it was given. So the library reads a copy of the administrator's file in which each user stands a second time,
-/// by address.
+/// Maintains a copy of the NTLM user file that lists each user a second time, under the mail address. gss-ntlmssp needs
+/// an exact match for the name that a client sends, and clients such as curl send the mail address.
 /// </summary>
 /// <param name="file">DOMAIN:user:password per line; lines that begin with # are comments.</param>
 internal sealed class NtlmUserFile(string file, string copy, RealmMap realms) : IDisposable
@@ -16,8 +15,8 @@ internal sealed class NtlmUserFile(string file, string copy, RealmMap realms) : 
     private readonly Lock _gate = new();
     private byte[] _copied = [];
 
-    /// <summary>Before a login: the file may have changed.</summary>
-    /// <returns>False: it cannot be read any more, or the copy not be written.</returns>
+    /// <summary>Updates the copy if the file has changed. Called before each login.</summary>
+    /// <returns>False if the file cannot be read or the copy cannot be written.</returns>
     public bool TryRefresh()
     {
         lock (_gate)
@@ -45,7 +44,7 @@ internal sealed class NtlmUserFile(string file, string copy, RealmMap realms) : 
     public void Dispose() => File.Delete(copy);
 
     /// <summary>
-    /// An address in the file itself counts where its DOMAIN is left out or leads to the address's domain.
+    /// A user name that is already an address is kept only if its DOMAIN is empty or maps to the address's domain.
     /// </summary>
     internal static string WithAddresses(string users, RealmMap realms)
     {

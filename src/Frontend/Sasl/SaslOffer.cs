@@ -7,7 +7,9 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Sasl;
 
-/// <summary>What this node can offer of the mechanisms that bindings list, and their exchanges.</summary>
+/// <summary>
+/// Determines which of the configured SASL mechanisms this node can offer, and creates their exchanges.
+/// </summary>
 internal sealed class SaslOffer : IDisposable
 {
     private readonly EdgeMetrics _metrics;
@@ -16,7 +18,7 @@ internal sealed class SaslOffer : IDisposable
     private readonly RealmMap _realms;
     private readonly AppPasswordUses? _uses;
 
-    /// <param name="uses">Null: when app passwords were last used is not kept.</param>
+    /// <param name="uses">Records when app passwords were last used; null to skip that.</param>
     public SaslOffer(
         MailClusterOptions options, EdgeMetrics metrics, ILogger<SaslOffer> log, AppPasswordUses? uses = null)
     {
@@ -31,18 +33,18 @@ internal sealed class SaslOffer : IDisposable
         }
     }
 
-    /// <summary>Null: NTLM is not offered.</summary>
+    /// <summary>Null if NTLM is not offered.</summary>
     public NtlmUserFile? NtlmUsers { get; }
 
     public void Dispose() => NtlmUsers?.Dispose();
 
-    /// <summary>Those of a binding's list that there are, in its order.</summary>
+    /// <summary>Filters a listener's mechanisms to those that are available, keeping their order.</summary>
     public ImmutableArray<string> Of(string protocol, ImmutableArray<string> listed) =>
         [.. listed.Where(name => _system.All(entry => entry.Name != name || entry.Protocols.Contains(protocol)))];
 
     /// <summary>
-    /// Makes the exchanges of a binding that offers <paramref name="offered"/>. The nonce is made here, in the shell:
-    /// 144 random bits (RFC 5802 §5.1).
+    /// Returns the exchange factory for a listener that offers <paramref name="offered"/>. The nonce (144 random bits,
+    /// RFC 5802 §5.1) is generated here, so that the protocol code stays deterministic.
     /// </summary>
     public Func<string, ChannelBinding?, ISaslExchange?> Exchanges(string protocol, ImmutableArray<string> offered)
     {
@@ -60,7 +62,7 @@ internal sealed class SaslOffer : IDisposable
         };
     }
 
-    /// <summary>One line for each mechanism of the system that a binding lists.</summary>
+    /// <summary>Logs whether NTLM and GSSAPI are offered, if any listener lists them.</summary>
     public void Say()
     {
         foreach (var entry in _system)

@@ -5,8 +5,8 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Frontend.Sasl;
 
 /// <summary>
-/// The server's side of one NTLM or Kerberos context, by the system's GSS library. Every call may block (keytab, replay
-/// cache, users file), so they belong on the lane of <see cref="SecurityContexts"/>.
+/// The server side of one NTLM or Kerberos context, implemented by the system's GSS library. Any call can block on the
+/// keytab, replay cache or user file, so calls must run on the threads of <see cref="SecurityContexts"/>.
 /// </summary>
 internal sealed class SecurityContext(SaslPackage package) : IDisposable
 {
@@ -18,7 +18,7 @@ internal sealed class SecurityContext(SaslPackage package) : IDisposable
     /// <summary>
     /// Only the status counts: IsAuthenticated of <see cref="NegotiateAuthentication"/> is true after a failure too.
     /// </summary>
-    /// <param name="status">What the library said, for the log.</param>
+    /// <param name="status">The library's status code, for the log.</param>
     public SaslAnswer Accept(ReadOnlySpan<byte> token, out NegotiateAuthenticationStatusCode status)
     {
         if (package == SaslPackage.Ntlm && NtlmNegotiate.LacksVersion(token))
@@ -35,7 +35,7 @@ internal sealed class SecurityContext(SaslPackage package) : IDisposable
                 new SaslAnswer.TokenRefused(),
             NegotiateAuthenticationStatusCode.Completed =>
                 new SaslAnswer.ContextEstablished(reply, _authentication.RemoteIdentity.Name ?? string.Empty),
-            // Ours are meant: the keytab or users file went away since the start.
+            // The server's credentials are missing: the keytab or user file has disappeared since startup.
             NegotiateAuthenticationStatusCode.UnknownCredentials => new SaslAnswer.Unavailable(),
             _ => new SaslAnswer.TokenRefused(),
         };

@@ -5,12 +5,14 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Frontend.Sasl;
 
 /// <summary>
-/// Answers what NTLM and GSSAPI ask of the system, on few threads behind a bounded queue: a full one is a temporary
-/// failure (454 4.7.0), never a refusal.
+/// Runs NTLM and GSSAPI operations on dedicated threads with a bounded queue. If the queue is full, the login gets a
+/// temporary failure (454 4.7.0 in SMTP).
 /// </summary>
 internal sealed class SecurityContexts(SaslOffer offer, ILogger<SecurityContexts> log) : IDisposable
 {
-    /// <summary>A token costs some tenths of a millisecond; with two, one blocked file does not stop all.</summary>
+    /// <summary>
+    /// A token takes under a millisecond. With two threads, one blocked read does not stop all logins.
+    /// </summary>
     private const int Threads = 2;
 
     /// <summary>About a tenth of a second's work.</summary>
@@ -18,7 +20,7 @@ internal sealed class SecurityContexts(SaslOffer offer, ILogger<SecurityContexts
 
     private readonly WorkLane _lane = new("security context", Threads, QueueMax);
 
-    /// <exception cref="OperationCanceledException">The node ends.</exception>
+    /// <exception cref="OperationCanceledException">The node is shutting down.</exception>
     public async ValueTask<SaslAnswer> AskAsync(string protocol, SaslStep.Question question, ContextSlot slot)
     {
         var answer = _lane.TryRun(() => question switch

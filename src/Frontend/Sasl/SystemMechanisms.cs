@@ -6,16 +6,16 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Sasl;
 
-/// <summary>A mechanism of the system, and whether it can be had.</summary>
-/// <param name="Protocols">Where it is offered ("smtp", "pop3"); empty: nowhere.</param>
-/// <param name="Words">With what it is offered, or why not.</param>
-/// <param name="IsFault">It was configured, and cannot be had.</param>
+/// <summary>The availability of a SASL mechanism that the operating system provides.</summary>
+/// <param name="Protocols">The protocols that offer it ("smtp", "pop3", "imap"); empty if none does.</param>
+/// <param name="Words">The credentials that it uses, or the reason why it is not offered.</param>
+/// <param name="IsFault">True if the mechanism is configured but does not work.</param>
 internal sealed record SystemMechanism(
     string Name, ImmutableArray<string> Protocols, string Words, bool IsFault = false);
 
 /// <summary>
-/// NTLM and GSSAPI come from the system: the GSS library, the plug-in gss-ntlmssp, the users file, the keytab. What is
-/// missing is found out by making a context, and the mechanism is then not offered (RFC 4752 §3.2).
+/// Checks whether NTLM and GSSAPI work on this system. They need the GSS library, the gss-ntlmssp plug-in, a user file
+/// or a keytab. Each is tested by creating a context, and is not offered if that fails (RFC 4752 §3.2).
 /// </summary>
 internal static class SystemMechanisms
 {
@@ -24,13 +24,16 @@ internal static class SystemMechanisms
     private const string GssLibrary = "libgssapi_krb5.so.2";
 
     /// <summary>
-    /// The service that a client asks its ticket for, by protocol: RFC 4954 §4, RFC 5034 §4, RFC 9051 §6.2.2; SMTPSVC
-    /// is what System.Net.Mail says.
+    /// The Kerberos service names of each protocol (RFC 4954 §4, RFC 5034 §4, RFC 9051 §6.2.2). System.Net.Mail uses
+    /// SMTPSVC.
     /// </summary>
     private static readonly ImmutableArray<(string Protocol, string Service)> Services =
         [("smtp", "smtp"), ("smtp", "SMTPSVC"), ("pop3", "pop"), ("imap", "imap")];
 
-    /// <summary>What curl does with GSSAPI and NTLM; the server is told the user when it is too late.</summary>
+    /// <summary>
+    /// A caveat for the log. curl always picks GSSAPI or NTLM if it is offered, and the server learns the user's name
+    /// too late to adjust the offer.
+    /// </summary>
     private const string OnlyThem =
         "; clients that always prefer this mechanism cannot log in other users with a password";
 
@@ -44,13 +47,15 @@ internal static class SystemMechanisms
         0, 0, 0, 0, 0, 0, 0, 0,
     ];
 
-    /// <summary>RFC 4121 §4.1: the framing of an AP-REQ without one: judged only where there is a key.</summary>
+    /// <summary>
+    /// An empty AP-REQ with valid framing (RFC 4121 §4.1). The library parses it only if it has a key.
+    /// </summary>
     private static readonly byte[] AnyRequest =
         [0x60, 0x0F, 0x06, 0x09, 0x2A, 0x86, 0x48, 0x86, 0xF7, 0x12, 0x01, 0x02, 0x02, 0x01, 0x00, 0x6E, 0x00];
 
     /// <summary>
-    /// Tells the libraries where their files are, and tries those mechanisms that a binding lists. To be called before
-    /// anything else uses the GSS library.
+    /// Points the libraries at their files, and tests the mechanisms that any listener lists. Call it before anything
+    /// else uses the GSS library.
     /// </summary>
     public static ImmutableArray<SystemMechanism> Find(MailClusterOptions options)
     {
@@ -73,7 +78,9 @@ internal static class SystemMechanisms
             : found.ToImmutable();
     }
 
-    /// <summary>Has the library read the users of <see cref="Find"/> from a copy with their addresses.</summary>
+    /// <summary>
+    /// Points the library at a copy of the user file that <see cref="Find"/> checked, with mail addresses added.
+    /// </summary>
     public static NtlmUserFile OpenNtlmUsers(MailClusterOptions options)
     {
         var copy = Path.Combine(Path.GetFullPath(options.Node.DataDirectory), "ntlm.users");
@@ -104,7 +111,7 @@ internal static class SystemMechanisms
             return Fault(SaslMechanisms.Ntlm, $"the users file cannot be read: {e.Message}");
         }
 
-        // NTLMv2 only, unless the administrator wants otherwise: the older forms are broken ([MS-NLMP] §3.1.1.1).
+        // Allow only NTLMv2 unless the administrator overrides it. Older versions are insecure ([MS-NLMP] §3.1.1.1).
         Tell("LM_COMPAT_LEVEL", Environment.GetEnvironmentVariable("LM_COMPAT_LEVEL") ?? "5");
         return Try(SaslPackage.Ntlm, AnyNegotiate) switch
         {
@@ -160,7 +167,7 @@ internal static class SystemMechanisms
 
     private static SystemMechanism Fault(string mechanism, string why) => new(mechanism, [], why, IsFault: true);
 
-    /// <summary>What the library says to a first token; null: there is no library.</summary>
+    /// <summary>Returns the library's status for an initial token, or null if the library is not installed.</summary>
     private static NegotiateAuthenticationStatusCode? Try(SaslPackage package, ReadOnlySpan<byte> token)
     {
         if (!NativeLibrary.TryLoad(GssLibrary, out _))
@@ -173,13 +180,13 @@ internal static class SystemMechanisms
         return status;
     }
 
-    /// <summary>MIT's names of a keytab may begin with its kind.</summary>
+    /// <summary>Removes the optional "FILE:" prefix from an MIT keytab name.</summary>
     private static string PathOf(string keytab) =>
         keytab.StartsWith("FILE:", StringComparison.Ordinal) ? keytab["FILE:".Length..] : keytab;
 
     /// <summary>
-    /// The libraries read the process's own environment, which .NET's copy of it does not reach. What the configuration
-    /// says wins over what the process was started with.
+    /// Sets a variable with setenv, because native libraries do not see .NET's copy of the environment. A configured
+    /// value overrides the inherited one. Returns the effective value.
     /// </summary>
     private static string? Tell(string variable, string? value)
     {

@@ -3,16 +3,15 @@ using Microsoft.AspNetCore.Connections;
 namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
-/// A listener whose accept under way outlives the graph that asked for it: a graph that is run anew goes on with it,
-/// and no client is lost between the two.
+/// Keeps a listener's pending accept across restarts of the stream graph, so that no client is lost in a restart.
 /// </summary>
 internal sealed class Accepts(IConnectionListener listener)
 {
     private Task<ConnectionContext?>? _next;
 
-    /// <summary>Null when the listener has ended.</summary>
+    /// <summary>The pending accept. Its result is null once the listener is closed.</summary>
     public Task<ConnectionContext?> Next => _next ??= listener.AcceptAsync().AsTask();
 
-    /// <summary>The connection of <see cref="Next"/> has an owner.</summary>
+    /// <summary>Marks the result of <see cref="Next"/> as consumed.</summary>
     public void Taken() => _next = null;
 }

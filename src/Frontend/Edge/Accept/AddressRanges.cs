@@ -4,11 +4,11 @@ using System.Net;
 namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
-/// Address ranges of a binding, looked up in a step per prefix length, however many there are: block lists are long.
+/// A set of IP ranges. A lookup takes one hash probe per distinct prefix length, so long block lists stay fast.
 /// </summary>
 internal sealed class AddressRanges
 {
-    /// <summary>No range holds the address.</summary>
+    /// <summary>The result when no range contains the address.</summary>
     public const int None = -1;
 
     private readonly (bool IsIPv6, int Length, HashSet<UInt128> Prefixes)[] _byLength;
@@ -28,8 +28,8 @@ internal sealed class AddressRanges
     }
 
     /// <summary>
-    /// Prefix length of the most specific range that holds the address, or <see cref="None"/>. An IPv4 address in IPv6
-    /// clothes is an IPv4 address.
+    /// Returns the prefix length of the most specific range that contains the address, or <see cref="None"/>. An
+    /// IPv4-mapped IPv6 address is treated as IPv4.
     /// </summary>
     public int MostSpecific(IPAddress address)
     {

@@ -4,12 +4,12 @@ using Akka.Streams.Stage;
 namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
-/// Asks about each connection and lets it pass when the verdict comes, in the order of the verdicts; one that is there
-/// at once costs nothing. What <c>SelectAsyncUnordered</c> does with a task and a place in a buffer for each.
+/// A stream stage that runs an asynchronous check on each connection and emits those that pass, in completion order. It
+/// works like <c>SelectAsyncUnordered</c>, but needs no task or buffer slot when the check completes at once.
 /// </summary>
-/// <param name="ask">False: the connection has ended and does not pass. Throws nothing.</param>
-/// <param name="drop">Ends a connection that cannot pass any more, because the graph has failed.</param>
-/// <param name="max">Connections that wait here; behind them the stage has no demand.</param>
+/// <param name="ask">The check. It returns false if the connection has ended, and must not throw.</param>
+/// <param name="drop">Closes a connection that cannot be emitted because the graph has failed.</param>
+/// <param name="max">The maximum number of connections in this stage. At that number it stops pulling.</param>
 internal sealed class AskStage<T>(
     Func<T, ValueTask<bool>> ask, Action<T> drop, int max)
     : GraphStage<FlowShape<T, T>>
@@ -31,7 +31,9 @@ internal sealed class AskStage<T>(
         private readonly Action _judgeNext;
         private readonly Queue<T> _passed = new();
 
-        /// <summary>What has come on other threads and is not judged yet; the lock of <see cref="_isOver"/>.</summary>
+        /// <summary>
+        /// Results from other threads that are not processed yet. Also the lock for <see cref="_isOver"/>.
+        /// </summary>
         private readonly Queue<(T Connection, bool Passes)> _verdicts = new();
         private int _waiting;
         private bool _isOver;
@@ -78,7 +80,7 @@ internal sealed class AskStage<T>(
             GoOn();
         }
 
-        /// <summary>The listener has ended: those who wait still get their verdict.</summary>
+        /// <summary>The listener has closed. Pending checks still run to completion.</summary>
         public void OnUpstreamFinish() => GoOn();
 
         public void OnUpstreamFailure(Exception e) => FailStage(e);
@@ -106,7 +108,7 @@ internal sealed class AskStage<T>(
             }
         }
 
-        /// <summary>On whatever thread the verdict comes. A stage that ends drops what it has not judged.</summary>
+        /// <summary>Receives a result on any thread. If the stage has stopped, the connection is dropped.</summary>
         private void Tell(T connection, bool passes)
         {
             bool isOver;

@@ -4,25 +4,26 @@ using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Edge.Accept;
 
-/// <summary>What a connection was given at its beginning and gives back at its end.</summary>
-/// <param name="Refusal">Null: it is served.</param>
-/// <param name="IsOwing">Its greeting waits for an error of an earlier connection (OXSMTP-EV-19).</param>
+/// <summary>The result of admitting a connection, including the slots that it must release when it closes.</summary>
+/// <param name="Refusal">Why the connection is refused; null if it is served.</param>
+/// <param name="IsOwing">True if the greeting is delayed by the tarpit of an earlier connection (OXSMTP-EV-19).</param>
 internal readonly record struct ConnectionPlace(
     ConnectionRefusal? Refusal, bool IsInBinding, bool HasPermit, bool IsOwing);
 
 /// <summary>
-/// Admits connections: this node's own checks first, then one ask to the home of the source (I6). Places
-/// are per node, counts of a source are over all nodes.
+/// Admits or refuses connections. It runs the local checks first, then sends one request to the node that owns the
+/// client IP address (I6). Listener limits are per node, and per-address limits are cluster-wide.
 /// </summary>
 internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch resources, NodeStatus status)
 {
     private long _connections;
 
-    /// <summary>Names a connection in its permits; never given twice by this process.</summary>
+    /// <summary>Returns a connection id that is unique in this process. The limit counters use it.</summary>
     public long NextConnection() => Interlocked.Increment(ref _connections);
 
-    /// <summary>Once, when the client's address is known; what comes of it is the connection's <see
-    /// cref="ClientConnection.Place"/>.</summary>
+    /// <summary>
+    /// Call it once, when the client's address is known, and store the result in <see cref="ClientConnection.Place"/>.
+    /// </summary>
     public async ValueTask<ConnectionPlace> EnterAsync(ClientConnection connection, BindingEdge binding)
     {
         if (status.IsDraining)
@@ -78,7 +79,8 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
     }
 
     /// <summary>
-    /// Without leave, at most as many as the source may have in all; they count as soon as the home is there.
+    /// Admits a connection while the owning node is unreachable, applying the per-address limit locally. The connection
+    /// is counted cluster-wide as soon as the owner is back.
     /// </summary>
     private ConnectionPlace LetIn(ClientConnection connection, BindingEdge binding, int limit) =>
         limits.TryHoldUnasked(binding.Scope, connection.Source, connection.Id, limit)
@@ -86,8 +88,8 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
             : TurnAway(binding, ConnectionRefusal.SourceFull);
 
     /// <summary>
-    /// Its place is free at once: a source that has all its permits must not fill the binding with connections that are
-    /// slow to hear so, in a handshake for example.
+    /// Refuses a connection and frees its listener slot at once. Otherwise a client that is over its limit could fill
+    /// the listener with refused connections, for example by stalling their TLS handshakes.
     /// </summary>
     private static ConnectionPlace TurnAway(BindingEdge binding, ConnectionRefusal why)
     {

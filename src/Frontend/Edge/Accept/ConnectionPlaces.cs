@@ -1,17 +1,15 @@
 namespace MailCluster.Frontend.Edge.Accept;
 
-/// <summary>
-/// How many connections may be open at once on this node: of a binding, or of several that share them.
-/// </summary>
-/// <param name="max">Null: no limit.</param>
+/// <summary>Limits the concurrent connections on this node, for one listener or for a group of listeners.</summary>
+/// <param name="max">The limit; null means no limit.</param>
 internal sealed class ConnectionPlaces(int? max)
 {
     private int _open;
 
     public int? Max => max;
 
-    /// <summary>Takes a place; false when there is none.</summary>
-    /// <param name="before">Places that were taken.</param>
+    /// <summary>Takes a connection slot. Returns false if none is free.</summary>
+    /// <param name="before">The number of slots that were in use before this call.</param>
     public bool TryEnter(out int before)
     {
         before = Interlocked.Increment(ref _open) - 1;

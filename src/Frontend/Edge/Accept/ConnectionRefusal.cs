@@ -3,35 +3,35 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge.Accept;
 
-/// <summary>Why a connection is not served. Replies share codes; log and metric tell the reasons apart.</summary>
+/// <summary>Why a connection is refused. Several reasons share a reply code, so metrics record the reason.</summary>
 internal enum ConnectionRefusal
 {
-    /// <summary>The node drains (OXSMTP-EV-13).</summary>
+    /// <summary>The node is draining (OXSMTP-EV-13).</summary>
     Draining,
 
-    /// <summary>The source is in BlockedIPRanges of a gateway (OXSMTP-EV-17).</summary>
+    /// <summary>The client is in a gateway's BlockedIPRanges (OXSMTP-EV-17).</summary>
     Blocked,
 
-    /// <summary>Outside of RemoteIPRanges (OXSMTP-EV-14).</summary>
+    /// <summary>The client is outside RemoteIPRanges (OXSMTP-EV-14).</summary>
     NotAccepted,
 
-    /// <summary>Short of disk or memory (OXSMTP-EV-12).</summary>
+    /// <summary>Disk space or memory is low (OXSMTP-EV-12).</summary>
     OutOfResources,
 
-    /// <summary>MaxInboundConnections (OXSMTP-EV-15), MaxConnections.</summary>
+    /// <summary>MaxInboundConnections (OXSMTP-EV-15) or MaxConnections is reached.</summary>
     BindingFull,
 
-    /// <summary>MaxInboundConnectionPerSource (OXSMTP-EV-16), MaxConnectionFromSingleIP.</summary>
+    /// <summary>MaxInboundConnectionPerSource (OXSMTP-EV-16) or MaxConnectionFromSingleIP is reached.</summary>
     SourceFull,
 
-    /// <summary>The home of the source's count does not answer (OXSMTP-EV-13).</summary>
+    /// <summary>The node that counts this client's connections does not respond (OXSMTP-EV-13).</summary>
     LimitUnknown,
 }
 
-/// <summary>What each protocol says, and the name of the reason in metrics.</summary>
+/// <summary>Maps a refusal reason to each protocol's reply and to its metric label.</summary>
 internal static class ConnectionRefusals
 {
-    /// <summary>TLSPlaintext: an alert of two octets: fatal, internal_error.</summary>
+    /// <summary>A TLSPlaintext record with the two-byte alert "fatal, internal_error".</summary>
     private static readonly byte[] FatalAlert = [21, 3, 3, 0, 2, 2, 80];
 
     public static SmtpGreetingRefusal ForSmtp(ConnectionRefusal why) => why switch
@@ -53,8 +53,8 @@ internal static class ConnectionRefusals
     };
 
     /// <summary>
-    /// What a connection is sent that is turned away unseen (OXSMTP-EV-15, RFC 3206 §3). Where TLS comes first that is
-    /// the alert internal_error (RFC 8446 §6.2): saying more would cost the handshake that is to be spared.
+    /// Returns the bytes to send to a connection that is shed under overload (OXSMTP-EV-15, RFC 3206 §3). With implicit
+    /// TLS it is the internal_error alert (RFC 8446 §6.2), because a text reply would need an expensive handshake.
     /// </summary>
     public static ReadOnlyMemory<byte> OnTheWire(BindingEdge binding) => binding switch
     {

@@ -5,10 +5,10 @@ using Microsoft.AspNetCore.Connections;
 namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
-/// The connections of a listener. Its demand is what accepts: while the graph is busy, clients wait in the listener's
-/// queue and cost a socket.
+/// A stream source of a listener's connections. It accepts only on demand, so while the graph is busy, clients wait in
+/// the listener's queue and cost only a socket.
 /// </summary>
-/// <param name="begin">Makes the transport's connection one of ours.</param>
+/// <param name="begin">Wraps the transport's connection in our own type.</param>
 internal sealed class ConnectionSource<T>(Accepts accepts, Func<ConnectionContext, T> begin)
     : GraphStage<SourceShape<T>>
 {
@@ -31,7 +31,7 @@ internal sealed class ConnectionSource<T>(Accepts accepts, Func<ConnectionContex
             _stage = stage;
             _accepts = accepts;
             _begin = begin;
-            // Back into the graph, from whatever thread; a stage that has ended is not called.
+            // This callback can be invoked from any thread. It does nothing once the stage has stopped.
             _accepted = GetAsyncCallback<Task<ConnectionContext?>>(Take);
             SetHandler(stage._out, this);
         }

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
-/// An octet that this process sends itself: it waits for the threads that serve the sockets, and then for the pool, as
-/// what a client sends does. Without a loopback interface it waits for the pool alone.
+/// Measures scheduling delay by sending one byte to this process over loopback. Like client input, the byte waits for
+/// the socket threads and then for the thread pool. Without a loopback interface, only the pool's delay is measured.
 /// </summary>
 internal sealed class EngineProbe : IDisposable
 {
@@ -13,7 +13,7 @@ internal sealed class EngineProbe : IDisposable
     private readonly Socket? _socket;
     private readonly SocketAsyncEventArgs _receive = new();
 
-    /// <param name="arrived">Is run on the pool for every octet, once for several that came together.</param>
+    /// <param name="arrived">Runs on the thread pool for each byte, or once for several that arrive together.</param>
     public EngineProbe(IThreadPoolWorkItem arrived)
     {
         _arrived = arrived;
@@ -80,7 +80,7 @@ internal sealed class EngineProbe : IDisposable
         }
         catch (ObjectDisposedException)
         {
-            // The node ends.
+            // The node is shutting down.
         }
     }
 }

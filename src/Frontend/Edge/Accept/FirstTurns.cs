@@ -3,12 +3,14 @@ using System.Net.Sockets;
 namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
-/// Connections that were accepted and wait until those that are served have had a turn: in the order in which they
-/// came, users before strangers. Each listener bounds how many of its own are in here. Not safe for several threads.
+/// Queues accepted connections while the node is busy. Users go before "strangers" (clients of gateway listeners), and
+/// each group is served in arrival order. Each listener limits its own entries. Not thread-safe.
 /// </summary>
 internal sealed class FirstTurns(EdgeMetrics metrics)
 {
-    /// <summary>One turn in this many goes to a stranger even if users wait, so that strangers never starve.</summary>
+    /// <summary>
+    /// One in this many admissions goes to a gateway client even if users wait, to prevent starvation.
+    /// </summary>
     private const int StrangersShare = 4;
 
     private readonly Queue<Waiting> _users = [];
@@ -17,18 +19,18 @@ internal sealed class FirstTurns(EdgeMetrics metrics)
 
     public int Count => _users.Count + _strangers.Count;
 
-    /// <param name="since">When it came, on the clock that <see cref="Age"/> is asked by.</param>
+    /// <param name="since">The arrival time, on the same clock as <see cref="Age"/>.</param>
     public void Add(MailAccept listener, Socket client, long since)
     {
         (listener.IsForStrangers ? _strangers : _users).Enqueue(new(listener, client, since));
         metrics.Waiting(listener.IsForStrangers, 1);
     }
 
-    /// <summary>How long the next one of a kind has waited; 0: none waits.</summary>
+    /// <summary>Returns how long the oldest connection of that group has waited, or 0 if there is none.</summary>
     public long Age(bool isStranger, long now) =>
         (isStranger ? _strangers : _users).TryPeek(out var first) ? now - first.Since : 0;
 
-    /// <summary>Takes the connection to let in next, outside of any lock; null: none waits.</summary>
+    /// <summary>Dequeues the next connection, or returns null. The caller must admit it outside any lock.</summary>
     public Waiting? TakeNext()
     {
         var isStranger = _users.Count == 0 || ++_turns % StrangersShare == 0;

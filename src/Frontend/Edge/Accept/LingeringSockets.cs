@@ -3,9 +3,9 @@ using System.Net.Sockets;
 namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
-/// Connections that have had their last octet and may still bring some: a close with octets unread, or before they
-/// come, is a reset, which can overtake what was said (RFC 9293 §3.6.1). They are closed after a second, and at the
-/// bound the oldest at once.
+/// Delays closing rejected sockets that may still receive data. Closing a socket with unread data sends a reset, which
+/// can destroy our reply (RFC 9293 §3.6.1). Sockets are closed after one second; when the list is full, the oldest is
+/// closed at once.
 /// </summary>
 internal sealed class LingeringSockets : IDisposable
 {
@@ -27,7 +27,7 @@ internal sealed class LingeringSockets : IDisposable
             Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Says that no more will come, and closes it in a while.</summary>
+    /// <summary>Shuts down the sending side now and closes the socket later.</summary>
     public void Add(Socket socket)
     {
         socket.Shutdown(SocketShutdown.Send);
@@ -77,7 +77,7 @@ internal sealed class LingeringSockets : IDisposable
 
             if (!_isOver && _sockets.TryPeek(out var next))
             {
-                // Not less than a tick of the timer: it would fire at once and find nothing.
+                // Add a millisecond, or the timer could fire early and find nothing to close.
                 var left = Time - _time.GetElapsedTime(next.Since) + TimeSpan.FromMilliseconds(1);
                 _timer.Change(left, Timeout.InfiniteTimeSpan);
             }

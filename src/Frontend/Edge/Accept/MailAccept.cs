@@ -9,33 +9,35 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
-/// Accepts the connections of a binding. It measures how long they waited for that, and when <see cref="OverloadGate"/>
-/// says so it answers one with a constant and closes it, before a pipe, a session, a line of the log or a
-/// handshake was spent on it. It has a thread of its own: who is turned away does not wait behind those who are served.
+/// Accepts connections on one address and measures how long they waited in the backlog. When <see cref="OverloadGate"/>
+/// reports overload, it sends a fixed reply and closes the socket, without a pipe, session, log line or handshake. It
+/// runs on its own thread, so rejections do not wait behind the work of open sessions.
 /// </summary>
 internal sealed class MailAccept : IConnectionListener
 {
-    /// <summary>Accepted ones that wait for their turn; behind them the kernel's backlog holds the others.</summary>
+    /// <summary>
+    /// The maximum number of accepted connections that wait to be served. Others stay in the backlog.
+    /// </summary>
     private const int AcceptedMax = 512;
 
-    /// <summary>The wait is measured as often as that at most.</summary>
+    /// <summary>The minimum interval between measurements of the backlog wait.</summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Without a descriptor for the next connection; those that end give theirs back.</summary>
+    /// <summary>The pause after running out of file descriptors, to let other connections close.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Those who are turned away are taken several at a time: to wake up for each costs as much as to say no.
+    /// Rejections are batched at this interval, because waking the thread costs as much as rejecting a connection.
     /// </summary>
     private static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Letting somebody in takes microseconds, unless the thread that does it stands still.</summary>
+    /// <summary>How long shutdown waits for admissions in progress. They normally take microseconds.</summary>
     private static readonly TimeSpan LettingIn = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan ComplaintInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The thread that lets a client in also takes it through the edge's graph and greets it: no other is woken.
+    /// Continuations are synchronous, so the thread that admits a client also runs the graph and sends the greeting.
     /// </summary>
     private readonly Channel<Socket> _accepted = Channel.CreateBounded<Socket>(
         new BoundedChannelOptions(AcceptedMax) { SingleReader = true, AllowSynchronousContinuations = true });
@@ -56,7 +58,7 @@ internal sealed class MailAccept : IConnectionListener
     private long _gathered;
     private long _complained;
 
-    /// <param name="socket">Listens.</param>
+    /// <param name="socket">A socket that is already listening.</param>
     public MailAccept(
         Socket socket, BindingEdge binding, SocketConnectionContextFactory connections, OverloadGate gate,
         TimeProvider time, ILogger log)
@@ -96,7 +98,9 @@ internal sealed class MailAccept : IConnectionListener
         return null;
     }
 
-    /// <summary>Hands a connection to the server; room for it was taken when it was accepted.</summary>
+    /// <summary>
+    /// Passes a connection to the server. Its space in the channel was reserved when it was accepted.
+    /// </summary>
     public void LetIn(Socket client)
     {
         if (!_accepted.Writer.TryWrite(client))
@@ -115,7 +119,7 @@ internal sealed class MailAccept : IConnectionListener
     {
         Stop();
 
-        // The graph's end may have come on the thread that is waited for here.
+        // This may be running on the accept thread, which cannot join itself.
         await Task.Yield();
         _thread.Join();
         while (_accepted.Reader.TryRead(out var client))
@@ -145,14 +149,14 @@ internal sealed class MailAccept : IConnectionListener
             }
             catch (Exception) when (_stop.IsCancellationRequested)
             {
-                // Whatever a socket says that is closed while it is used: nobody is accepted any more.
+                // The socket was closed during Accept, which can throw various exceptions.
                 break;
             }
             catch (Exception e) when (
                 e is not SocketException
                     { SocketErrorCode: not (SocketError.TooManyOpenSockets or SocketError.NoBufferSpaceAvailable) })
             {
-                // Without a descriptor or memory; or a defect, which on a thread of its own would end the node.
+                // Out of file descriptors or memory, or a bug. An unhandled exception here would crash the process.
                 if (_complained == 0 || _time.GetElapsedTime(_complained) >= ComplaintInterval)
                 {
                     _complained = _time.GetTimestamp();
@@ -163,13 +167,13 @@ internal sealed class MailAccept : IConnectionListener
             }
             catch (SocketException)
             {
-                // Reset by the client while it waited.
+                // The client reset the connection while it was in the backlog.
             }
         }
 
         _gate.Leave(this);
 
-        // Another thread may be about to let one in that waited until a moment ago.
+        // Another thread may have just dequeued a waiting connection and be about to admit it.
         SpinWait.SpinUntil(() => AcceptedMax - _room.CurrentCount <= _accepted.Reader.Count, LettingIn);
         _accepted.Writer.Complete();
     }
@@ -213,8 +217,8 @@ internal sealed class MailAccept : IConnectionListener
     }
 
     /// <summary>
-    /// Since its last octet or acknowledgement came, which for a client that waits is since it connected (tcp_info of
-    /// Linux, in milliseconds); zero where that is not known.
+    /// Returns the time since the client's last ACK, from Linux's tcp_info. For a client in the backlog, that is the
+    /// time since it connected. Returns zero if it is unknown.
     /// </summary>
     private static TimeSpan WaitOf(Socket client)
     {
@@ -239,7 +243,7 @@ internal sealed class MailAccept : IConnectionListener
         }
     }
 
-    /// <summary>Null: the client has gone meanwhile.</summary>
+    /// <summary>Returns null if the client has already disconnected.</summary>
     private ConnectionContext? TryServe(Socket client)
     {
         try
@@ -258,7 +262,7 @@ internal sealed class MailAccept : IConnectionListener
     {
         try
         {
-            // A new connection has room for a line: this waits for nobody.
+            // This cannot block, because a new socket's send buffer is empty.
             client.Send(_refusal.Span);
             if (_speaksFirst)
             {
@@ -268,7 +272,7 @@ internal sealed class MailAccept : IConnectionListener
         }
         catch (SocketException)
         {
-            // Gone already.
+            // The client has already disconnected.
         }
 
         client.Dispose();

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
-/// Opens the addresses of mail bindings: the transport's own connections behind an accept that can say no.
+/// Opens the sockets of mail listeners. It uses Kestrel's connections with our own accept loop, which can shed load.
 /// </summary>
 internal sealed class MailTransport(OverloadGate gate, TimeProvider time, ILogger<MailTransport> log)
 {

@@ -9,33 +9,33 @@ internal enum ShedReason
 {
     None,
 
-    /// <summary>Connections wait too long for their first turn: the processor is short.</summary>
+    /// <summary>Connections wait too long to be served, because the CPU is overloaded.</summary>
     Turn,
 
-    /// <summary>Messages wait too long for their commit: the store is slow.</summary>
+    /// <summary>Messages wait too long to be committed, because the store is slow.</summary>
     Commit,
 }
 
 /// <summary>
-/// What the node does when more comes than it can do. While turns are late, new connections wait until those that are
-/// served have had theirs, users before strangers; when that wait gets too long they are turned away before they cost
-/// anything, those of strangers first and those of users only when that was not enough. Who is connected goes on. What
-/// is measured is how long work has waited, so it holds on any machine.
+/// Overload control. While open sessions are delayed, new connections are queued, users before gateway clients
+/// ("strangers"). If the wait grows too long, new connections are rejected before any work is spent on them: gateway
+/// clients first, and users only if that is not enough. Open sessions continue. The gate measures waiting time rather
+/// than load, so the same thresholds suit any machine.
 /// </summary>
 internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 {
-    /// <summary>Users are let in until connections wait this many times longer than strangers may.</summary>
+    /// <summary>The rejection threshold for users is this many times the threshold for gateway clients.</summary>
     private const int UsersPatience = 4;
 
     /// <summary>
-    /// Turns are late, and new connections wait for them, from this part of <see
-    /// cref="BackPressureOptions.MaxTurnDelay"/> on: with so much work at hand no processor is idle meanwhile.
+    /// New connections are queued once the scheduling delay exceeds <see cref="BackPressureOptions.MaxTurnDelay"/>
+    /// divided by this. With that much work pending, queuing them leaves no CPU idle.
     /// </summary>
     private const int LateShare = 5;
 
     /// <summary>
-    /// So many are let in for each time that all who are served have had a turn: with some ten turns in a session,
-    /// some eighty are under way.
+    /// How many queued connections are admitted each time that a probe returns. A session takes about ten scheduling
+    /// rounds, so about eighty sessions run at once.
     /// </summary>
     private const int LetInAtOnce = 8;
 
@@ -72,7 +72,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     private int _probes;
 
     /// <param name="send">
-    /// Runs the item when everything that is to be done now has had its turn; null: an octet that it sends itself.
+    /// Schedules an item to run after all currently pending work. If null, a loopback probe is used.
     /// </param>
     public OverloadGate(
         BackPressureOptions options, EdgeMetrics metrics, TimeProvider time, ILogger<OverloadGate> log,
@@ -85,7 +85,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         _origin = time.GetTimestamp();
         if (options.MaxTurnDelay is { TotalMilliseconds: > 0 and var turn })
         {
-            // A collection of garbage or a burst holds everybody up for less than a fifth of a second.
+            // A garbage collection or a burst causes delays of less than 200 ms, and must not trigger shedding.
             _turnsOfStrangers = new((long)turn, Interval: 200, Samples: 2, Memory: 1_000);
             _turnsOfUsers = _turnsOfStrangers with { Target = UsersPatience * (long)turn };
             _probe = send is null ? new EngineProbe(this) : null;
@@ -96,12 +96,12 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 
         if (options.MaxCommitDelay is { TotalMilliseconds: > 0 and var commit })
         {
-            // One mailbox that is slow or away is no reason: others' messages pass by it.
+            // Require several slow samples: one slow or unavailable mailbox does not delay other messages.
             _commits = new((long)commit, Interval: 1_000, Samples: 8, Memory: 2_000);
         }
     }
 
-    /// <summary>Which clients are turned away just now and why, for /health/ready; null: none.</summary>
+    /// <summary>Describes which clients are being rejected and why, for /health/ready. Null if none are.</summary>
     public string? Why => (Judge(isStranger: true), Judge(isStranger: false)) switch
     {
         (_, not ShedReason.None) => $"new connections are rejected: {Cause(ShedReason.Turn)}",
@@ -109,7 +109,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         _ => null,
     };
 
-    /// <summary>Connections that wait for their first turn.</summary>
+    /// <summary>The number of queued connections.</summary>
     public int Waiting
     {
         get
@@ -123,7 +123,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 
     private long Now => (long)_time.GetElapsedTime(_origin).TotalMilliseconds;
 
-    /// <summary>Whether a connection that was accepted just now is shed: three reads of a number.</summary>
+    /// <summary>Decides whether to shed a connection that was just accepted. It is cheap and takes no lock.</summary>
     public ShedReason Judge(bool isStranger)
     {
         var now = Now;
@@ -136,8 +136,8 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     }
 
     /// <summary>
-    /// A connection was accepted. Its first turn is some work on the threads of sockets and on the pool, behind all
-    /// that is there already, and so is what stands for it here even if it is turned away.
+    /// Records a new connection's backlog wait and sends a probe. The probe waits for the socket threads and the pool
+    /// as the connection would, so the delay is measured even when the connection is rejected.
     /// </summary>
     public void NoteAccept(TimeSpan waited)
     {
@@ -153,7 +153,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Lets a connection in, at once or when turns are no longer late.</summary>
+    /// <summary>Admits a connection at once, or queues it if the node is busy.</summary>
     public void Enter(MailAccept listener, Socket client)
     {
         bool waits;
@@ -176,7 +176,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>The listener accepts no more: its connections that wait are let in.</summary>
+    /// <summary>Admits the queued connections of a listener that has stopped accepting.</summary>
     public void Leave(MailAccept listener)
     {
         List<FirstTurns.Waiting> all;
@@ -215,7 +215,9 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>How long a connection waited from its handshake until its first turn, once it was let in.</summary>
+    /// <summary>
+    /// Records the delay from a TCP handshake to first service. The current queue wait is added to it.
+    /// </summary>
     public void NoteTurn(TimeSpan waited)
     {
         if (_turnsOfStrangers is null || _turnsOfUsers is null)
@@ -239,7 +241,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         _metrics.Waited(waited + TimeSpan.FromMilliseconds(longest));
     }
 
-    /// <summary>How long a message waited for its verdict once it was whole.</summary>
+    /// <summary>Records how long a fully received message waited for its commit.</summary>
     public void NoteCommit(TimeSpan waited)
     {
         if (_commits is null)
@@ -277,7 +279,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Sends one, unless one is under way: then false.</summary>
+    /// <summary>Sends a probe. Returns false if one is already in flight.</summary>
     private bool Probe(long waited)
     {
         if (Interlocked.CompareExchange(ref _probes, 1, 0) != 0)

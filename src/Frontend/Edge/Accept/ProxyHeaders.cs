@@ -3,10 +3,12 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Edge.Accept;
 
-/// <summary>Behind a proxy: the header that names the client, before anything else on the connection.</summary>
+/// <summary>
+/// Reads the PROXY protocol header, which starts a proxied connection and gives the client's address.
+/// </summary>
 internal static class ProxyHeaders
 {
-    /// <returns>Null, or why the connection ends.</returns>
+    /// <returns>Null on success, or the reason to close the connection.</returns>
     public static async ValueTask<ConnectionEndReason?> ReadAsync(ClientConnection connection)
     {
         while (true)

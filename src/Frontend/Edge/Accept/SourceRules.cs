@@ -4,7 +4,7 @@ using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Edge.Accept;
 
-/// <summary>What a binding lets a source do: one value per binding, shared by its connections.</summary>
+/// <summary>A listener's rules and limits for client IP addresses. All of its connections share one instance.</summary>
 internal sealed record SourceRules
 {
     public static readonly SourceRules Everybody = new();
@@ -12,30 +12,34 @@ internal sealed record SourceRules
     private readonly AddressRanges? _accepted;
     private readonly AddressRanges? _blocked;
 
-    /// <summary>RemoteIPRanges; empty: everybody.</summary>
+    /// <summary>The RemoteIPRanges setting. An empty list allows all clients.</summary>
     public ImmutableArray<IPNetwork> Accepted
     {
         init => _accepted = value.IsEmpty ? null : new AddressRanges(value);
     }
 
-    /// <summary>BlockedIPRanges.</summary>
+    /// <summary>The BlockedIPRanges setting.</summary>
     public ImmutableArray<IPNetwork> Blocked
     {
         init => _blocked = value.IsEmpty ? null : new AddressRanges(value);
     }
 
     /// <summary>
-    /// A gateway says 550 to a blocked address (OXSMTP-EV-17), other roles what they say to an unknown one.
+    /// A gateway replies 550 to a blocked address (OXSMTP-EV-17). Other roles treat it as outside RemoteIPRanges.
     /// </summary>
     public bool IsGateway { get; init; }
 
-    /// <summary>Connections of one source over all nodes (OXSMTP-EV-16); null: no limit.</summary>
+    /// <summary>The cluster-wide connection limit per IP address (OXSMTP-EV-16); null means no limit.</summary>
     public int? PerSource { get; init; }
 
-    /// <summary>1..100, of the places of the binding that are left on this node; 100: not looked at.</summary>
+    /// <summary>
+    /// The percentage of the listener's free slots that one address may use; 100 disables this limit.
+    /// </summary>
     public int Percentage { get; init; } = 100;
 
-    /// <summary>Errors are held back, so the home of the source knows who owes (OXSMTP-EV-19).</summary>
+    /// <summary>
+    /// True if error replies are delayed. The address's owning node tracks pending delays (OXSMTP-EV-19).
+    /// </summary>
     public bool Tarpits { get; init; }
 
     public LimitFallback WhenUnreachable { get; init; }
@@ -44,10 +48,10 @@ internal sealed record SourceRules
 
     public int MessagesPerMinute { get; init; } = int.MaxValue;
 
-    /// <summary>False: nothing that the home of a source knows matters here.</summary>
+    /// <summary>False if admission needs no request to the node that owns the client's address.</summary>
     public bool IsAsked => PerSource is not null || Percentage < 100 || Tarpits;
 
-    /// <summary>The most specific range decides; of two alike the one that blocks.</summary>
+    /// <summary>Returns null if the address may connect. The most specific range wins, and a tie is blocked.</summary>
     public ConnectionRefusal? Judge(IPAddress address)
     {
         var accepted = _accepted?.MostSpecific(address) ?? 0;
@@ -61,11 +65,11 @@ internal sealed record SourceRules
     }
 
     /// <summary>
-    /// Permits that a source may hold, the new one included: the share of what is left is rounded up, so that the last
-    /// places can be taken.
+    /// Returns how many connections one address may have, including the new one. The percentage is rounded up, so that
+    /// the last free slots can be used.
     /// </summary>
-    /// <param name="max">Places of the binding on this node; null: no limit, and then no share of it.</param>
-    /// <param name="taken">Places in use before the new connection.</param>
+    /// <param name="max">The listener's slots on this node. If null, the percentage does not apply.</param>
+    /// <param name="taken">The slots in use before the new connection.</param>
     public int LimitWith(int? max, int taken)
     {
         var limit = PerSource ?? int.MaxValue;

@@ -2,41 +2,43 @@ using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Clocks;
 
-/// <summary>What is due when the clocks of a connection are looked at.</summary>
+/// <summary>The action to take after checking a connection's timers.</summary>
 internal enum DueNow
 {
     Nothing,
 
-    /// <summary>Its time is over: the client gets its last line (see <see cref="ConnectionClocks.Expired"/>).</summary>
+    /// <summary>
+    /// The connection has expired, so send the final reply (see <see cref="ConnectionClocks.Expired"/>).
+    /// </summary>
     LastLine,
 
-    /// <summary>The client did not take its last line in time.</summary>
+    /// <summary>The client did not read the final reply in time, so abort the connection.</summary>
     Cut,
 
-    /// <summary>What was held back goes on.</summary>
+    /// <summary>A tarpit or login delay has ended.</summary>
     Held,
 
-    /// <summary>The client pauses: buffers that are held for speed only are given back.</summary>
+    /// <summary>The client is idle, so release the buffers that are kept only for speed.</summary>
     Rest,
 
-    /// <summary>A client that waits in silence is sent a sign of life.</summary>
+    /// <summary>Send a keepalive to a client that is waiting silently.</summary>
     KeepAlive,
 }
 
 /// <summary>
-/// All clocks of one connection. They are set and looked at by its owner; another thread may ask for
-/// <see cref="Next"/> only. Time is handed in, in milliseconds of <see cref="IdleClock"/>.
+/// All timers of one connection. Only the connection's owner may set and check them; other threads may read only
+/// <see cref="Next"/>. The caller passes the time, in <see cref="IdleClock"/> milliseconds.
 /// </summary>
-/// <param name="started">Now.</param>
-/// <param name="whole">Longest life of the connection, busy or not (OXSMTP-EV-01); null: no limit.</param>
+/// <param name="started">The current time.</param>
+/// <param name="whole">The maximum duration of the connection (OXSMTP-EV-01); null means no limit.</param>
 internal sealed class ConnectionClocks(long started, TimeSpan? whole)
 {
-    /// <summary>After a time-out the last line may take this long to leave; then the socket is reset.</summary>
+    /// <summary>The time allowed for sending the final reply after a timeout. Then the socket is reset.</summary>
     private const long LastLineMilliseconds = 5_000;
 
     /// <summary>
-    /// A client that sends nothing for so long pauses. Less than what <see cref="QuietCollection"/> waits for: what is
-    /// given back then goes with the rest.
+    /// After this long without input, a client's spare buffers are released. It is shorter than the delay of
+    /// <see cref="QuietCollection"/>, so that the same collection frees them.
     /// </summary>
     private const long PauseMilliseconds = 1_000;
 
@@ -55,11 +57,11 @@ internal sealed class ConnectionClocks(long started, TimeSpan? whole)
     private bool _isCut;
     private bool _wantsRest;
 
-    /// <summary>Why the connection's time is over; null while it is not.</summary>
+    /// <summary>Why the connection has expired; null if it has not.</summary>
     public ConnectionEndReason? Expired => _isExpired ? _expired : null;
 
     /// <summary>
-    /// Since the last command of the client, or the last octets that it took from us after it had not.
+    /// The idle timeout. It restarts with each command, and when a blocked write to the client completes.
     /// </summary>
     public TimeSpan InactivityTimeout
     {
@@ -67,15 +69,13 @@ internal sealed class ConnectionClocks(long started, TimeSpan? whole)
         set => _inactivity = (long)value.TotalMilliseconds;
     }
 
-    /// <summary>
-    /// A buffer is held that the client's pause gives back: <see cref="DueNow.Rest"/> then comes once.
-    /// </summary>
+    /// <summary>Set it to get one <see cref="DueNow.Rest"/> when the client next goes idle.</summary>
     public bool WantsRest
     {
         set => _wantsRest = value;
     }
 
-    /// <summary>When to look again; <see cref="TimerWheel.Never"/>: not until something is set.</summary>
+    /// <summary>The next deadline, or <see cref="TimerWheel.Never"/> if no timer is running.</summary>
     public long Next
     {
         get
@@ -90,31 +90,33 @@ internal sealed class ConnectionClocks(long started, TimeSpan? whole)
         }
     }
 
-    /// <summary>The client has done something.</summary>
+    /// <summary>Records client activity.</summary>
     public void Touch(long now) => Volatile.Write(ref _active, now);
 
     /// <summary>Milliseconds since the client's last activity.</summary>
     public long Idle(long now) => now - Volatile.Read(ref _active);
 
-    /// <summary>No clock stands still meanwhile (OXSMTP-EV-19).</summary>
+    /// <summary>Starts a delay. The timeouts keep running during it (OXSMTP-EV-19).</summary>
     public void HoldUntil(long time) => _heldUntil = time;
 
     public void EndHold() => _heldUntil = TimerWheel.Never;
 
-    /// <summary>While it is on, <see cref="DueNow.KeepAlive"/> comes at intervals. It is no activity.</summary>
+    /// <summary>
+    /// Turns the periodic <see cref="DueNow.KeepAlive"/> on or off. It does not reset the idle timeout.
+    /// </summary>
     public void KeepAlive(bool isOn, long now) => _keepAliveAt = isOn ? now + KeepAliveMilliseconds : TimerWheel.Never;
 
-    /// <summary>A message is being committed: the client is not cut off before its answer (I1).</summary>
+    /// <summary>Prevents the connection from being aborted until the commit's result can be sent (I1).</summary>
     public void BeginCommit() => _isCommitting = true;
 
-    /// <summary>The commit is over: the time allowed for a last line starts now.</summary>
+    /// <summary>Ends that protection. The time allowed for the final reply starts now.</summary>
     public void EndCommit(long now)
     {
         _isCommitting = false;
         _expiredAt = now;
     }
 
-    /// <summary>Once; the first reason stays.</summary>
+    /// <summary>Marks the connection as expired. Only the first reason is kept.</summary>
     public void Expire(ConnectionEndReason why, long now)
     {
         if (!_isExpired)
@@ -125,7 +127,7 @@ internal sealed class ConnectionClocks(long started, TimeSpan? whole)
         }
     }
 
-    /// <param name="isClientSlow">The client is waited for to take replies.</param>
+    /// <param name="isClientSlow">True if the session is waiting for the client to read its replies.</param>
     public DueNow Look(long now, bool isClientSlow)
     {
         if (_isExpired)

@@ -3,12 +3,12 @@ using MailCluster.Shared;
 namespace MailCluster.Frontend.Edge.Clocks;
 
 /// <summary>
-/// The clock of all connections: one timer turns the wheel on which each of them has its place. A connection notes the
-/// time of its last input and nobody arms a timer for it; what its place costs is a look when a time-out could be due.
+/// Drives the timeouts of all connections with one timer and a timer wheel. Input only updates a timestamp in the
+/// connection, which is checked when its timeout could be due.
 /// </summary>
 internal sealed class IdleClock : IDisposable
 {
-    /// <summary>How late a time-out may come; it never comes early.</summary>
+    /// <summary>How late a timeout may fire. It never fires early.</summary>
     public static readonly TimeSpan Resolution = TimeSpan.FromMilliseconds(250);
 
     private readonly TimerWheel _wheel = new(Resolution);
@@ -26,21 +26,21 @@ internal sealed class IdleClock : IDisposable
         _timer = time.CreateTimer(static state => ((IdleClock)state!).Tick(), this, Resolution, Resolution);
     }
 
-    /// <summary>Since the clock was made, at the resolution of the tick: a read of a number.</summary>
+    /// <summary>The time since this clock was created, as of the last tick. It is cheap to read.</summary>
     public long Milliseconds => Volatile.Read(ref _milliseconds);
 
-    /// <summary>Since the clock was made, to the millisecond: a read of the clock.</summary>
+    /// <summary>The exact time since this clock was created. It reads the system clock.</summary>
     public long ExactMilliseconds => (long)_time.GetElapsedTime(_origin).TotalMilliseconds;
 
     public TimeProvider Time => _time;
 
-    /// <summary>Since the last input on any connection.</summary>
+    /// <summary>The time since the last input on any connection.</summary>
     public long QuietMilliseconds => Milliseconds - Volatile.Read(ref _lastInput);
 
-    /// <summary>Connections on the clock.</summary>
+    /// <summary>The number of open connections.</summary>
     public int Count => _wheel.Count;
 
-    /// <summary>There was input; written at most once a tick, so that cores do not fight for it.</summary>
+    /// <summary>Records input on any connection. It writes at most once per tick, to avoid cache contention.</summary>
     public void Touch()
     {
         var now = Milliseconds;
@@ -59,7 +59,7 @@ internal sealed class IdleClock : IDisposable
     /// <summary>A snapshot of the open connections.</summary>
     public IEnumerable<ClientConnection> Connections() => _wheel.Owners().OfType<ClientConnection>();
 
-    /// <summary>Tells every connection that the node drains.</summary>
+    /// <summary>Tells every connection that the node is draining.</summary>
     public void RequestDrain()
     {
         foreach (var connection in Connections())
@@ -68,7 +68,7 @@ internal sealed class IdleClock : IDisposable
         }
     }
 
-    /// <summary>Ends what is left when the drain's time is over.</summary>
+    /// <summary>Ends all remaining connections when the drain times out.</summary>
     public void ExpireAll(ConnectionEndReason why)
     {
         foreach (var connection in Connections())
@@ -81,7 +81,7 @@ internal sealed class IdleClock : IDisposable
 
     private void Tick()
     {
-        // A tick that takes long is not joined by the next one: the wheel has one who turns it.
+        // Skip this tick if the previous one is still running. The wheel allows only one caller at a time.
         if (Interlocked.Exchange(ref _turning, 1) != 0)
         {
             return;

@@ -3,32 +3,35 @@ using System.Runtime.InteropServices;
 namespace MailCluster.Frontend.Edge.Clocks;
 
 /// <summary>
-/// The managed heap, and the C library's, where TLS, the store and the JIT compiler keep their data. Both hold on to
-/// what was freed. A C library other than glibc has neither call that is made here, and its heap is left alone.
+/// Returns freed memory to the system from the managed heap and from the native heap that TLS, the store and the JIT
+/// use. The native calls exist only in glibc, and are skipped with other C libraries.
 /// </summary>
 internal static class ProcessHeaps
 {
-    // malloc.h of glibc.
+    // M_ARENA_MAX in glibc's malloc.h.
     private const int ArenaMax = -8;
 
-    /// <summary>Largest managed heap that is compacted under load: the pause must stay far below a lease.</summary>
+    /// <summary>
+    /// The largest managed heap to compact under load. The pause must be far shorter than a cluster lease.
+    /// </summary>
     private const long CompactedOctetsMost = 256 * 1024 * 1024;
 
     /// <summary>
-    /// One arena of malloc per four cores; call before the first connection. glibc makes up to eight per core, and what
-    /// a handshake freed in one is not used by the next in another: 58 KiB an idle TLS connection instead of 35.
+    /// Limits malloc to one arena per four cores. Call it before the first connection. By default glibc creates up to
+    /// eight per core, and memory freed in one is not reused by another. An idle TLS connection then costs 58 KiB
+    /// instead of 35 KiB.
     /// </summary>
     public static void LimitArenas() =>
         Call(static () => MallOpt(ArenaMax, Math.Max(1, Environment.ProcessorCount / 4)));
 
-    /// <summary>Gives the free pages of both heaps back to the system. Stops all managed threads meanwhile.</summary>
+    /// <summary>Returns the free pages of both heaps to the system. It pauses all managed threads.</summary>
     public static void Release()
     {
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         Call(static () => MallocTrim(0));
     }
 
-    /// <summary>The same while clients are served: a large managed heap is left to the runtime.</summary>
+    /// <summary>Releases memory while clients are being served. A large managed heap is left to the runtime.</summary>
     public static void ReleaseUnderLoad()
     {
         if (GC.GetTotalMemory(forceFullCollection: false) <= CompactedOctetsMost)

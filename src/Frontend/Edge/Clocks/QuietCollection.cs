@@ -1,23 +1,25 @@
 namespace MailCluster.Frontend.Edge.Clocks;
 
 /// <summary>
-/// Gives memory back when nobody needs the processor: ten thousand connections that were opened and then sit idle
-/// should cost what they hold, not what opening them left behind. Never while clients are served, and not for a little.
+/// Releases memory while the node is idle, so that idle connections do not keep the garbage from their setup. It runs
+/// only when no client is active and enough memory has been allocated to make it worthwhile.
 /// </summary>
 internal sealed class QuietCollection : IDisposable
 {
-    /// <summary>No input on any connection for so long. Longer than a pause between two bursts.</summary>
+    /// <summary>How long all connections must be silent. It is longer than a typical gap between bursts.</summary>
     private const long QuietMilliseconds = 1_500;
 
-    /// <summary>Octets allocated since the last time, below which it is not worth a collection.</summary>
+    /// <summary>The minimum allocation since the last collection that justifies another.</summary>
     private const long WorthwhileOctets = 4 * 1024 * 1024;
 
     /// <summary>
-    /// The same when no client has come since: members of a cluster talk to each other all the time.
+    /// A higher minimum for when no client has been active since then, because cluster traffic allocates constantly.
     /// </summary>
     private const long WorthwhileAgainOctets = 64 * 1024 * 1024;
 
-    /// <summary>Octets allocated between two looks, from which on the node works for others of its cluster.</summary>
+    /// <summary>
+    /// Allocating this much between two checks means that the node is busy with work for other nodes.
+    /// </summary>
     private const long BusyOctets = 2 * 1024 * 1024;
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);

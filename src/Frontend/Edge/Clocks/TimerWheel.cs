@@ -1,19 +1,19 @@
 namespace MailCluster.Frontend.Edge.Clocks;
 
-/// <summary>What a place on the wheel belongs to.</summary>
+/// <summary>The owner of an entry in the timer wheel.</summary>
 internal interface ITimed
 {
     /// <summary>
-    /// The time that was asked for has come, or an earlier one that is void by now: do what is due and say when to look
-    /// again. Milliseconds on the wheel's scale; <see cref="TimerWheel.Never"/>: not any more.
+    /// Called when a requested deadline has passed, even if it was postponed since. Handles whatever is due and returns
+    /// the next deadline in the wheel's milliseconds, or <see cref="TimerWheel.Never"/>.
     /// </summary>
     long Due(long now);
 }
 
 /// <summary>
-/// A hashed wheel of timers: one place for each connection, whatever number of clocks it has, and the cost of a tick is
-/// that of the places that come due. A clock that is put off by every command is not moved on the wheel: when its time
-/// comes, the owner looks and says how much is left. Time is handed in.
+/// A hashed timer wheel with one entry per connection. The cost of a tick depends only on the entries that come due.
+/// Postponing a deadline does not move the entry: when the old deadline passes, the owner returns the new one. The
+/// caller passes the time.
 /// </summary>
 internal sealed class TimerWheel
 {
@@ -27,13 +27,13 @@ internal sealed class TimerWheel
     private readonly long _tick;
     private long _turned;
 
-    /// <param name="resolution">How late a timer may come; it never comes early.</param>
+    /// <param name="resolution">How late a timer may fire. It never fires early.</param>
     public TimerWheel(TimeSpan resolution) => _tick = (long)resolution.TotalMilliseconds;
 
-    /// <summary>Places on the wheel.</summary>
+    /// <summary>The number of entries.</summary>
     public int Count { get; private set; }
 
-    /// <param name="due">When its owner is called first.</param>
+    /// <param name="due">The time of the first call to the owner.</param>
     public Place Add(ITimed owner, long due)
     {
         var place = new Place(this, owner);
@@ -46,13 +46,13 @@ internal sealed class TimerWheel
         return place;
     }
 
-    /// <summary>Calls the owners whose time has come, on this thread. For one caller at a time.</summary>
+    /// <summary>Calls the owners whose deadlines have passed, on this thread. Calls must not overlap.</summary>
     public void Turn(long now)
     {
         lock (_gate)
         {
             var to = now / _tick;
-            // After a pause longer than a turn of the wheel every slot is looked at once.
+            // After a pause longer than one revolution, visit each slot only once.
             for (var tick = Math.Max(_turned, to - SlotCount + 1); tick <= to; tick++)
             {
                 Collect(ref _slots[tick % SlotCount], now);
@@ -63,7 +63,7 @@ internal sealed class TimerWheel
 
         foreach (var place in _due)
         {
-            // Outside of the lock: the owner may end and take its place off the wheel.
+            // Call outside the lock, because the owner may remove its entry.
             var next = place.Owner.Due(now);
             lock (_gate)
             {
@@ -80,7 +80,7 @@ internal sealed class TimerWheel
         }
     }
 
-    /// <summary>Every owner on the wheel now.</summary>
+    /// <summary>Returns a snapshot of all owners.</summary>
     public ITimed[] Owners()
     {
         lock (_gate)
@@ -94,7 +94,7 @@ internal sealed class TimerWheel
                 }
             }
 
-            // Those that are being called at this moment.
+            // Include the owners that are being called right now, which are not in any slot.
             owners.AddRange(_due.Where(place => !place.IsLinked && !place.IsOff).Select(place => place.Owner));
             return [.. owners];
         }
@@ -119,7 +119,7 @@ internal sealed class TimerWheel
     private void Link(Place place, long due)
     {
         place.Due = due;
-        // The slot whose turn comes at or after the time, and never the one that has just been turned past.
+        // Use the first slot at or after the deadline, but never the slot that was just processed.
         var tick = due == Never ? _turned : Math.Max((due + _tick - 1) / _tick, _turned + 1);
         ref var slot = ref _slots[tick % SlotCount];
         place.Slot = (int)(tick % SlotCount);
@@ -153,7 +153,7 @@ internal sealed class TimerWheel
         place.Slot = -1;
     }
 
-    /// <summary>One owner's place; its methods may be called on any thread.</summary>
+    /// <summary>One owner's entry. Its methods may be called on any thread.</summary>
     internal sealed class Place(TimerWheel wheel, ITimed owner)
     {
         private long _due;
@@ -176,10 +176,10 @@ internal sealed class TimerWheel
             set => Volatile.Write(ref _due, value);
         }
 
-        /// <summary>Asked for while the owner was being called.</summary>
+        /// <summary>A deadline that was requested while the owner was being called.</summary>
         public long Wanted { get; set; } = Never;
 
-        /// <summary>The owner is called at this time or before; an earlier one that was asked for stays.</summary>
+        /// <summary>Moves the deadline forward to this time, unless it is already earlier.</summary>
         public void NoLaterThan(long due)
         {
             if (Due <= due)
@@ -206,7 +206,7 @@ internal sealed class TimerWheel
             }
         }
 
-        /// <summary>The owner is not called any more, but for a call that has begun.</summary>
+        /// <summary>Removes the entry. A call to the owner that has already begun still completes.</summary>
         public void Remove()
         {
             lock (wheel._gate)

@@ -5,30 +5,31 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
-/// <summary>A message between its last octet and its commit, with the changes of the inspectors before.</summary>
-/// <param name="Client">The sending host, behind a proxy the one that the PROXY header names.</param>
-/// <param name="Tls">Null: it came in the clear.</param>
-/// <param name="Envelope">HELO, sender, recipients, and the user who logged in.</param>
-/// <param name="QueueId">The message's id in our 250, in Received: and in the log.</param>
+/// <summary>
+/// A fully received message that is not committed yet. It includes the changes of earlier inspectors.
+/// </summary>
+/// <param name="Client">The client's address. Behind a proxy, it comes from the PROXY header.</param>
+/// <param name="Tls">Null if the message arrived without TLS.</param>
+/// <param name="Envelope">The HELO name, sender, recipients and authenticated user.</param>
+/// <param name="QueueId">The message's id in the 250 reply, the Received header and the log.</param>
 /// <param name="Octets">
-/// From the client's first header field on, without the fields that this node puts before it; can be read until the
-/// verdict.
+/// The message without the trace headers that this node prepends. It is readable until the inspector returns.
 /// </param>
 internal sealed record ArrivedMessage(
     IPEndPoint Client, SmtpTls? Tls, SmtpTransaction Envelope, string QueueId, IOctets Octets)
 {
-    /// <summary>Where an inspector writes another body; <see cref="Octets"/> cannot be read behind that.</summary>
+    /// <summary>Receives a replacement body. Once it is written to, <see cref="Octets"/> cannot be read.</summary>
     public required RewrittenBody NewBody { get; init; }
 
-    /// <summary>What RCPT would say to one more recipient.</summary>
+    /// <summary>Resolves an additional recipient as RCPT would.</summary>
     public required Func<SmtpPath, ValueTask<RecipientVerdict>> ResolveAsync { get; init; }
 
     /// <summary>Looks up the client's host name, once for each connection.</summary>
     public required Func<Task<ClientName>> FindClientNameAsync { get; init; }
 
-    /// <summary>Neither a user who logged in nor a host of ours has brought it.</summary>
+    /// <summary>True if the client is neither authenticated nor listed in RelayFrom.</summary>
     public bool IsFromStranger { get; init; }
 
-    /// <summary>By which the envelope's user logged in, such as PLAIN; null: nobody has.</summary>
+    /// <summary>The SASL mechanism that the user logged in with, such as PLAIN; null without a login.</summary>
     public string? Mechanism { get; init; }
 }

@@ -5,14 +5,14 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Frontend.Edge.Inspection;
 
 /// <summary>
-/// Refuses a user's mail for other hosts when From: names somebody else. Our DKIM signature would vouch for that name.
+/// Rejects a user's outbound mail if the From header names someone else, because our DKIM signature would vouch for it.
 /// </summary>
 internal sealed class AuthorInspector(RecipientRoutes routes) : IMessageInspector
 {
     private static readonly InspectionVerdict.Refuse NotYours =
         new(new SmtpReply(550, "5.7.1", "The address in From: is not one of yours"));
 
-    /// <summary>True where the envelope sender is checked too: a user names a recipient at another host.</summary>
+    /// <summary>True if a user sends to a remote recipient. The envelope sender is checked in the same case.</summary>
     public static bool AppliesTo(SendingParty party, SmtpTransaction envelope) =>
         party is { User: not null, IsTrusted: false }
         && envelope.Recipients.Any(static to => to.Elsewhere.Any(static target => target.ForwardedBy is null));

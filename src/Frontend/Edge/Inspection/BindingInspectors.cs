@@ -5,21 +5,21 @@ using MailCluster.Remote.Origin;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
-/// <summary>Makes the inspectors that the configuration names, and ends what they hold open.</summary>
+/// <summary>Creates each listener's message inspectors, and disposes of their milter clients.</summary>
 internal sealed class BindingInspectors(
     MailClusterOptions options, OriginCheck origin, OriginMetrics originMetrics, DmarcActions actions,
     MilterMetrics metrics, TimeProvider time, ILogger<BindingInspectors> log) : IDisposable
 {
     private readonly List<IDisposable> _clients = [];
 
-    /// <summary>Senders are checked first: the filters find the results in the header.</summary>
+    /// <summary>The sender checks come first, so that milters see their results in the header.</summary>
     public ImmutableArray<IMessageInspector> Of(SmtpBindingOptions binding) =>
     [
         .. AuthservIdOf(binding) is { } name ? (IMessageInspector[])[Origin(binding, name)] : [],
         .. binding.Milters.Select(milter => Milter(milter, binding)),
     ];
 
-    /// <summary>Null: the binding checks no senders.</summary>
+    /// <summary>Returns null if the listener does not check senders.</summary>
     public string? AuthservIdOf(SmtpBindingOptions binding) => binding.SenderChecks == SenderChecks.Off
         ? null : options.Smtp.SenderChecks.Name ?? options.Outbound.HostName ?? options.Node.Name;
 

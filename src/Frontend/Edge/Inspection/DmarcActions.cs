@@ -7,15 +7,16 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Frontend.Edge.Inspection;
 
 /// <summary>
-/// What customers want done with a message when DMARC asks to quarantine or reject it. Whose domain an address has is
-/// known in memory; a customer's wish is one read by key.
+/// Looks up what the recipients' tenants want done with a message that fails DMARC. A domain's tenant is cached, and
+/// each tenant's setting costs one read by key.
 /// </summary>
 internal sealed class DmarcActions(AccountDirectory directory, ITenantStore tenants)
 {
     /// <summary>
-    /// There is one answer for all recipients of a message (RFC 5321 §4.2.5), so nobody loses mail that he wants.
+    /// Returns the mildest action of all recipients' tenants. SMTP has one reply for all recipients (RFC 5321 §4.2.5),
+    /// so a stricter action would drop mail that some of them want.
     /// </summary>
-    /// <exception cref="StoreUnavailableException">The store cannot be asked.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<DmarcAction> MildestAsync(
         ImmutableArray<SmtpRecipient> recipients, CancellationToken cancellationToken)
     {
@@ -23,7 +24,7 @@ internal sealed class DmarcActions(AccountDirectory directory, ITenantStore tena
         var asked = new HashSet<TenantId?>();
         foreach (var recipient in recipients)
         {
-            // <postmaster> alone is nobody's customer, and must be reachable (RFC 5321 §4.5.1).
+            // A bare <postmaster> belongs to no tenant, and must be reachable (RFC 5321 §4.5.1).
             var tenant = recipient.Path.Domain is { } domain
                 ? await directory.FindTenantAsync(domain, cancellationToken).ConfigureAwait(false) : null;
             if (asked.Add(tenant))

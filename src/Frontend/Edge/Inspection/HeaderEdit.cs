@@ -3,17 +3,17 @@ using System.Text;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
-/// <summary>What an inspector has changed in the header of a message.</summary>
+/// <summary>The changes that an inspector makes to a message's header.</summary>
 internal sealed class HeaderEdit(ImmutableArray<HeaderField> fields, ImmutableArray<HeaderChange> changes)
 {
-    /// <summary>The header has UTF-8 (RFC 6532) whatever it had before.</summary>
+    /// <summary>True if the edit adds non-ASCII text to the header (RFC 6532).</summary>
     public bool AddsUtf8 =>
         fields.Any(added => !Ascii.IsValid(added.Value))
         || changes.Any(change => change.Value is { } value && !Ascii.IsValid(value));
 
-    /// <param name="head">The message from its first field on, or the part of it that can be changed.</param>
-    /// <param name="isWhole">The message has nothing behind it.</param>
-    /// <returns>Null: a field to change, or its end, does not stand there.</returns>
+    /// <param name="head">The editable start of the message, beginning at its first header field.</param>
+    /// <param name="isWhole">True if this is the entire message.</param>
+    /// <returns>The edited bytes, or null if a field to change may extend beyond them.</returns>
     public byte[]? Apply(ReadOnlySpan<byte> head, bool isWhole)
     {
         var open = new Dictionary<(string Name, int Occurrence), HeaderChange>(changes.Length);
@@ -57,7 +57,7 @@ internal sealed class HeaderEdit(ImmutableArray<HeaderField> fields, ImmutableAr
             Write(before, field.Name, field.Value);
         }
 
-        // A field that should get another value and is not there is added.
+        // A change to a field that does not exist adds the field.
         foreach (var change in changes.Where(change => open.Remove((Folded(change.Name), change.Occurrence))))
         {
             Write(before, change.Name, change.Value);
@@ -66,11 +66,13 @@ internal sealed class HeaderEdit(ImmutableArray<HeaderField> fields, ImmutableAr
         return [.. before, .. header, .. head[at..]];
     }
 
-    /// <summary>The empty line, with CRLF or, as some clients end lines, with a bare LF.</summary>
+    /// <summary>True at the empty line that ends the header. Some clients use a bare LF instead of CRLF.</summary>
     private static bool IsEnd(ReadOnlySpan<byte> rest) =>
         rest.IsEmpty || rest.StartsWith("\r\n"u8) || rest.StartsWith("\n"u8);
 
-    /// <summary>With its folded lines and the last line end; -1: it does not end here.</summary>
+    /// <summary>
+    /// Returns a field's length with its folded lines and final line end, or -1 if it may be incomplete.
+    /// </summary>
     private static int FieldLength(ReadOnlySpan<byte> rest, bool isWhole)
     {
         var length = 0;
@@ -79,7 +81,7 @@ internal sealed class HeaderEdit(ImmutableArray<HeaderField> fields, ImmutableAr
             var end = rest[length..].IndexOf((byte)'\n');
             if (end < 0 || length + end + 1 == rest.Length)
             {
-                // Without the next line nobody knows whether it goes on.
+                // Only the next line shows whether the field continues.
                 return isWhole ? rest.Length : -1;
             }
 
@@ -98,8 +100,8 @@ internal sealed class HeaderEdit(ImmutableArray<HeaderField> fields, ImmutableAr
     private static string Folded(string name) => name.ToUpperInvariant();
 
     /// <summary>
-    /// A line of the value that does not begin with a blank would be a field of its own, an empty one the end of the
-    /// header.
+    /// Writes a field. Continuation lines are indented and empty ones dropped, so that a value cannot inject another
+    /// field or end the header.
     /// </summary>
     private static void Write(List<byte> header, string name, string? value)
     {

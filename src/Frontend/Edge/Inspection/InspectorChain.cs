@@ -6,18 +6,18 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
-/// <summary>What all inspectors of a message together have said.</summary>
-/// <param name="Envelope">Of the message to be committed; null: it is not to be committed.</param>
-/// <param name="Verdict">Without an envelope: what the client hears, Committed of what was thrown away.</param>
-/// <param name="Refusal">With <see cref="AcceptVerdict.Refused"/>.</param>
+/// <summary>The combined result of all inspectors for one message.</summary>
+/// <param name="Envelope">The envelope to commit; null if the message must not be committed.</param>
+/// <param name="Verdict">The result for the client if there is no envelope. A discarded message has Committed.</param>
+/// <param name="Refusal">The reply to send if the verdict is <see cref="AcceptVerdict.Refused"/>.</param>
 internal readonly record struct InspectionOutcome(
     SmtpTransaction? Envelope, AcceptVerdict Verdict = default, SmtpReply? Refusal = null);
 
-/// <summary>Asks one inspector after the other; each sees the message with the changes of those before.</summary>
+/// <summary>Runs the inspectors in order. Each one sees the changes made by the earlier ones.</summary>
 internal static class InspectorChain
 {
     /// <summary>
-    /// A client waits for its 250 at least 10 minutes (RFC 5321 §4.5.3.2.6), of which the commit needs some.
+    /// Clients wait 10 minutes for the final reply (RFC 5321 §4.5.3.2.6). This leaves half of that for the commit.
     /// </summary>
     private static readonly TimeSpan TimeMax = TimeSpan.FromMinutes(5);
 

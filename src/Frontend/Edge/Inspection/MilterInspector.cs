@@ -9,11 +9,11 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
-/// <summary>The server that asks a milter.</summary>
-/// <param name="RecipientsMax">Recipients that a message may have, with those that the milter adds.</param>
+/// <summary>Describes the listener that calls a milter.</summary>
+/// <param name="RecipientsMax">The recipient limit of a message, including those that the milter adds.</param>
 internal readonly record struct MilterCaller(string HostName, string Binding, int RecipientsMax);
 
-/// <summary>Has a filter that speaks Sendmail's milter protocol judge each message.</summary>
+/// <summary>Passes each message to a filter that speaks Sendmail's milter protocol.</summary>
 internal sealed class MilterInspector(
     MilterClient client, MilterOptions options, MilterCaller caller, MilterMetrics metrics, TimeProvider time,
     ILogger log) : IMessageInspector
@@ -60,7 +60,7 @@ internal sealed class MilterInspector(
             MilterVerdict.Refuse refuse => new InspectionVerdict.Refuse(refuse.Reply),
             MilterVerdict.Discard => InspectionVerdict.Discard.Instance,
 
-            // Half a body is there, and the old one is gone.
+            // The filter failed while replacing the body, and the original body is already gone.
             _ when message.NewBody.IsBegun => Deferred,
             _ => options.WhenUnavailable switch
             {
@@ -118,7 +118,9 @@ internal sealed class MilterInspector(
         };
     }
 
-    /// <summary>Those that RCPT would take; who is a recipient already gets no second copy.</summary>
+    /// <summary>
+    /// Returns the added recipients that RCPT would accept, skipping any that are already recipients.
+    /// </summary>
     private async ValueTask<ImmutableArray<SmtpRecipient>> AddedAsync(
         ArrivedMessage message, ImmutableArray<int> removed, ImmutableArray<MilterRecipient> wanted)
     {
@@ -148,7 +150,7 @@ internal sealed class MilterInspector(
         return added.ToImmutable();
     }
 
-    /// <returns>Without a recipient: why not.</returns>
+    /// <returns>The recipient, or null and the reason why it was rejected.</returns>
     private static async ValueTask<(SmtpRecipient? Recipient, string Why)> RecipientOfAsync(
         ArrivedMessage message, MilterRecipient wanted)
     {
@@ -204,7 +206,7 @@ internal sealed class MilterInspector(
             TraceHeaders.AddressOf(envelope.Recipients[place].Path), StringComparer.OrdinalIgnoreCase)),
     ];
 
-    /// <summary>Says when it fails first and when it is back: a line for each message would fill the log.</summary>
+    /// <summary>Logs only the first failure and the recovery, because a line per message would flood the log.</summary>
     private void NoteHealth(MilterVerdict.Failed? failed)
     {
         if (Interlocked.Exchange(ref _isFailing, failed is not null) == failed is not null)

@@ -6,10 +6,11 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Frontend.Edge.Inspection;
 
 /// <summary>
-/// Writes into a stranger's message what SPF, DKIM, ARC and DMARC say of its sender, and does what DMARC asks for.
+/// Checks mail from unauthenticated clients with SPF, DKIM, ARC and DMARC, adds the results to the header, and applies
+/// the DMARC policy.
 /// </summary>
-/// <param name="authservId">Ours in Authentication-Results: (RFC 8601 §2.5).</param>
-/// <param name="actions">Null: the results are written and change nothing.</param>
+/// <param name="authservId">Our name in the Authentication-Results header (RFC 8601 §2.5).</param>
+/// <param name="actions">Null to record the results without enforcing DMARC.</param>
 internal sealed class OriginInspector(
     OriginCheck check, string authservId, DmarcActions? actions, OriginMetrics metrics) : IMessageInspector
 {

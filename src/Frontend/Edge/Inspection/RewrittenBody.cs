@@ -8,21 +8,21 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Frontend.Edge.Inspection;
 
 /// <summary>
-/// Puts what a filter writes in the place of a message's body, staged like one that arrives: whatever its size, a head
-/// and one chunk are in memory.
+/// Replaces a message's body with one from a milter. It is staged like an incoming body, so only the head and one chunk
+/// are in memory.
 /// </summary>
 internal sealed class RewrittenBody(BodySpool spool, long octetsMax) : INewBody
 {
-    /// <summary>The old body is gone, and the new one has not ended.</summary>
+    /// <summary>True while the old body is gone and the new one is incomplete.</summary>
     public bool IsBegun { get; private set; }
 
     /// <summary>
-    /// The message as the current filter sees it; null: as it is stored. The filter's body belongs to that header,
-    /// which can name another transfer encoding.
+    /// The message as the current filter sees it, or null if that is the stored form. The new body must keep this
+    /// version's header, which may declare a different transfer encoding.
     /// </summary>
     public IOctets? Shown { get; set; }
 
-    /// <exception cref="StoreUnavailableException">It cannot be kept.</exception>
+    /// <exception cref="StoreUnavailableException">The body cannot be stored.</exception>
     public async ValueTask<bool> AddAsync(
         long headerOctets, ReadOnlyMemory<byte> piece, CancellationToken cancellationToken)
     {
@@ -42,8 +42,8 @@ internal sealed class RewrittenBody(BodySpool spool, long octetsMax) : INewBody
         return spool.Summary.Octets <= octetsMax;
     }
 
-    /// <summary>The filter has written all of it, or nothing.</summary>
-    /// <exception cref="StoreUnavailableException">It cannot be kept.</exception>
+    /// <summary>Completes the new body, if the filter wrote one.</summary>
+    /// <exception cref="StoreUnavailableException">The body cannot be stored.</exception>
     public async ValueTask EndAsync()
     {
         if (IsBegun)
@@ -53,7 +53,7 @@ internal sealed class RewrittenBody(BodySpool spool, long octetsMax) : INewBody
         }
     }
 
-    /// <returns>False: the header does not fit into the head, and nothing was changed.</returns>
+    /// <returns>False if the header does not fit into the in-memory head. Nothing is changed then.</returns>
     private async ValueTask<bool> TryBeginAsync(long headerOctets, CancellationToken cancellationToken)
     {
         if (Shown is null)

@@ -4,7 +4,9 @@ using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
-/// <summary>A message that is not accepted yet: its head is in memory, the rest staged in the store.</summary>
+/// <summary>
+/// Reads a message that is not accepted yet. Its head is in memory, and the rest is staged in the store.
+/// </summary>
 internal sealed class SpooledOctets(IBodyStore bodies, BodyId body, ReadOnlyMemory<byte> head, long length) : IOctets
 {
     public long Length => length;

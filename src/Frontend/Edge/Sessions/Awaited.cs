@@ -10,7 +10,7 @@ internal enum Waiting : byte
     ForNothing,
     ForInput,
 
-    /// <summary>For the client to take its replies.</summary>
+    /// <summary>The session waits for the client to read its replies.</summary>
     ForClient,
     ForHandshake,
     ForAnswer,
@@ -21,8 +21,8 @@ internal enum Waiting : byte
 }
 
 /// <summary>
-/// The one thing that a session waits for. What is there already is taken in the same turn; the arrival of anything
-/// else is told to the session, on whatever thread it comes, and taken in a turn of its own.
+/// The single operation that a session is waiting for. If it has already completed, the session continues at once.
+/// Otherwise its completion sends a message to the session actor, which then handles the result.
 /// </summary>
 internal sealed class Awaited
 {
@@ -33,7 +33,7 @@ internal sealed class Awaited
     private ExceptionDispatchInfo? _failure;
     private Action? _then;
 
-    /// <param name="session">Its reference: what comes, comes outside of a turn, where Self is somebody else's.</param>
+    /// <param name="session">The session actor. Completions run outside the actor, where Self would be wrong.</param>
     public Awaited(IActorRef session)
     {
         _tellReadable = () =>
@@ -46,8 +46,8 @@ internal sealed class Awaited
 
     public Waiting Now { get; private set; }
 
-    /// <param name="isLater">What is there already is taken in a turn on the pool as well.</param>
-    /// <returns>True: there is input.</returns>
+    /// <param name="isLater">True to handle even available input later, on the thread pool.</param>
+    /// <returns>True if input is available now.</returns>
     public bool Read(PipeReader input, bool isLater, out ReadResult result)
     {
         var read = input.ReadAsync();
@@ -72,7 +72,7 @@ internal sealed class Awaited
         return false;
     }
 
-    /// <summary>At <see cref="Signal.Readable"/>.</summary>
+    /// <summary>Returns the result of the read. Call it on <see cref="Signal.Readable"/>.</summary>
     public ReadResult TakeInput()
     {
         Now = Waiting.ForNothing;
@@ -108,7 +108,7 @@ internal sealed class Awaited
 
     public void ForTime(Action then) => (Now, _then) = (Waiting.ForTime, then);
 
-    /// <summary>At <see cref="Signal.Answered"/>, and when a held reply goes on.</summary>
+    /// <summary>Runs the continuation. Call it on <see cref="Signal.Answered"/> and when a delay ends.</summary>
     public void Resume()
     {
         var then = _then!;
@@ -122,8 +122,8 @@ internal sealed class Awaited
     public void End() => Now = Waiting.NoMore;
 
     /// <summary>
-    /// When it has come, and not in the session's turn: what a client sent before it reset the connection is there only
-    /// until the reset is noted.
+    /// Takes the read result as soon as it completes, before the actor runs. Data that a client sent just before
+    /// resetting the connection is lost once the pipe sees the reset.
     /// </summary>
     private void KeepInput()
     {
@@ -133,7 +133,7 @@ internal sealed class Awaited
         }
         catch (Exception e)
         {
-            // Thrown again in the session's turn.
+            // TakeInput rethrows it inside the actor.
             _failure = ExceptionDispatchInfo.Capture(e);
         }
     }

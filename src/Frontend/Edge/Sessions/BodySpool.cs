@@ -12,14 +12,14 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// Takes one message off the wire: a head in memory, everything behind it staged in chunks while it arrives. Whatever
-/// the size, a connection holds one head and one chunk (I8).
+/// Receives one message. Its beginning (the head) stays in memory, and the rest is staged in the store in chunks as it
+/// arrives. A connection never holds more than the head and one chunk (I8).
 /// </summary>
 internal sealed class BodySpool : IIncoming, IDisposable
 {
     private const int FirstHeadOctets = 4 * 1024;
 
-    /// <summary>Header octets filtered at a time: few enough for the stack.</summary>
+    /// <summary>How many header bytes are filtered at a time. The buffer is on the stack.</summary>
     private const int HeaderPieceOctets = 512;
 
     private readonly BodyStaging _staging;
@@ -47,11 +47,9 @@ internal sealed class BodySpool : IIncoming, IDisposable
     private long _chunkLeft = long.MaxValue;
     private bool _isLastChunk;
 
-    /// <param name="trace">Our own header fields, which stand before the client's octets.</param>
-    /// <param name="transaction">
-    /// Its OctetsMax counts the client's octets; what goes beyond is read and dropped.
-    /// </param>
-    /// <param name="headOctetsMax">Held in memory until the commit; 0: all of it is staged.</param>
+    /// <param name="trace">Our trace headers, which are prepended to the message.</param>
+    /// <param name="transaction">Its OctetsMax limits the client's bytes. Any excess is read and dropped.</param>
+    /// <param name="headOctetsMax">How much stays in memory until the commit; 0 stages everything.</param>
     /// <param name="filter">The header fields that it removes are not stored.</param>
     public BodySpool(
         BodyStaging staging, ReadOnlySpan<byte> trace, SmtpTransaction transaction, bool isDotStuffed,
@@ -77,15 +75,14 @@ internal sealed class BodySpool : IIncoming, IDisposable
     /// <summary>The beginning of the message with our trace header; valid until disposal.</summary>
     public ReadOnlyMemory<byte> Head => _head.AsMemory(0, _headLength);
 
-    /// <summary>Octets of the trace at the beginning of <see cref="Head"/>.</summary>
+    /// <summary>The length of the trace headers at the start of <see cref="Head"/>.</summary>
     public int TraceOctets { get; private set; }
 
     public int Chunks => _chunks;
 
-    /// <summary>As stored: trace and message.</summary>
+    /// <summary>The stored size, including the trace headers.</summary>
     public long StoredOctets => TraceOctets + _octets;
 
-    /// <summary>An inspector said so.</summary>
     public bool IsJunk { get; set; }
 
     public MessageTraits Traits =>
@@ -94,7 +91,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
         | (_isUtf8 && (_hasUtf8Trace || _headers.HasNonAscii) ? MessageTraits.Utf8Header : MessageTraits.None);
 
     /// <summary>
-    /// What RETR sends before dot-stuffing: every line, or of a binary body the last one, gets its CRLF.
+    /// The size that RETR sends before dot-stuffing. Every line ends in CRLF; in a binary body, only the last must.
     /// </summary>
     public uint WireOctets => (uint)Math.Min(
         uint.MaxValue, _isBinary ? StoredOctets + (_wire.EndsInCrLf ? 0 : 2) : _wire.Total(finish: true) + _inserted);
@@ -106,7 +103,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
     public BodySummary Summary =>
         new(_octets, _headers.HeaderOctets, _headers.ReceivedFields, _headers.LocalReceivedFields, _fault);
 
-    /// <summary>The next octets of BDAT belong to the message (RFC 3030 §2); DATA goes to its CRLF.CRLF.</summary>
+    /// <summary>Announces the size of the next BDAT chunk (RFC 3030 §2). DATA instead ends at CRLF.CRLF.</summary>
     public void ExpectChunk(long octets, bool isLast) => (_chunkLeft, _isLastChunk) = (octets, isLast);
 
     public bool Take(in ReadOnlySequence<byte> octets, out long taken)
@@ -127,8 +124,8 @@ internal sealed class BodySpool : IIncoming, IDisposable
         : ValueTask.CompletedTask;
 
     /// <summary>
-    /// Puts more header fields of our own behind the trace (what a submission server adds, RFC 6409 §8), leaves out
-    /// what stands before the client's header, and adds the empty line that it lacks. Only the head is mended.
+    /// Inserts the fields that a submission server adds (RFC 6409 §8) after the trace headers. Also removes anything
+    /// before the client's header, and adds a missing empty line after it. Only the head is changed.
     /// </summary>
     public void CompleteHeader(ReadOnlySpan<byte> fields)
     {
@@ -147,14 +144,12 @@ internal sealed class BodySpool : IIncoming, IDisposable
         _hasUtf8Trace |= !Ascii.IsValid(fields);
     }
 
-    /// <summary>
-    /// The message without our trace, for who looks at it before it is accepted; valid until a change or disposal.
-    /// </summary>
+    /// <summary>Returns the message without our trace headers. Valid until the next change or disposal.</summary>
     public SpooledOctets Octets(IBodyStore bodies) =>
         new(bodies, Body, _head.AsMemory(TraceOctets, _headLength - TraceOctets), _octets);
 
-    /// <summary>Changes the header of a message that has been received whole, as far as it is in the head.</summary>
-    /// <returns>False: a field to change is not, and nothing was changed.</returns>
+    /// <summary>Edits the header of a fully received message. Only the part in the head can be edited.</summary>
+    /// <returns>False if a field to change is not in the head. Nothing is changed then.</returns>
     public bool Change(HeaderEdit edit)
     {
         if (edit.Apply(Head.Span[TraceOctets..], isWhole: _chunks == 0) is not { } after)
@@ -167,7 +162,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
         return true;
     }
 
-    /// <summary>In Return-Path:, the first line of the trace.</summary>
+    /// <summary>Rewrites the Return-Path header, which is the first trace header.</summary>
     public void ChangeSender(SmtpPath sender)
     {
         var path = Encoding.UTF8.GetBytes($"Return-Path: <{TraceHeaders.AddressOf(sender)}>\r\n");
@@ -178,10 +173,10 @@ internal sealed class BodySpool : IIncoming, IDisposable
     }
 
     /// <summary>
-    /// The body of a message that has been received whole is dropped, and what comes next takes its place, as it is.
+    /// Drops the body of a fully received message. The bytes that follow become the new body, unmodified.
     /// </summary>
-    /// <param name="newHeader">Replaces the header too; null: the header stays.</param>
-    /// <returns>False: its header is longer than the head, and nothing was changed.</returns>
+    /// <param name="newHeader">A replacement header, or null to keep the current one.</param>
+    /// <returns>False if the header is longer than the head. Nothing is changed then.</returns>
     public bool BeginBody(long headerOctets, byte[]? newHeader = null)
     {
         if (newHeader is null && TraceOctets + headerOctets > _headLength)
@@ -199,11 +194,11 @@ internal sealed class BodySpool : IIncoming, IDisposable
     }
 
     /// <summary>
-    /// Its commit may still be under way, and reads <see cref="Head"/> then: the buffer is not given back.
+    /// Keeps the buffer of <see cref="Head"/> out of the pool, because a commit in progress may still read it.
     /// </summary>
     public void LeaveHead() => (_head, _headLength) = ([], 0);
 
-    /// <summary>The staged chunks go; the buffers go with <see cref="Dispose"/>.</summary>
+    /// <summary>Discards the staged chunks. The buffers are released by <see cref="Dispose"/>.</summary>
     public void Discard() => _staging.Discard();
 
     public void Dispose()
@@ -218,7 +213,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
         ReturnChunk();
     }
 
-    /// <summary>From there on these octets are the head of a message that has been received whole.</summary>
+    /// <summary>Replaces the head of a fully received message, from the given offset on.</summary>
     private void PutBehind(int start, ReadOnlySpan<byte> after)
     {
         var before = Head.Span[start..];
@@ -231,7 +226,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
         (_head, _headLength) = (whole, start + after.Length);
         if (_chunks == 0)
         {
-            // The last line may be another one, with another end.
+            // Count again, because the last line and its line end may have changed.
             (_wire, _inserted) = (default, 0);
             _wire.Add(Head.Span);
         }
@@ -270,7 +265,8 @@ internal sealed class BodySpool : IIncoming, IDisposable
     }
 
     /// <summary>
-    /// Decodes into the room there is; when there is too little for the decoder, octet by octet through a carry.
+    /// Decodes input into the free space. If that is too small for the decoder, it takes one byte and carries any
+    /// overflow to the next chunk.
     /// </summary>
     private bool Take(ReadOnlySpan<byte> input, Span<byte> room, out int consumed)
     {
@@ -302,14 +298,16 @@ internal sealed class BodySpool : IIncoming, IDisposable
         Keep(room[..fits]);
         if (few > fits)
         {
-            // One octet at most: a CR that was held back and the octet behind it.
+            // At most one byte overflows: the decoder writes only a held-back CR and the byte after it.
             _carry = scratch[fits];
         }
 
         return ended;
     }
 
-    /// <summary>The next octets are searched when what was kept of the ones before has found its room.</summary>
+    /// <summary>
+    /// Passes input through the header filter. It takes new input only when the filter has no output left.
+    /// </summary>
     private bool TakeHeader(IHeaderFilter filter, ReadOnlySpan<byte> input, Span<byte> room, out int consumed)
     {
         consumed = 0;
@@ -338,7 +336,9 @@ internal sealed class BodySpool : IIncoming, IDisposable
         return isEnd;
     }
 
-    /// <summary>Nobody sends without end by sending only what is left out.</summary>
+    /// <summary>
+    /// Counts filtered bytes toward the size limit, so that endless removed headers cannot bypass it.
+    /// </summary>
     private void CountSearched(int octets)
     {
         _searchedOctets += octets;
@@ -366,7 +366,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
 
         if (_octets > _octetsMax || _octets > uint.MaxValue - (64 * 1024))
         {
-            // It will be refused at its end (552 5.3.4); until then it is read and counted only.
+            // The message will get 552 5.3.4 at its end. Until then, only read and count it.
             _isDropping = true;
             Discard();
             return;
@@ -383,7 +383,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
         }
     }
 
-    /// <summary>Where the next octets go; empty: stage the chunk first.</summary>
+    /// <summary>Returns the space for the next bytes. If it is empty, the chunk must be staged first.</summary>
     private Span<byte> Room()
     {
         if (_isDropping || IsFaulty)

@@ -3,11 +3,11 @@ using System.IO.Compression;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// A connection both of whose directions are compressed (RFC 4978). The compressor, a quarter of a megabyte, is held
-/// while there is something to say: each flush ends at a whole octet, and whoever begins anew behind it refers to
-/// nothing before. What the client says may refer to its last 32 KiB, so these stay.
+/// Compresses both directions of a connection (RFC 4978). The compressor takes 256 KiB, so it is released while the
+/// client is idle. That is safe because each flush ends on a byte boundary, and a new compressor refers to no earlier
+/// data. The decompressor is kept, because the client may refer to its last 32 KiB.
 /// </summary>
-/// <param name="fault">The client's octets are no DEFLATE; its reads end as if they had been cancelled.</param>
+/// <param name="fault">Called if the client sends invalid DEFLATE data. The read then ends as if cancelled.</param>
 internal sealed class DeflatedStream(Stream inner, Action fault) : Stream
 {
     private readonly DeflateStream _input = new(inner, CompressionMode.Decompress, leaveOpen: true);
@@ -28,7 +28,7 @@ internal sealed class DeflatedStream(Stream inner, Action fault) : Stream
         set => throw new NotSupportedException();
     }
 
-    /// <summary>The client pauses.</summary>
+    /// <summary>Releases the compressor while the client is idle.</summary>
     public void Rest() => Interlocked.Exchange(ref _resting, null)?.Dispose();
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -92,7 +92,9 @@ internal sealed class DeflatedStream(Stream inner, Action fault) : Stream
         base.Dispose(disposing);
     }
 
-    /// <summary>Ends without the final block that would tell the client that nothing follows.</summary>
+    /// <summary>
+    /// A compressor that can be disposed without sending the final block, which would end the stream.
+    /// </summary>
     private sealed class Compressor : IDisposable
     {
         private readonly Outlet _outlet;

@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>Octets that nobody wants: their error is told after them (RFC 3030 §2).</summary>
+/// <summary>Discards a rejected BDAT chunk. The error may be sent only after the whole chunk (RFC 3030 §2).</summary>
 internal sealed class DroppedOctets(long octets) : IIncoming
 {
     private long _left = octets;

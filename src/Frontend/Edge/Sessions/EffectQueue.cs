@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// The effects of a pure session, which adds to the list, in the order in which they are carried out.
+/// A queue of the effects that a protocol session produces. The session appends to the list, and the driver runs them.
 /// </summary>
 internal sealed class EffectQueue<TEffect>
     where TEffect : class

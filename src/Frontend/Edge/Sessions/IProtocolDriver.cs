@@ -6,20 +6,20 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// What is special to a protocol: a pure session (lines and answers in, effects out), and how its effects are carried
-/// out. It touches no socket and waits for nothing; that is what <see cref="ISessionTurns"/> is for.
+/// The protocol-specific part of a session. It feeds lines and results to the protocol's state machine and runs the
+/// resulting effects. All socket I/O and waiting goes through <see cref="ISessionTurns"/>.
 /// </summary>
 internal interface IProtocolDriver
 {
-    /// <summary>Most octets of the next line, CRLF included.</summary>
+    /// <summary>The maximum length of the next line in bytes, including CRLF.</summary>
     int LineOctetsMax { get; }
 
-    /// <summary>False: nothing is lost when this client is sent away while the node drains.</summary>
+    /// <summary>False if a drain can disconnect this client without losing anything.</summary>
     bool IsBusy { get; }
 
     long Commands { get; }
 
-    /// <summary>Received (SMTP) or sent (POP3).</summary>
+    /// <summary>The number of messages received (SMTP) or sent (POP3 and IMAP).</summary>
     long Messages { get; }
 
     long ProtocolErrors { get; }
@@ -30,50 +30,49 @@ internal interface IProtocolDriver
     /// </summary>
     Task WritingOutput => Task.CompletedTask;
 
-    /// <summary>The greeting, or why there is none.</summary>
+    /// <summary>Sends the greeting, or the refusal if the connection was not admitted.</summary>
     void Start(ConnectionPlace place, DateTimeOffset now);
 
     void Line(ReadOnlySpan<byte> line, DateTimeOffset now);
 
     /// <summary>
-    /// Takes the line with pipelined ones behind it, where the protocol answers them together. Returns the octets of
-    /// <paramref name="following"/> that it took; 0: it took nothing, and <see cref="Line"/> gets the line.
+    /// Handles a line together with the pipelined lines after it, if the protocol can batch them. Returns how many
+    /// bytes of <paramref name="following"/> it consumed. If that is 0, the caller passes the line to
+    /// <see cref="Line"/>.
     /// </summary>
     int TakeRun(ReadOnlySpan<byte> line, ReadOnlySpan<byte> following) => 0;
 
-    /// <summary>Octets of a line that will end in <see cref="Fault"/>.</summary>
+    /// <summary>Receives the discarded bytes of a line that will be reported to <see cref="Fault"/>.</summary>
     void Skipped(in ReadOnlySequence<byte> octets)
     {
     }
 
     void Fault(LineFault fault, DateTimeOffset now);
 
-    /// <summary>The last line, in place of whatever was to be said or done.</summary>
+    /// <summary>Replaces all pending effects with the final reply.</summary>
     void TimedOut(ConnectionEndReason why);
 
     void Drain();
 
-    /// <summary>Writes the replies that come next. True: no effect is left.</summary>
+    /// <summary>Writes the replies at the front of the queue. Returns true if no effect is left.</summary>
     bool WriteReplies();
 
-    /// <summary>
-    /// Begins with the next effect that is more than a reply, after the replies before it. False: none is left.
-    /// </summary>
+    /// <summary>Writes pending replies and starts the next other effect. Returns false if there is none.</summary>
     bool CarryOut();
 
-    /// <summary>After <see cref="ISessionTurns.Wake"/>.</summary>
+    /// <summary>Called after <see cref="ISessionTurns.Wake"/>.</summary>
     void Woken()
     {
     }
 
-    /// <summary>At each interval while <see cref="ClientConnection.KeepAlive"/> is on.</summary>
+    /// <summary>Called periodically while <see cref="ClientConnection.KeepAlive"/> is on.</summary>
     void KeepAlive()
     {
     }
 
-    /// <summary>The client pauses: give back what is held for speed only.</summary>
+    /// <summary>Called when the client is idle, to release buffers that are kept only for speed.</summary>
     void Rest();
 
-    /// <summary>Gives back what an unfinished transaction holds.</summary>
+    /// <summary>Releases the resources of an unfinished transaction.</summary>
     void Abandon();
 }

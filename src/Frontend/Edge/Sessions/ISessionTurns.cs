@@ -5,57 +5,56 @@ using MailCluster.Shared;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// What a driver has its session do for an effect. One thing at a time: whatever is asked for here is done before the
-/// next effect is carried out or the next line taken. What is to be done <c>then</c> is done in a turn of the session.
+/// The operations that a session actor performs for its protocol driver. Each one completes before the next effect or
+/// input line is handled. The <c>then</c> callbacks run inside the actor.
 /// </summary>
 internal interface ISessionTurns
 {
     ClientConnection Connection { get; }
 
-    /// <summary>Goes on at once with an answer that is there, otherwise when it has come.</summary>
+    /// <summary>Waits for a result, and continues at once if it is already available.</summary>
     void Ask<TAnswer>(ValueTask<TAnswer> question, Action<TAnswer> then);
 
     /// <summary>
-    /// Asks for the commit of a message, whose answer reaches the client whatever clock runs out meanwhile (I1). What
-    /// is asked is told when there is no time for a wait: a clock has run out, or the node drains.
+    /// Waits for a message's commit. The result reaches the client even if a timeout expires meanwhile (I1). The token
+    /// is cancelled on a timeout or drain, which tells the operation to skip optional waits.
     /// </summary>
     void AskForCommit<TAnswer>(Func<CancellationToken, ValueTask<TAnswer>> question, Action<TAnswer> then);
 
     /// <summary>
-    /// Sends what was said and waits. Should the connection's time end first, it ends with its last line.
+    /// Flushes the replies and waits. If the connection times out first, it sends the final reply and closes.
     /// </summary>
     void Hold(TimeSpan interval, Action then);
 
-    /// <summary>Drops what was pipelined, sends what was said, and makes the handshake.</summary>
+    /// <summary>Discards pipelined input, flushes the replies, and runs the TLS handshake.</summary>
     void StartTls(Action then);
 
-    /// <summary>Sends what was said; behind it both sides compress.</summary>
+    /// <summary>Flushes the replies, then turns on compression in both directions.</summary>
     void Compress(Action then);
 
-    /// <summary>Reads octets instead of lines until there are enough.</summary>
+    /// <summary>Reads raw bytes instead of lines until the receiver has all that it needs.</summary>
     void Receive(IIncoming octets, Action then);
 
-    /// <summary>Sends in pieces, each when the client has taken enough of those before.</summary>
+    /// <summary>Sends data in pieces, waiting for the client to read enough of each.</summary>
     void Send(IOutgoing octets, Action then);
 
     /// <summary>
-    /// Has the driver look for something to do (<see cref="IProtocolDriver.Woken"/>), also while the client is silent.
-    /// On any thread.
+    /// Schedules a call to <see cref="IProtocolDriver.Woken"/>, even if the client is silent. Safe on any thread.
     /// </summary>
     void Wake();
 
-    /// <summary>Sends what was said and closes.</summary>
+    /// <summary>Flushes the replies and closes the connection.</summary>
     void End(ConnectionEndReason reason);
 }
 
-/// <summary>Octets that a client sends between two commands.</summary>
+/// <summary>Receives raw data between two commands, such as a message or an IMAP literal.</summary>
 internal interface IIncoming
 {
-    /// <summary>Takes as many as there is room for. True: it is whole.</summary>
+    /// <summary>Consumes as many bytes as fit. Returns true when the data is complete.</summary>
     bool Take(in ReadOnlySequence<byte> octets, out long taken);
 
     /// <summary>
-    /// After each <see cref="Take"/>: makes room if there is none, and keeps the rest of what is whole.
+    /// Called after each <see cref="Take"/>. Stores a full buffer, or the remainder once the data is complete.
     /// </summary>
     ValueTask StoreAsync(bool isWhole);
 }

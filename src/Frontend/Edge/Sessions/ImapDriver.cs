@@ -16,7 +16,7 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>Carries out what an IMAP session asks for. One per connection.</summary>
+/// <summary>Runs the effects of an IMAP session. There is one instance per connection.</summary>
 internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapBinding binding, EdgeServices services)
     : IProtocolDriver
 {
@@ -33,7 +33,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     public int LineOctetsMax => session.LineOctetsMax;
 
-    /// <summary>Between two commands nothing is lost: clients connect again, and find everything as it was.</summary>
+    /// <summary>Disconnecting between commands is safe, because clients reconnect and no state is lost.</summary>
     public bool IsBusy => session.Expects == ImapExpects.Answer || session.IsInCommand;
 
     public long Commands { get; private set; }
@@ -144,7 +144,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         _logons.LeaveContext();
         LeaveFolder();
         DropMessages(isKept: false);
-        // The buffers of a FETCH are not given back: a read into them may still be under way.
+        // Do not return the FETCH buffers to the pool: a read into them may still be running.
         if (_account is { } account && binding.MaxConnectionsPerUser is not null)
         {
             services.Limits.Release(binding.Edge.Scope, account, turns.Connection.Id);
@@ -361,7 +361,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         turns.Receive(literal, () => Answer(literal.Octets));
     }
 
-    /// <summary>A message of APPEND goes to the store while it arrives, as one of SMTP does.</summary>
+    /// <summary>Stages an APPEND message in the store as it arrives, as SMTP does.</summary>
     private void Receive(ImapEffect.ReceiveMessage arriving)
     {
         var message = NewMessage(arriving);

@@ -3,7 +3,9 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>Cuts input into lines and gives them to the protocol's driver, as long as a reply answers each.</summary>
+/// <summary>
+/// Splits input into lines and passes them to the protocol driver, until one needs more than a reply.
+/// </summary>
 internal struct LineIntake
 {
     /// <summary>Unsent replies beyond this are flushed before the next line is taken.</summary>
@@ -12,7 +14,7 @@ internal struct LineIntake
     private LineFramer _framer;
 
     /// <returns>
-    /// True: no whole line is left. False: a line left more to do than a reply, or the replies fill a pipe.
+    /// True if no complete line is left. False if a line started other work, or the replies must be flushed first.
     /// </returns>
     public bool Take(
         ref ReadOnlySequence<byte> buffer, IProtocolDriver driver, ClientConnection connection, TimeProvider time)
@@ -37,7 +39,7 @@ internal struct LineIntake
                 Take(line, fault, driver, time.GetUtcNow());
             }
 
-            // After Take: the line is a view into the buffer.
+            // Advance only after Take, because the line points into the buffer.
             buffer = run == 0 ? rest : rest.Slice(run);
             if (!isComplete)
             {
@@ -53,8 +55,8 @@ internal struct LineIntake
 
         if (before > buffer.Length)
         {
-            // Only whole commands count: octets that trickle in without ever ending a line are no sign of life (V0002,
-            // EV-04).
+            // Only consumed input resets the idle timeout. A line that trickles in and never ends does not
+            // (STANXPOP3-V0002, OXSMTP-EV-04).
             connection.Received(before - buffer.Length);
         }
 
@@ -74,7 +76,7 @@ internal struct LineIntake
         }
         else
         {
-            // A line that straddles segments is copied; its limit bounds the copy.
+            // A line that spans segments is copied. The line length limit bounds the copy.
             var length = (int)line.Length;
             var rented = ArrayPool<byte>.Shared.Rent(length);
             line.CopyTo(rented);

@@ -24,6 +24,6 @@ internal sealed class ListingOut(Pop3Listing listing) : IOutgoing
         return false;
     }
 
-    /// <summary>Everything is there already.</summary>
+    /// <summary>There is nothing to read, because the listing is in memory.</summary>
     public ValueTask<bool> ReadAsync() => new(true);
 }

@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>A literal of an IMAP command: kept, or passed over.</summary>
+/// <summary>Receives a literal of an IMAP command, and either keeps or discards it.</summary>
 internal sealed class LiteralIn(long octets, bool isKept) : IIncoming
 {
     private long _left = octets;

@@ -6,7 +6,9 @@ using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>Puts the questions of SASL mechanisms to the account directory and to the security contexts.</summary>
+/// <summary>
+/// Answers the requests of SASL mechanisms, using the account directory and the GSS security contexts.
+/// </summary>
 internal sealed class Logins(
     PasswordVerifier verifier, AppPasswordUses uses, SecurityContexts contexts, EdgeMetrics metrics,
     ILogger<Logins> log)
@@ -41,7 +43,7 @@ internal sealed class Logins(
     /// <inheritdoc cref="PasswordVerifier.ExplainAsync"/>
     public ValueTask<string> ExplainAsync(string user) => verifier.ExplainAsync(user, CancellationToken.None);
 
-    /// <summary>POP3's PASS and IMAP's LOGIN, which have no exchange that counts them.</summary>
+    /// <summary>Counts a POP3 PASS or IMAP LOGIN command. They have no SASL exchange to count them.</summary>
     public void CountPass(string protocol, string command, SaslAnswer answer)
     {
         if (answer is SaslAnswer.PasswordAccepted accepted)

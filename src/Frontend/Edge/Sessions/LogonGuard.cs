@@ -6,11 +6,10 @@ using MailCluster.Shared.Tracing;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// Puts the questions of SASL mechanisms, and slows and stops the attempts of one connection by what failed before it,
-/// on any connection (decision 10). It waits before the password is looked at, so that how long it takes tells nothing
-/// about the password or the user.
+/// Runs one connection's login attempts, and delays or blocks them based on earlier failures on any connection
+/// (decision 10). The delay comes before the password check, so its length reveals nothing about the password or user.
 /// </summary>
-/// <param name="protocol">"smtp" or "pop3".</param>
+/// <param name="protocol">"smtp", "pop3" or "imap".</param>
 internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeServices services)
 {
     private readonly LogonLimits _limits = services.Limits.Logons;
@@ -23,7 +22,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private bool _isTrying;
     private int _failures;
 
-    /// <summary>Answers a mechanism's question. The first of an attempt is held.</summary>
+    /// <summary>Answers a SASL mechanism's request. The first request of each attempt may be delayed.</summary>
     public void Ask(SaslStep.Question question, Action<SaslAnswer> then)
     {
         var name = NameIn(question);
@@ -45,7 +44,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         {
             if (verdict.Delay > TimeSpan.Zero)
             {
-                // Many may wait side by side; those that find the limit reached afterwards are not let through.
+                // Check again after the delay, because parallel attempts may have reached the limit meanwhile.
                 session.Hold(verdict.Delay, () => session.Ask(
                     _limits.JudgeAsync(_name, session.Connection.Source), later => Follow(later, question, then)));
             }
@@ -56,7 +55,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         });
     }
 
-    /// <summary>After each step of the session.</summary>
+    /// <summary>Records any new login failure. Call it after each step of the session.</summary>
     /// <param name="failures">Failed logins of the session so far.</param>
     public void Note(int failures)
     {
@@ -71,7 +70,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         Forget();
     }
 
-    /// <summary>May be said more than once.</summary>
+    /// <summary>Records a successful login. It is safe to call more than once.</summary>
     public void Succeeded()
     {
         if (_isTrying && _name is { } name)
@@ -87,7 +86,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         Forget();
     }
 
-    /// <summary>An exchange that is over, however it ended, leaves no security context behind.</summary>
+    /// <summary>Disposes of the security context. Call it whenever an exchange ends, however it ends.</summary>
     public void LeaveContext() => _context?.Dispose();
 
     private void Follow(in LogonVerdict verdict, SaslStep.Question question, Action<SaslAnswer> then)
@@ -95,7 +94,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         _isKnown = verdict.IsKnown;
         if (verdict.IsRefused)
         {
-            // Too many have failed: a temporary failure, whatever the password is.
+            // Too many logins have failed, so return a temporary failure without checking the password.
             Trace("too many logins have failed before");
             then(new SaslAnswer.Unavailable());
         }
@@ -134,7 +133,9 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         default, TraceKind.LoginFailed, Source: EdgeText.Of(session.Connection.Remote.Address), User: _user,
         Reason: $"{protocol}: {reason}"));
 
-    /// <summary>Null: NTLM and GSSAPI tell it at their end only.</summary>
+    /// <summary>
+    /// Returns the user name in a request, or null. NTLM and GSSAPI reveal it only in their last step.
+    /// </summary>
     private static string? NameIn(SaslStep.Question question) => question switch
     {
         SaslStep.CheckPassword check => check.User,

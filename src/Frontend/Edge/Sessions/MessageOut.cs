@@ -9,14 +9,13 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// A message on its way to the client, in pieces: one if it was read ahead, otherwise up to 64 KiB at a time from the
-/// store.
+/// Sends a message to a POP3 client: in one piece if it was read ahead, and otherwise 64 KiB at a time from the store.
 /// </summary>
-/// <param name="bodyLines">Lines after the header (TOP); null: all of it.</param>
+/// <param name="bodyLines">The number of body lines for TOP; null for the whole message.</param>
 internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore bodies, ILogger log)
     : IOutgoing
 {
-    /// <summary>One read of a body; it also bounds what a RETR holds in memory beside the pipe.</summary>
+    /// <summary>The size of one read. It also bounds the memory of a RETR, apart from the pipe.</summary>
     private const int ReadOctets = 64 * 1024;
 
     private DotStuffer _stuffer = new(entry.EndsLinesInCrLf);
@@ -24,10 +23,10 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
     private ReadOnlyMemory<byte> _piece;
     private byte[]? _buffer;
 
-    /// <summary>Octets of the message that were fetched so far.</summary>
+    /// <summary>The number of bytes read so far.</summary>
     public long Octets { get; private set; }
 
-    /// <summary>Fetches the first piece, if the message is still there (STANXPOP3-C0004).</summary>
+    /// <summary>Reads the first piece, if the message still exists (STANXPOP3-C0004).</summary>
     public async ValueTask<SendVerdict> OpenAsync(ReadAhead ahead, MaildropSnapshot snapshot)
     {
         try
@@ -95,7 +94,7 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
         }
     }
 
-    /// <summary>Gives back what it holds.</summary>
+    /// <summary>Returns the buffer to the pool.</summary>
     public void Release()
     {
         if (_buffer is { } buffer)

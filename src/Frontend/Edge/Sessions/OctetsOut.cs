@@ -4,7 +4,7 @@ using MailCluster.Frontend.Imap;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>Responses that are too many for one flush.</summary>
+/// <summary>Sends responses that are too large for one flush.</summary>
 internal sealed class OctetsOut(ReadOnlyMemory<byte> octets) : IOutgoing
 {
     private ReadOnlyMemory<byte> _rest = octets;
@@ -17,6 +17,6 @@ internal sealed class OctetsOut(ReadOnlyMemory<byte> octets) : IOutgoing
         return _rest.IsEmpty;
     }
 
-    /// <summary>Everything is there already.</summary>
+    /// <summary>There is nothing to read, because the responses are in memory.</summary>
     public ValueTask<bool> ReadAsync() => new(true);
 }

@@ -14,7 +14,7 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>Carries out what a POP3 session asks for. One per connection.</summary>
+/// <summary>Runs the effects of a POP3 session. There is one instance per connection.</summary>
 internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3Binding binding, EdgeServices services)
     : IProtocolDriver
 {
@@ -33,7 +33,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
 
     public int LineOctetsMax => session.LineOctetsMax;
 
-    /// <summary>A session that has logged in runs to its QUIT (I7).</summary>
+    /// <summary>A drain lets a logged-in session run until its QUIT (I7).</summary>
     public bool IsBusy => session.IsAuthenticated;
 
     public long Commands { get; private set; }
@@ -303,7 +303,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
         Answer(Pop3Answer.MessageSent.Sent);
     }
 
-    /// <param name="numbers">Ascending, as the snapshot is.</param>
+    /// <param name="numbers">The removed messages, in ascending order like the snapshot.</param>
     private void TraceRemovals(ImmutableArray<MessageNumber> numbers)
     {
         var next = 0;

@@ -7,13 +7,13 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// A client that fetches one message after the other gets the next small ones read with the first: one hand-over to a
-/// reader thread for many RETR. What was read is served only while nothing was removed from the mailbox
-/// (<see cref="IBodyStore.RemovalStamp"/>). One buffer, held while it is in use and given back when the client pauses.
+/// Prefetches small messages for a POP3 client that retrieves them in order, so that many RETR commands share one read.
+/// Prefetched data is used only if nothing has since been removed from the mailbox
+/// (<see cref="IBodyStore.RemovalStamp"/>). The buffer is released when the client goes idle.
 /// </summary>
 internal sealed class ReadAhead(IBodyStore bodies)
 {
-    // A head and the first octets of a chunk fit: the usual message with an attachment is one read, not two.
+    // Larger than a stored head, so that a typical message with an attachment needs only one read.
     private const int Octets = 128 * 1024;
     private const int MessagesMax = 64;
 
@@ -37,12 +37,12 @@ internal sealed class ReadAhead(IBodyStore bodies)
         public long Stamp { get; set; }
     }
 
-    /// <summary>A buffer is held; the client's pause gives it back.</summary>
+    /// <summary>True if a buffer is held, which should be released when the client goes idle.</summary>
     public bool IsHolding => _pages is not null;
 
     /// <summary>
-    /// The whole message, when it has been read ahead or can be now. Null: read it the ordinary way. The octets are
-    /// valid until the next call.
+    /// Returns the whole message if it was or can be prefetched, or null if the caller must read it normally. The bytes
+    /// are valid until the next call.
     /// </summary>
     public async ValueTask<ReadOnlyMemory<byte>?> TakeAsync(MaildropSnapshot snapshot, MessageEntry entry)
     {
@@ -87,7 +87,7 @@ internal sealed class ReadAhead(IBodyStore bodies)
         pages.First = index;
         pages.Next = 0;
         pages.Offset = 0;
-        // Before the read: a removal that commits in between changes it.
+        // Take the stamp before the read, so that a removal during the read invalidates the data.
         pages.Stamp = bodies.RemovalStamp(snapshot.Mailbox);
         pages.Count = 0;
         pages.Count = await bodies.ReadMessagesAsync(

@@ -13,8 +13,10 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
     /// <summary>The transaction whose body is being received, or was received last.</summary>
     public SmtpTransaction? Transaction { private get; set; }
 
-    /// <summary>After each step: also when the client leaves before a reply that is held back.</summary>
-    /// <param name="known">Effects of earlier steps.</param>
+    /// <summary>
+    /// Call it after each step, so that a refusal is traced even if the client leaves during a tarpit.
+    /// </summary>
+    /// <param name="known">The number of effects from earlier steps, which are skipped.</param>
     public void Note(List<SmtpEffect> effects, int known)
     {
         if (session.CommandName == "MAIL")
@@ -32,7 +34,7 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
         }
     }
 
-    /// <summary>Those whom a filter has refused while others get the message.</summary>
+    /// <summary>Traces the recipients that a filter rejected from an otherwise accepted message.</summary>
     public void Note(SmtpTransaction accepted)
     {
         foreach (var refused in accepted.Refused)
@@ -41,7 +43,7 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
         }
     }
 
-    /// <summary>Lets the refusals that follow be found by the message's queue id and its Message-ID.</summary>
+    /// <summary>Makes the next refusals searchable by the message's queue id and Message-ID.</summary>
     public void NoteRejected(BodyId message, ReadOnlySpan<byte> head)
     {
         _rejected = message;

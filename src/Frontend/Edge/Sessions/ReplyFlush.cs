@@ -4,8 +4,8 @@ using MailCluster.Shared;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// Sends the replies that a session has written, and makes it wait while the client does not take them. A struct that
-/// is handed the session's parts, so that an idle connection pays for one reference.
+/// Flushes a session's replies, and suspends the session while the client does not read them. It is a struct that takes
+/// its dependencies as arguments, so it costs an idle connection only one reference.
 /// </summary>
 internal struct ReplyFlush
 {
@@ -38,7 +38,9 @@ internal struct ReplyFlush
         return TryFlush(connection, awaited, session);
     }
 
-    /// <returns>False: the client has to take more first, or it has gone and the session is closed.</returns>
+    /// <returns>
+    /// False if the client must read more first, or if it has disconnected and the session is closed.
+    /// </returns>
     public bool TryFlush(ClientConnection connection, Awaited awaited, SessionActor session)
     {
         if (_unfinished is { } before)

@@ -3,11 +3,11 @@ using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>The ways in which the server ends a session: a timeout, a drain, a disabled account, a defect.</summary>
+/// <summary>The ways in which the server ends a session: a timeout, a drain, a disabled account or a bug.</summary>
 internal sealed partial class SessionActor
 {
     /// <summary>Checks the logged-in user before more input is taken.</summary>
-    /// <returns>False: the input has to wait for the check, or the session is ending.</returns>
+    /// <returns>False if the input has to wait for the check, or the session is ending.</returns>
     private bool CheckLogin(in ReadResult read)
     {
         var isAllowed = false;
@@ -20,7 +20,7 @@ internal sealed partial class SessionActor
             }
         });
 
-        // An answer from the cache has come by now.
+        // If the result was cached, the callback has already run.
         if (!isAllowed)
         {
             _connection.Input.AdvanceTo(read.Buffer.Start);
@@ -29,7 +29,7 @@ internal sealed partial class SessionActor
         return isAllowed;
     }
 
-    /// <summary>The connection's time is over: stops waiting, so that the last line can be said.</summary>
+    /// <summary>Cancels the current wait of an expired connection, so that the final reply can be sent.</summary>
     private void Interrupt()
     {
         _hurry?.Cancel();
@@ -68,7 +68,7 @@ internal sealed partial class SessionActor
         }
     }
 
-    /// <summary>Null: the client may go on.</summary>
+    /// <summary>Returns the reason to disconnect the client now, or null if it may continue.</summary>
     private ConnectionEndReason? LastLineDue() =>
         _connection.Expired is { } why ? why
         : _isDraining && !_driver!.IsBusy && _connection.IdleMilliseconds >= DrainGraceMilliseconds
@@ -85,7 +85,9 @@ internal sealed partial class SessionActor
         End(why);
     }
 
-    /// <summary>A defect of ours: a temporary failure for this client, nothing for the others.</summary>
+    /// <summary>
+    /// Handles an unexpected exception. This client gets a temporary failure; others are not affected.
+    /// </summary>
     private void SayFault()
     {
         try
@@ -100,7 +102,7 @@ internal sealed partial class SessionActor
         }
         catch (Exception e) when (e is IOException or InvalidOperationException or OperationCanceledException)
         {
-            // Nobody is there to hear it.
+            // The client has disconnected.
         }
 
         Close(ConnectionEndReason.ServerFault);

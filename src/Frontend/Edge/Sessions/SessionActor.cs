@@ -8,12 +8,12 @@ using MailCluster.Shared;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// Owns one connection: reads lines, has the protocol's driver answer them, and does what its effects need. Whatever it
-/// waits for comes as a message, one thing at a time, so nothing here is locked and no turn waits. Replies of a
-/// pipelined batch leave in one flush, or earlier when they fill a pipe; nothing is read while the client does not take
-/// its replies.
+/// The actor that owns one connection. It reads lines, passes them to the protocol driver, and performs the I/O that
+/// the driver requests. It waits for one thing at a time and is woken by a message, so it never locks or blocks.
+/// Replies to pipelined commands are flushed together, or earlier if they fill the pipe. It stops reading while the
+/// client does not read its replies.
 /// </summary>
-#pragma warning disable CA1001 // Akka ends an actor by PostStop, and that disposes what it owns.
+#pragma warning disable CA1001 // Akka calls PostStop, which disposes of the actor's resources.
 internal sealed partial class SessionActor : UntypedActor, ISessionTurns
 #pragma warning restore CA1001
 {
@@ -24,7 +24,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     private readonly Connections _connections;
     private readonly Awaited _awaited;
     private readonly IActorRef _self;
-    private ClientConnection _connection = null!; // The first message brings both.
+    private ClientConnection _connection = null!; // The first message sets this and _binding.
     private MailBinding _binding = null!;
     private IProtocolDriver? _driver;
     private LineIntake _lines;
@@ -39,7 +39,9 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     private SessionPhase _phase;
     private bool _isDraining;
 
-    /// <summary>The first turn is over. It runs on the accepting thread, so it takes no input.</summary>
+    /// <summary>
+    /// True after the first actor message. That message runs on the accepting thread, so it must not process input.
+    /// </summary>
     private bool _isGreeted;
 
     public SessionActor(EdgeServices services, Connections connections)
@@ -52,7 +54,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
 
     ClientConnection ISessionTurns.Connection => _connection;
 
-    /// <summary>In every phase a turn handles its message, then works on until it has to wait.</summary>
+    /// <summary>Handles the message for the current phase, then keeps working until it has to wait.</summary>
     protected override void OnReceive(object message)
     {
         try
@@ -77,7 +79,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            // Reset by the client, or by us after a time-out it did not read.
+            // The client reset the connection, or we did because it did not read the reply to a timeout.
             Close(_connection.Expired ?? ConnectionEndReason.ClientClosed);
         }
         catch (Exception e)
@@ -87,7 +89,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         }
     }
 
-    /// <summary>The one place where a session ends, whatever the reason.</summary>
+    /// <summary>Cleans up the session, whatever the reason for its end.</summary>
     protected override void PostStop()
     {
         _driver?.Abandon();
@@ -135,7 +137,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         }
     }
 
-    /// <summary>What is handled both during a handshake and while serving.</summary>
+    /// <summary>Handles the messages that can arrive both during a handshake and while serving.</summary>
     private void WhileConnected(object message)
     {
         switch (message)
@@ -237,7 +239,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         else
         {
             var isAll = _lines.Take(ref buffer, _driver!, _connection, _services.Time);
-            // What is left of an unfinished line has been examined; what is left behind a question has not.
+            // Mark a partial line as examined, so that the next read waits. Unprocessed lines must be read again.
             _connection.Input.AdvanceTo(buffer.Start, isAll ? buffer.End : buffer.Start);
             if (isAll && read.IsCompleted)
             {
@@ -269,7 +271,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     {
         if (_connection.Expired is { } why)
         {
-            // In the middle of a message there is no last line.
+            // An error reply cannot be sent in the middle of a message, so just close.
             Close(why);
         }
         else if (octets.Write(_connection.Output))
@@ -351,7 +353,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         (_incoming, _whenTransferred) = (octets, then);
         if (octets.Take(default, out _))
         {
-            // BDAT 0 LAST: nothing comes.
+            // An empty transfer, such as BDAT 0 LAST, is already complete.
             Store(octets, isWhole: true);
         }
     }

@@ -3,27 +3,27 @@ using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>What wakes a session. They carry nothing, so that a wake-up allocates nothing.</summary>
+/// <summary>The messages that wake a session actor. They carry no data, so a wake-up does not allocate.</summary>
 internal sealed class Signal : IDeadLetterSuppression
 {
-    /// <summary>The read that it waits for has ended.</summary>
+    /// <summary>The pending read has completed.</summary>
     public static readonly Signal Readable = new(nameof(Readable));
 
-    /// <summary>
-    /// What else it waits for has come: an answer, a handshake, a client that takes its replies again.
-    /// </summary>
+    /// <summary>Another pending operation has completed: a request, a handshake or a flush.</summary>
     public static readonly Signal Answered = new(nameof(Answered));
 
-    /// <summary>One of its clocks may have run out.</summary>
+    /// <summary>One of the connection's timers may have expired.</summary>
     public static readonly Signal Clock = new(nameof(Clock));
 
-    /// <summary>The client has gone while a reply was held back.</summary>
+    /// <summary>The client disconnected while a reply was being delayed.</summary>
     public static readonly Signal Gone = new(nameof(Gone));
 
-    /// <summary>Something has happened that the driver wants to know of.</summary>
+    /// <summary>The driver asked to be woken, for example because the selected IMAP folder changed.</summary>
     public static readonly Signal News = new(nameof(News));
 
-    /// <summary>The node drains; said again and again, because who is idle long enough is sent away.</summary>
+    /// <summary>
+    /// The node is draining. This is sent repeatedly, to disconnect clients once they have been idle.
+    /// </summary>
     public static readonly Signal Drain = new(nameof(Drain));
 
     private readonly string _name;
@@ -33,8 +33,8 @@ internal sealed class Signal : IDeadLetterSuppression
     public override string ToString() => _name;
 }
 
-/// <summary>For the parent of the sessions: an admitted connection that gets a session of its own.</summary>
+/// <summary>Asks the session supervisor to start a session for a connection.</summary>
 internal sealed record Serve(ClientConnection Connection, MailBinding Binding);
 
-/// <summary>For a session: say the last line now.</summary>
+/// <summary>Tells a session to send its final reply and close.</summary>
 internal sealed record SessionEnd(ConnectionEndReason Why) : IDeadLetterSuppression;

@@ -1,15 +1,15 @@
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// The behaviours of a <see cref="SessionActor"/>. It keeps its phase in a field: Akka's own Become gives an actor a
-/// stack and several collections, some 380 bytes for each idle connection.
+/// The states of a <see cref="SessionActor"/>. It keeps its state in a field, because Akka's Become allocates a stack
+/// and several collections: about 380 bytes for each idle connection.
 /// </summary>
 internal enum SessionPhase : byte
 {
-    /// <summary>Waits for the message that brings its connection.</summary>
+    /// <summary>The actor is waiting for the message with its connection.</summary>
     Unconnected,
 
-    /// <summary>TLS has the socket, before the greeting or after STARTTLS: no input is taken.</summary>
+    /// <summary>A TLS handshake is running, before the greeting or after STARTTLS. No commands are read.</summary>
     Handshaking,
     Serving,
     Closed,

@@ -4,7 +4,7 @@ using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>The parent of all sessions of a node. A session that fails ends, and its connection with it.</summary>
+/// <summary>The parent actor of all sessions on a node. A session that fails is stopped and disconnected.</summary>
 internal sealed class SessionSupervisor : UntypedActor
 {
     private readonly Props _session;
@@ -24,7 +24,7 @@ internal sealed class SessionSupervisor : UntypedActor
             var session = Context.ActorOf(_session);
             if (serve.Binding.Edge.Tls == BindingTls.Implicit)
             {
-                // On the pool: half a millisecond of a handshake must not hold up who comes next.
+                // Start on the thread pool, so that the handshake (about 0.5 ms) does not delay the next connection.
                 ThreadPool.UnsafeQueueUserWorkItem(
                     static start => start.Session.Tell(start.Serve, ActorRefs.NoSender),
                     (Session: session, Serve: serve), preferLocal: false);
@@ -36,14 +36,14 @@ internal sealed class SessionSupervisor : UntypedActor
         }
     }
 
-    /// <summary>A defect here costs the connection at hand, not those that have a session.</summary>
+    /// <summary>Keeps the child actors on a restart, so that a bug here loses only the new connection.</summary>
     protected override void PreRestart(Exception reason, object message)
     {
     }
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Stop);
 
-    /// <summary>Without an expression to evaluate and without reflection for each session.</summary>
+    /// <summary>Creates session actors without the cost of reflection or expression trees.</summary>
     private sealed class Producer(EdgeServices services, Connections connections) : IIndirectActorProducer
     {
         public Type ActorType => typeof(SessionActor);

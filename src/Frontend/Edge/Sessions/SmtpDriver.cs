@@ -21,13 +21,15 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>Carries out what an SMTP session asks for. One per connection.</summary>
+/// <summary>Runs the effects of an SMTP session. There is one instance per connection.</summary>
 internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpBinding binding, EdgeServices services)
     : IProtocolDriver
 {
     private const string Protocol = "smtp";
 
-    /// <summary>Hex digits in our Message-IDs: queue ids repeat after a fresh install or a restore.</summary>
+    /// <summary>
+    /// Random hex digits in our Message-IDs, because queue ids repeat after a reinstall or a restore.
+    /// </summary>
     private const int RandomIdDigits = 24;
 
     private readonly EffectQueue<SmtpEffect> _effects = new();
@@ -250,7 +252,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         }
     }
 
-    /// <param name="octets">Size of the message; 0: nobody knows it yet.</param>
+    /// <param name="octets">The size of the message; 0 if it is not known yet.</param>
     private async ValueTask<RecipientVerdict> ResolveAsync(SmtpPath path, SmtpPath from, long octets)
     {
         var verdict = await services.Recipients.ResolveAsync(path, from, Party(), CancellationToken.None)
@@ -259,7 +261,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             ? await services.Quotas.CheckAsync(local, octets, CancellationToken.None).ConfigureAwait(false) : verdict;
     }
 
-    /// <summary>A gateway is for strangers: whoever logs in there sends to our users as they do.</summary>
+    /// <summary>A login on a gateway listener gives no permission to relay.</summary>
     private SendingParty Party() => new(
         binding.Session.Role == SmtpRole.Gateway ? null : session.User,
         binding.MayRelay(turns.Connection.Remote.Address));
@@ -322,7 +324,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             return;
         }
 
-        // Refused, or taken and thrown away.
+        // The message was rejected, or accepted and discarded.
         if (outcome.Verdict != AcceptVerdict.Committed)
         {
             _refusals.NoteRejected(body.Body, body.Head.Span);
@@ -393,7 +395,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             () => $"{QueueId(body.Body)}.{RandomNumberGenerator.GetHexString(RandomIdDigits)}",
             services.Time.GetUtcNow());
 
-    /// <summary>From the first thing that is asked for a transaction to its verdict.</summary>
+    /// <summary>Starts the tracing span of a transaction. It runs from the first lookup to the final verdict.</summary>
     private void BeginSpan()
     {
         _span ??= MailSpans.Begin("message", default, ActivityKind.Server);
@@ -414,6 +416,6 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         _body = null;
     }
 
-    /// <summary>What an administrator finds in the 250, in Received: and in the log.</summary>
+    /// <summary>Formats the id that appears in the 250 reply, the Received header and the log.</summary>
     private static string QueueId(BodyId body) => body.Value.ToString("X", CultureInfo.InvariantCulture);
 }

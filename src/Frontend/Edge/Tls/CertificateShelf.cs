@@ -9,13 +9,14 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Frontend.Edge.Tls;
 
 /// <param name="Names">
-/// SNI names that pick it; "*.example.test" covers one label. Empty: those in the certificate.
+/// The SNI names that select this certificate; "*.example.test" matches one label. If empty, the certificate's own
+/// names are used.
 /// </param>
 internal sealed record CertificateFiles(IReadOnlyList<string> Names, string CertificateFile, string KeyFile);
 
 /// <summary>
-/// The certificates, picked by SNI, first match wins; the first one serves who sends no name. A renewed pair replaces
-/// the old one for new connections (<see cref="LoadedFiles{T}"/>).
+/// Selects the server certificate by SNI. The first match wins, and the first certificate is the default. Renewed files
+/// are reloaded and used for new connections (<see cref="LoadedFiles{T}"/>).
 /// </summary>
 internal sealed class CertificateShelf : IDisposable
 {
@@ -28,8 +29,8 @@ internal sealed class CertificateShelf : IDisposable
         private Task<SslServerAuthenticationOptions>? _options;
 
         /// <summary>
-        /// Made for the first handshake, on the thread pool, and again after a failure. .NET reads all root
-        /// certificates of the system for it, which would be a fifth of a node's start.
+        /// Builds the options on the thread pool at the first handshake, and again after a failure. .NET reads all
+        /// system root certificates for this, which would take a fifth of the node's startup time.
         /// </summary>
         public Task<SslServerAuthenticationOptions> GetOptionsAsync()
         {
@@ -40,7 +41,9 @@ internal sealed class CertificateShelf : IDisposable
         }
     }
 
-    /// <param name="fallback">Where the self-signed pair lives or is made; null: none is wanted.</param>
+    /// <param name="fallback">
+    /// The files of the self-signed certificate, which are created if needed; null to disable it.
+    /// </param>
     public CertificateShelf(
         IReadOnlyList<CertificateFiles> files, CertificateFiles? fallback, string nodeName, TimeProvider time,
         ILogger<CertificateShelf> log)
@@ -62,12 +65,12 @@ internal sealed class CertificateShelf : IDisposable
         Handshake = (_, hello, _, _) => new(Pick(hello.ServerName).GetOptionsAsync());
     }
 
-    /// <summary>False: TLS cannot be offered at all.</summary>
+    /// <summary>False if there is no certificate, so TLS cannot be offered.</summary>
     public bool IsUsable => _entries.Length > 0;
 
     public ServerOptionsSelectionCallback Handshake { get; }
 
-    /// <summary>What new connections are shown now.</summary>
+    /// <summary>The certificates that new connections currently get.</summary>
     public IEnumerable<CertificateInUse> InUse => _files.Zip(_entries, static (file, entry) =>
         CertificateInUse.Of(file, entry.Value.Leaf));
 
@@ -115,7 +118,7 @@ internal sealed class CertificateShelf : IDisposable
             chain.ImportFromPemFile(files.CertificateFile);
             using var key = (AsymmetricAlgorithm?)leaf.GetRSAPrivateKey() ?? leaf.GetECDsaPrivateKey()
                 ?? throw new CryptographicException("Its key is neither RSA nor ECDSA.");
-            // Clients ask for A-labels (RFC 6066 §3).
+            // Clients send A-labels in SNI (RFC 6066 §3).
             IReadOnlyList<string> names =
                 [.. (files.Names.Count > 0 ? files.Names : NamesIn(leaf)).Select(DomainName.ToAscii)];
             return new Entry(names, leaf, chain);
@@ -130,7 +133,7 @@ internal sealed class CertificateShelf : IDisposable
 
     private static SslServerAuthenticationOptions OptionsFor(X509Certificate2 leaf, X509Certificate2Collection chain)
     {
-        // A copy with its key in memory: what CreateFromPemFile gives cannot be used by every TLS back end.
+        // Reload through PKCS#12, because not every TLS back end can use the key from CreateFromPemFile.
         var copy = X509CertificateLoader.LoadPkcs12(leaf.Export(X509ContentType.Pkcs12), null);
         return new()
         {
@@ -146,7 +149,7 @@ internal sealed class CertificateShelf : IDisposable
         certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
             .SelectMany(names => names.EnumerateDnsNames());
 
-    /// <summary>ECDSA on P-256: a handshake costs a tenth of RSA-2048's.</summary>
+    /// <summary>Uses ECDSA P-256, whose handshake costs a tenth as much as RSA-2048's.</summary>
     private static void MakeSelfSigned(CertificateFiles files, string nodeName, DateTimeOffset now)
     {
         if (File.Exists(files.CertificateFile) && File.Exists(files.KeyFile))
@@ -172,7 +175,7 @@ internal sealed class CertificateShelf : IDisposable
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
     }
 
-    /// <summary>Written beside and renamed, so that a crash leaves either no file or a whole one.</summary>
+    /// <summary>Writes a temporary file and renames it, so that a crash never leaves a partial file.</summary>
     private static void WriteWhole(string path, string text, UnixFileMode mode)
     {
         var beside = path + ".new";

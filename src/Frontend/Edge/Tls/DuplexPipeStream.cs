@@ -4,8 +4,8 @@ using System.IO.Pipelines;
 namespace MailCluster.Frontend.Edge.Tls;
 
 /// <summary>
-/// The transport's pipes as the stream that <see cref="System.Net.Security.SslStream"/> wants. A read into an empty
-/// buffer waits for input without taking any, so that an idle TLS connection holds no record buffer.
+/// Adapts the transport's pipes to the stream that <see cref="System.Net.Security.SslStream"/> needs. A zero-byte read
+/// waits for input without consuming it, so that an idle TLS connection holds no record buffer.
 /// </summary>
 internal sealed class DuplexPipeStream(PipeReader input, PipeWriter output) : Stream
 {
@@ -81,7 +81,7 @@ internal sealed class DuplexPipeStream(PipeReader input, PipeWriter output) : St
     {
     }
 
-    // SslStream's asynchronous surface never comes here; a blocking read would park a thread per client.
+    // SslStream's async methods never call these. A blocking read would tie up one thread per client.
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();

@@ -5,12 +5,15 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Frontend.Edge.Tls;
 
 /// <summary>
-/// tls-server-end-point (RFC 5929 §4.1): the certificate's hash by the hash function of its signature, but SHA-256 in
-/// place of MD5 and SHA-1. The platform's own is of the peer's certificate, and a server's peer has none.
+/// Computes the tls-server-end-point channel binding (RFC 5929 §4.1). It hashes the certificate with the hash function
+/// of its signature, except that SHA-256 replaces MD5 and SHA-1. .NET's own binding uses the peer's certificate, which
+/// our clients do not have.
 /// </summary>
 internal static class EndPointBinding
 {
-    /// <summary>Null for a signature without one hash function (Ed25519), or with it in parameters (PSS).</summary>
+    /// <summary>
+    /// Returns null if the signature has no single hash function (Ed25519) or names it in parameters (PSS).
+    /// </summary>
     public static ChannelBinding? Of(X509Certificate2 certificate)
     {
         var octets = certificate.RawDataMemory.Span;
