@@ -43,9 +43,15 @@ else
   install -D -m 0755 deploy/debian/mailcluster "$root/usr/bin/mailcluster"
   install -D -m 0644 deploy/debian/mailcluster.service "$root/lib/systemd/system/mailcluster.service"
   install -D -m 0644 deploy/debian/mailcluster.json "$root/etc/mailcluster/mailcluster.json"
-  install -d "$root/usr/share/doc/mailcluster"
-  install -m 0644 LICENSE "$root/usr/share/doc/mailcluster/copyright"
-  install -m 0644 README.md CHANGELOG.md docs/*.md "$root/usr/share/doc/mailcluster"
+  # The pages keep the layout of the repository, so that their relative links work.
+  manual=$root/usr/share/doc/mailcluster
+  install -d "$manual/docs/decisions"
+  install -m 0644 LICENSE "$manual/copyright"
+  install -m 0644 README.md CHANGELOG.md CONTRIBUTING.md LICENSE "$manual"
+  install -m 0644 docs/*.md "$manual/docs"
+  install -m 0644 docs/decisions/*.md "$manual/docs/decisions"
+  # A comment in the packaged configuration names this path.
+  ln -s docs/configuration.md "$manual/configuration.md"
   # What the program says of itself, for man(1) and for the shells.
   install -d "$root/usr/share/man/man1" "$root/usr/share/bash-completion/completions" \
     "$root/usr/share/zsh/vendor-completions" "$root/usr/share/fish/vendor_completions.d"

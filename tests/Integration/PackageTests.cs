@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using MailCluster.Integration.Support;
 using Xunit;
 
@@ -9,7 +10,7 @@ namespace MailCluster.Integration;
 /// and gives it.
 /// </summary>
 [Trait("Group", "packages")]
-public sealed class PackageTests
+public sealed partial class PackageTests
 {
     /// <summary>What the unit says is done as systemd does it, which does not run here.</summary>
     private const string Day = """
@@ -132,6 +133,40 @@ public sealed class PackageTests
         Assert.Contains("Subject: restored", day.Output, StringComparison.Ordinal);
         Assert.Contains("Mail is still in /var/lib/mailcluster", day.Output, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void Every_relative_link_in_the_manual_of_the_debian_package_resolves()
+    {
+        Tool.Require("dpkg-deb");
+        using Workplace workplace = new();
+        string root = workplace.File("root");
+        ToolResult extracted = Tool.Try("dpkg-deb", null, "--extract", Made("mailcluster_*.deb"), root);
+        Assert.True(extracted.ExitCode == 0, extracted.Output);
+        string manual = Path.Combine(root, "usr/share/doc/mailcluster");
+
+        // A symbolic link is only a second name for a page that is checked in its own directory.
+        List<(string Page, string Target)> links =
+        [
+            .. from page in Directory.GetFiles(manual, "*.md", SearchOption.AllDirectories)
+               where new FileInfo(page).LinkTarget is null
+               from link in RelativeLink().Matches(File.ReadAllText(page))
+               select (page, link.Groups[1].Value),
+        ];
+        string[] broken =
+        [
+            .. from link in links
+               where !Path.Exists(Path.Combine(Path.GetDirectoryName(link.Page)!, link.Target))
+               select $"{Path.GetRelativePath(manual, link.Page)}: {link.Target}",
+        ];
+
+        Assert.Contains((Path.Combine(manual, "README.md"), "docs/getting-started.md"), links);
+        Assert.True(broken.Length == 0, $"The package lacks the targets of these links:\n{string.Join('\n', broken)}");
+        Assert.NotEmpty(File.ReadAllText(Path.Combine(manual, "configuration.md")));
+    }
+
+    /// <summary>Matches a Markdown link without a URL scheme. Group 1 is its path, without the anchor.</summary>
+    [GeneratedRegex(@"\]\((?![a-z]+:)([^)#\s]+)(?:#[^)]*)?\)")]
+    private static partial Regex RelativeLink();
 
     private static string Made(string pattern)
     {

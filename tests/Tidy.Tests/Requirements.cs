@@ -72,7 +72,7 @@ internal static partial class Requirements
         text.Append(CultureInfo.InvariantCulture, $"""
             # Conformance
 
-            Every requirement of [requirements.md](../tests/Conformance/requirements.md), its state and the tests that carry its id.
+            Every requirement of `tests/Conformance/requirements.md`, its state and the tests that carry its id.
             `done`: a test shows it. `open`: no test yet, whether or not the behaviour is there. `info`: it says what to read, not what to do.
             `later`: it waits for another part of the product, which is named. `out of scope`: it cannot concern a mail front-end; the reason is in
             the requirement. The list is of 2007 where it names RFCs; their successors stand in brackets. Written by
