@@ -6,7 +6,7 @@ cost       CPU seconds per 1000 messages of 1 KiB, all processes of the program 
 failover   kill -9 of a node: how long until each of 200 mailboxes answers again
 drain      SIGTERM of a node while mailboxes are opened without a pause: the longest that one did not answer
 news       a message is delivered at one node: how long from its 250 until a client that idles at another hears EXISTS
-upgrade    from the version 0.3.0 in --other to this one, by the steps of docs/deployment.md: how long no node serves
+upgrade    from the version 0.3.0 in --other to this one, by the steps of docs/upgrading.md: how long no node serves
 
 With --other, another tree of the same program takes turns with this one, a fresh cluster each time.
 The program has to be built (dotnet build -c Release); root, or a user that PostgreSQL runs as.

@@ -211,7 +211,7 @@ public sealed class PostgresServer : IDisposable
     }
 
     /// <summary>
-    /// A dump of a database as it is now, for <see cref="RestoreAsync"/>; both as docs/deployment.md has it.
+    /// A dump of a database as it is now, for <see cref="RestoreAsync"/>; both as docs/backup.md has it.
     /// </summary>
     public string Dump(string database)
     {

@@ -5,7 +5,7 @@
   make.py --read HOST:PORT   what a node has now, as expected.json has it; HOST:PORT is its POP3
 
 Writes FOLDER/sqlite.tar.gz (a data directory), FOLDER/postgres.sql.gz (a dump) and FOLDER/expected.json: what every
-mailbox holds, as POP3 gives it. One folder for each format that was ever released; docs/deployment.md lists them.
+mailbox holds, as POP3 gives it. One folder for each format that was ever released; docs/upgrading.md lists them.
 """
 import gzip
 import hashlib
