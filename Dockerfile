@@ -8,7 +8,7 @@ ARG RUNTIME_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0.12-noble
 FROM ${SDK_IMAGE} AS build
 ENV DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 WORKDIR /source
-# Packages first: this layer is built anew only when a project file changes.
+# Restore packages first, so that this layer is rebuilt only when a project file changes.
 COPY global.json .editorconfig Directory.Build.props Directory.Packages.props ./
 COPY src/Directory.Build.props src/
 COPY src/Shared/MailCluster.Shared.csproj src/Shared/
@@ -28,7 +28,7 @@ RUN dotnet publish src/Frontend/MailCluster.Frontend.csproj --configuration Rele
     --use-current-runtime --no-self-contained --output /app
 
 FROM ${RUNTIME_IMAGE} AS runtime
-# GSSAPI with its NTLM mechanism for the logins of that name; neither is in the base image.
+# GSSAPI and NTLM logins need these libraries, which the base image lacks.
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends libgssapi-krb5-2 gss-ntlmssp \
     && rm -rf /var/lib/apt/lists/* \
@@ -40,8 +40,8 @@ RUN apt-get update \
 COPY --from=build /app/ /app/
 COPY --chmod=0755 deploy/docker/healthcheck /usr/local/bin/healthcheck
 
-# Nothing attaches a debugger or profiler in production; dumps and counters by the diagnostic port in /tmp stay.
-# The base image's ASPNETCORE_HTTP_PORTS would name a port that the configuration names already.
+# Debugger and profiler support is off. Dumps and counters still work through the diagnostic port in /tmp.
+# ASPNETCORE_HTTP_PORTS of the base image is cleared, because Http.Endpoint sets the port.
 ENV DOTNET_EnableDiagnostics_Debugger=0 \
     DOTNET_EnableDiagnostics_Profiler=0 \
     ASPNETCORE_HTTP_PORTS= \
@@ -57,14 +57,14 @@ LABEL org.opencontainers.image.title="MailCluster" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
 
-# The root file system may be read-only: what is written goes to these two.
+# The node writes only to these volumes, so the root file system can be read-only.
 VOLUME ["/var/lib/mailcluster", "/tmp"]
 WORKDIR /var/lib/mailcluster
 USER 10001:10001
-# SMTP, submission, submissions, POP3, POP3S, IMAP, IMAPS, HTTP, links between nodes: all above 1024, no capability is
-# needed.
+# SMTP, submission, submissions, POP3, POP3S, IMAP, IMAPS, HTTP and links between nodes. All ports are above 1024, so
+# the container needs no capability.
 EXPOSE 2525 2587 2465 2110 2995 2143 2993 8080 7000
-# SIGTERM drains; whoever stops the container has to wait for Node.DrainTimeout.
+# SIGTERM starts a drain. Set the container's stop timeout to more than Node.DrainTimeout.
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["/usr/local/bin/healthcheck", "/health/ready"]
 ENTRYPOINT ["/app/mailcluster"]

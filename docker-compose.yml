@@ -1,10 +1,10 @@
-# Three nodes on one PostgreSQL behind HAProxy, watched by Prometheus and Grafana: a cluster on one machine.
+# A cluster on one machine: three nodes behind HAProxy, with PostgreSQL, Prometheus and Grafana.
 #
-#   deploy/compose/secrets.sh       # once: makes the passwords
+#   deploy/compose/secrets.sh       # generate the passwords, once
 #   docker compose up --detach --build
 #   docker compose exec node1 mailcluster domain add example.test
 #
-# docs/deployment.md says what to change for a host that others rely on. One PostgreSQL is one point of failure.
+# The bundled PostgreSQL is a single point of failure. See docs/deployment.md before you use this in production.
 name: mailcluster
 
 x-node: &node
@@ -12,7 +12,7 @@ x-node: &node
   build:
     context: .
   restart: unless-stopped
-  # One minute more than Node.DrainTimeout: docker kills what is left after it.
+  # One minute longer than Node.DrainTimeout. Docker kills the node after this time.
   stop_grace_period: 12m
   read_only: true
   cap_drop: [ALL]
@@ -42,7 +42,7 @@ x-node: &node
     start_period: 60s
 
 x-node-environment: &node-environment
-  # The password is not here: the driver takes it from the file, in the format that psql knows as ~/.pgpass.
+  # The driver reads the password from Passfile, which has the format of ~/.pgpass.
   MailCluster__Store__ConnectionString: >-
     Host=postgres;Port=5432;Database=mailcluster;Username=mailcluster;Passfile=/run/secrets/pgpass;Target Session Attributes=read-write
   # Outbound.Enabled is false, so mail for other hosts is accepted from users and stays in the queue. To send it,
@@ -90,7 +90,7 @@ services:
   haproxy:
     image: haproxy:3.2.4-bookworm
     restart: unless-stopped
-    # SIGUSR1 ends it softly: the connections that are open run to their end, for as long as a node drains.
+    # SIGUSR1 is a graceful stop: open connections can finish, for as long as a node may take to drain.
     stop_signal: SIGUSR1
     stop_grace_period: 12m
     read_only: true
@@ -108,8 +108,8 @@ services:
       - "995:2995"
       - "143:2143"
       - "993:2993"
-    # The nodes take the PROXY protocol from this address and from no other: it is fixed, and HAProxy shares no second
-    # network with them, from which it would come under another one.
+    # The nodes accept the PROXY protocol only from this fixed address. Do not add HAProxy to another network of the
+    # nodes, or it could connect from a different address.
     networks:
       edge:
         ipv4_address: 172.28.25.10
@@ -119,8 +119,8 @@ services:
     restart: unless-stopped
     stop_grace_period: 1m
     shm_size: 256m
-    # What makes a committed message survive a power cut. The first three are PostgreSQL's defaults, said here so that
-    # nobody turns them off unseen.
+    # The first three settings make committed mail survive a power failure. They are PostgreSQL's defaults, and are
+    # listed here so that they cannot be turned off unnoticed.
     command:
       - postgres
       - -c
@@ -148,7 +148,7 @@ services:
       - postgres:/var/lib/postgresql/data
     networks: [backend]
     healthcheck:
-      # By TCP: the server that runs while the database is first made listens on its socket only.
+      # Check over TCP, because the temporary server that initializes the database listens only on its Unix socket.
       test: ["CMD", "pg_isready", "--host=127.0.0.1", "--username=mailcluster", "--dbname=mailcluster"]
       interval: 3s
       timeout: 3s
@@ -194,12 +194,12 @@ services:
     networks: [watch]
 
 networks:
-  # Clients' connections, from HAProxy to the nodes.
+  # Client connections from HAProxy to the nodes, and outbound mail.
   edge:
     ipam:
       config:
         - subnet: 172.28.25.0/24
-  # Nodes among themselves and to PostgreSQL; leads nowhere else.
+  # Traffic between the nodes and to PostgreSQL. This network has no route to the outside.
   backend:
     internal: true
   # HTTP: health checks, metrics, administration.

@@ -1,5 +1,5 @@
-# By connections: what a node runs out of first. The metric comes from Prometheus through prometheus-adapter, with the
-# rule in deploy/prometheus/adapter.yml.
+# Scales by the number of connections, which is the first limit that a node reaches. prometheus-adapter provides the
+# metric (deploy/prometheus/adapter.yml). Without the adapter, the cluster stays at minReplicas.
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
@@ -26,7 +26,7 @@ spec:
         - type: Pods
           value: 2
           periodSeconds: 120
-    # A node that goes drains for up to 11 minutes: one at a time, and only after half an hour of quiet.
+    # A node can take 11 minutes to drain, so remove one at a time, and only after 30 minutes of low load.
     scaleDown:
       stabilizationWindowSeconds: 1800
       policies:

@@ -1,4 +1,4 @@
-# What every cluster has. Not applied by itself: an overlay says which image, how large and under which names.
+# The objects that all overlays share. Apply an overlay, which sets the image, sizes and names, and not this directory.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: mailcluster
@@ -15,7 +15,7 @@ resources:
   - poddisruptionbudget.yaml
   - horizontalpodautoscaler.yaml
   - networkpolicy.yaml
-# The name gets a hash of the content, so that a changed configuration is a rolling update like a changed image.
+# The ConfigMap's name includes a hash of its content, so a changed configuration causes a rolling update.
 configMapGenerator:
   - name: mailcluster-config
     files:

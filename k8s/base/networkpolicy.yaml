@@ -1,5 +1,4 @@
-# Everything that is not named here is refused, in both directions. Probes come from the kubelet, which a policy does not
-# concern.
+# All traffic that is not listed here is denied, in both directions. The policy does not affect the kubelet's probes.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -26,7 +25,7 @@ spec:
               app.kubernetes.io/name: mailcluster
       ports:
         - port: links
-    # The HTTP endpoint has no TLS: Prometheus and nobody else.
+    # The HTTP endpoint has no TLS, so only Prometheus may connect.
     - from:
         - namespaceSelector:
             matchLabels:
@@ -43,7 +42,7 @@ spec:
               app.kubernetes.io/name: mailcluster
       ports:
         - port: links
-    # PostgreSQL; a database outside the cluster is an ipBlock instead.
+    # PostgreSQL. For a database outside the cluster, use an ipBlock instead.
     - to:
         - namespaceSelector:
             matchLabels:
@@ -62,7 +61,7 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
-    # Other hosts: mail (465 and 587 are those of smart hosts) and policies of MTA-STS. Not the neighbours.
+    # Outbound mail (465 and 587 are for smart hosts) and MTA-STS policies. Private networks are excluded.
     - to:
         - ipBlock:
             cidr: 0.0.0.0/0

@@ -1,4 +1,4 @@
-# One node at a time may be evicted, and it drains first. A pod that does not get ready holds up nobody's maintenance.
+# Only one node at a time can be evicted, and it drains first. A pod that is not ready can always be evicted.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,11 +1,11 @@
-# Where customers' mail programs connect.
+# The service for mail clients: submission, IMAP and POP3.
 apiVersion: v1
 kind: Service
 metadata:
   name: mailcluster-clients
 spec:
   type: LoadBalancer
-  # Local keeps the client's address, by which limits count, and costs no second hop.
+  # Local keeps the client's IP address, which the limits depend on, and avoids an extra network hop.
   externalTrafficPolicy: Local
   selector:
     app.kubernetes.io/name: mailcluster

@@ -1,5 +1,5 @@
-# Gives the StatefulSet's pods their DNS names. Nodes reach each other by address; people and tools use the names, also
-# those of pods that are not ready.
+# Gives each pod a DNS name, even while it is not ready. The names are for people and tools; nodes connect to each other
+# by IP address.
 apiVersion: v1
 kind: Service
 metadata:

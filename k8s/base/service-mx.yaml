@@ -1,11 +1,11 @@
-# Where other mail servers deliver: the address of the MX record.
+# The service for incoming mail. MX records point to its address.
 apiVersion: v1
 kind: Service
 metadata:
   name: mailcluster-mx
 spec:
   type: LoadBalancer
-  # Local keeps the client's address, by which limits count, and costs no second hop.
+  # Local keeps the client's IP address, which the limits depend on, and avoids an extra network hop.
   externalTrafficPolicy: Local
   selector:
     app.kubernetes.io/name: mailcluster

@@ -1,4 +1,4 @@
-# Nodes find each other in PostgreSQL and never ask the Kubernetes API: no role, no token.
+# Nodes find each other through PostgreSQL and never call the Kubernetes API, so they need no role or token.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,5 +1,5 @@
-# A StatefulSet and not a Deployment: the pod's name is the node's name, so a restart is the same node again, and a
-# cluster never holds more nodes than replicas (docs/decisions/0019-deployment.md).
+# The pod's name is the node's name. A StatefulSet keeps that name across restarts, so the cluster does not collect
+# names of old nodes (docs/decisions/0019-deployment.md).
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -7,14 +7,13 @@ metadata:
   labels:
     app.kubernetes.io/name: mailcluster
 spec:
-  # replicas is the autoscaler's: a number here would undo its decision at every apply.
+  # The autoscaler sets replicas. A number here would override it at every apply.
   serviceName: mailcluster-links
-  # Parallel concerns the first start and scaling; a rolling update goes one pod at a time, the next one after the last
-  # one is ready again.
+  # Parallel applies only to the first start and to scaling. A rolling update still replaces one pod at a time.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-  # The shards are spread again before the next node goes.
+  # Gives the shards time to rebalance before the next node is stopped.
   minReadySeconds: 15
   revisionHistoryLimit: 5
   selector:
@@ -31,9 +30,9 @@ spec:
     spec:
       serviceAccountName: mailcluster
       automountServiceAccountToken: false
-      # A service called mailcluster-… would otherwise put MAILCLUSTER_… variables into the environment.
+      # Service links would add MAILCLUSTER_* variables for the mailcluster-* services to the environment.
       enableServiceLinks: false
-      # preStop 15 s + Node.DrainTimeout 660 s + 45 s to flush and end.
+      # 15 s for preStop, 660 s for Node.DrainTimeout, and 45 s to flush and exit.
       terminationGracePeriodSeconds: 720
       securityContext:
         runAsNonRoot: true
@@ -91,7 +90,7 @@ spec:
                   fieldPath: status.podIP
             - name: MailCluster__Node__Name
               value: $(POD_NAME)
-            # The address and not the DNS name: a new pod is reached at once, however long a resolver keeps the old answer.
+            # Advertise the IP address, because a cached DNS answer could still point to the previous pod.
             - name: MailCluster__Node__AdvertisedAddress
               value: $(POD_IP):7000
             - name: MailCluster__Store__ConnectionString
@@ -99,7 +98,7 @@ spec:
                 secretKeyRef:
                   name: mailcluster-database
                   key: connection-string
-          # Live while the process answers, whatever PostgreSQL does: a restart would not bring the database back.
+          # Liveness does not depend on PostgreSQL, because restarting the node would not bring the database back.
           startupProbe:
             httpGet:
               path: /health/live
@@ -123,14 +122,14 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              # Load balancers learn that the pod goes while it still takes connections; then SIGTERM begins the drain.
+              # Keep accepting connections while load balancers remove the pod. SIGTERM then starts the drain.
               exec:
                 command: ["sleep", "15"]
           resources:
             requests:
               cpu: "1"
               memory: 1Gi
-            # No CPU limit: a node that is throttled for a second renews its lease late.
+            # There is no CPU limit, because a throttled node can renew its lease too late and lose its shards.
             limits:
               memory: 2Gi
           securityContext:
@@ -153,7 +152,7 @@ spec:
         - name: tmp
           emptyDir:
             sizeLimit: 64Mi
-  # Little: the admin token, a self-signed certificate, and what tells a restored database from the one this node knew.
+  # The volume holds the admin token, a self-signed certificate and the node's commit position. Mail is in PostgreSQL.
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,13 +1,14 @@
-# What `helm install mailcluster deploy/helm/mailcluster --values FILE` may be given. The objects are those of k8s/, and
-# docs/deployment.md says what they are for.
+# The values for `helm install mailcluster deploy/helm/mailcluster --values FILE`. The chart creates the same objects as
+# k8s/. See docs/deployment.md.
 
 image:
   repository: mailcluster
-  # Empty: the version of the chart.
+  # If empty, the chart's version is used.
   tag: ""
   pullPolicy: IfNotPresent
 
-# The nodes' names, which stand in greetings, are POD.hostDomain: they should resolve. Empty: the pod's name alone.
+# Each node is named POD.hostDomain. The name appears in SMTP greetings, so it should resolve. If empty, the pod's name
+# alone is used.
 hostDomain: ""
 
 database:
@@ -16,44 +17,46 @@ database:
   secretKey: connection-string
 
 tls:
-  # A secret with tls.crt and tls.key that clients see. Empty: each node makes a certificate of its own.
+  # A secret with the certificate that clients see (tls.crt and tls.key). If empty, each node creates a self-signed
+  # certificate.
   secretName: ""
 
 links:
-  # A secret with tls.crt, tls.key and ca.crt for the links between nodes. Empty: they are not under TLS.
+  # A secret with tls.crt, tls.key and ca.crt for mutual TLS between nodes. If empty, links are not encrypted.
   secretName: ""
 
 autoscaling:
-  # By connections; prometheus-adapter has to serve the metric (deploy/prometheus/adapter.yml).
+  # Scales by the number of connections, which prometheus-adapter must provide (deploy/prometheus/adapter.yml). Without
+  # the adapter, the cluster stays at minReplicas.
   enabled: true
   minReplicas: 3
   maxReplicas: 9
   connectionsPerNode: 4000
 
-# Without autoscaling.
+# The number of nodes when autoscaling is disabled.
 replicas: 3
 
 podDisruptionBudget:
   enabled: true
 
-# Seconds that a node is ready before the next one is updated.
+# How many seconds a node must be ready before the next one is updated.
 minReadySeconds: 15
 
-# True: never two nodes on one machine. False: only if there is no other.
+# If true, the nodes must be spread evenly over the machines. If false, an even spread is only preferred.
 oneNodePerHost: false
 
 resources:
   requests:
     cpu: "1"
     memory: 1Gi
-  # No CPU limit: a node that is throttled for a second renews its lease late.
+  # There is no CPU limit, because a throttled node can renew its lease too late and lose its shards.
   limits:
     memory: 2Gi
 
-# Admin token, certificate, and what tells a restored database from the one the node knew: mail is in PostgreSQL.
+# The volume holds the admin token, a self-signed certificate and the node's commit position. Mail is in PostgreSQL.
 storage:
   size: 1Gi
-  # Empty: the cluster's default class.
+  # If empty, the cluster's default storage class is used.
   className: ""
 
 services:
@@ -64,7 +67,7 @@ services:
 
 networkPolicy:
   enabled: true
-  # Who may scrape /metrics, and where PostgreSQL and the name servers are: peers as a NetworkPolicy has them.
+  # The locations of Prometheus, PostgreSQL and the DNS servers, written as NetworkPolicy peers.
   prometheus:
     - namespaceSelector:
         matchLabels:
@@ -83,7 +86,8 @@ networkPolicy:
       podSelector:
         matchLabels:
           k8s-app: kube-dns
-  # Where mail may leave to (ports 25, 465, 587), and policies of MTA-STS are read (443). Not the neighbours.
+  # The destinations allowed for outbound mail (ports 25, 465 and 587) and MTA-STS policies (443). Private networks are
+  # excluded.
   otherHosts:
     - ipBlock:
         cidr: 0.0.0.0/0
@@ -93,16 +97,17 @@ networkPolicy:
         except: ["fc00::/7", "fe80::/10"]
 
 monitoring:
-  # PodMonitor or ServiceMonitor where Prometheus' operator runs. Empty: the pods carry the annotations prometheus.io/….
+  # Set to PodMonitor or ServiceMonitor if you use the Prometheus Operator. If empty, Prometheus finds the pods by their
+  # prometheus.io annotations.
   monitor: ""
   interval: 15s
-  # What the operator looks for, such as "release: prometheus".
+  # The labels that the Prometheus Operator selects, such as "release: prometheus".
   labels: {}
 
-# More environment of the nodes: MailCluster__Log__Level, OTEL_EXPORTER_OTLP_ENDPOINT.
+# Extra environment variables for the nodes, such as MailCluster__Log__Level or OTEL_EXPORTER_OTLP_ENDPOINT.
 environment: {}
 
-# docs/configuration.md; what is given here is merged into it.
+# The nodes' settings (docs/configuration.md). Your values are merged into these defaults.
 configuration:
   Node: { DataDirectory: /var/lib/mailcluster, DrainTimeout: "00:11:00" }
   Store: { Kind: PostgreSql }
@@ -122,7 +127,7 @@ configuration:
     Bindings:
       - { Name: imap, Endpoint: "0.0.0.0:2143", Tls: StartTls }
       - { Name: imaps, Endpoint: "0.0.0.0:2993", Tls: Implicit }
-  # Mail is in PostgreSQL: the volume is small, and a gigabyte of it will never be free.
+  # The volume is small and holds no mail, so it would never have the default of 1 GiB free.
   BackPressure: { MinFreeDisk: 67108864 }
   Cluster: { Endpoint: "0.0.0.0:7000" }
   Http: { Endpoint: "0.0.0.0:8080" }

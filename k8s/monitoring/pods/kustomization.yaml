@@ -1,4 +1,5 @@
-# For Prometheus' operator; an overlay takes it with "- ../../monitoring/pods" under resources. One of this and ../service.
+# A PodMonitor for the Prometheus Operator. Add "- ../../monitoring/pods" to the resources of an overlay. Use either
+# this or ../service.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

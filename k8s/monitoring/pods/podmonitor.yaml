@@ -1,4 +1,4 @@
-# The alerts expect the job's name to be mailcluster. A label that the operator looks for (often "release") comes in here.
+# The alerts expect the job name mailcluster. Add any label that your Prometheus Operator selects, often "release".
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/component: metrics
 spec:
   clusterIP: None
-  # A node that drains or has lost the database is what one wants to see.
+  # Also scrape nodes that are not ready, such as those that are draining or have lost the database.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: mailcluster

@@ -1,4 +1,4 @@
-# One machine (kind, minikube, k3d): one node with a certificate of its own making, no autoscaler, no load balancer.
+# For kind, minikube or k3d: one node with a self-signed certificate, and no autoscaler or load balancer.
 #   kubectl apply --kustomize k8s/overlays/dev
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

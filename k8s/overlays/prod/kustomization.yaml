@@ -1,4 +1,4 @@
-# A cluster that others rely on: certificates, links under TLS, host names. Change registry, names and sizes here.
+# A production cluster with certificates, mutual TLS and host names. Set your registry, names and sizes here.
 #   kubectl apply --kustomize k8s/overlays/prod
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

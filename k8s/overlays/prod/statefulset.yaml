@@ -6,7 +6,7 @@ spec:
   template:
     spec:
       topologySpreadConstraints:
-        # Beside what the base wishes for: two nodes on one machine are no cluster.
+        # The base only prefers to spread the nodes evenly over the machines. Production requires it.
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
@@ -16,12 +16,13 @@ spec:
       containers:
         - name: mailcluster
           env:
-            # Here once more because kustomize puts these before the base's: $(POD_NAME) has to be known above its use.
+            # Repeated because kustomize puts these variables before those of the base, and POD_NAME must be defined
+            # before it is used.
             - name: POD_NAME
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # The name stands in greetings and Received: it should be a host name that resolves.
+            # The name appears in SMTP greetings and Received headers, so it should resolve.
             - name: MailCluster__Node__Name
               value: $(POD_NAME).mx.example.net
             - name: MailCluster__Tls__SelfSignedFallback

@@ -27,7 +27,7 @@ spec:
         - type: Pods
           value: 2
           periodSeconds: 120
-    # A node that goes drains for up to 11 minutes: one at a time, and only after half an hour of quiet.
+    # A node can take 11 minutes to drain, so remove one at a time, and only after 30 minutes of low load.
     scaleDown:
       stabilizationWindowSeconds: 1800
       policies:

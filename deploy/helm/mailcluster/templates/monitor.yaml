@@ -12,7 +12,7 @@ metadata:
     app.kubernetes.io/component: metrics
 spec:
   clusterIP: None
-  # A node that drains or has lost the database is what one wants to see.
+  # Also scrape nodes that are not ready, such as those that are draining or have lost the database.
   publishNotReadyAddresses: true
   selector:
     {{- include "mailcluster.selector" . | nindent 4 }}
@@ -23,7 +23,7 @@ spec:
 ---
 {{- end }}
 {{- if $monitor }}
-# The alerts expect the job's name to be mailcluster.
+# The alerts expect the job name mailcluster.
 apiVersion: monitoring.coreos.com/v1
 kind: {{ $monitor }}
 metadata:

@@ -1,6 +1,5 @@
 {{- if .Values.networkPolicy.enabled }}
-# Everything that is not named here is refused, in both directions. Probes come from the kubelet, which a policy does not
-# concern.
+# All traffic that is not listed here is denied, in both directions. The policy does not affect the kubelet's probes.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -29,7 +28,7 @@ spec:
               {{- include "mailcluster.selector" . | nindent 14 }}
       ports:
         - port: links
-    # The HTTP endpoint has no TLS: Prometheus and nobody else.
+    # The HTTP endpoint has no TLS, so only Prometheus may connect.
     - from:
         {{- toYaml .Values.networkPolicy.prometheus | nindent 8 }}
       ports:

@@ -1,4 +1,4 @@
-# Gives the pods their DNS names; nodes reach each other by address.
+# Gives each pod a DNS name. Nodes connect to each other by IP address.
 apiVersion: v1
 kind: Service
 metadata:
@@ -15,7 +15,7 @@ spec:
       port: 7000
       targetPort: links
 ---
-# Where other mail servers deliver: the address of the MX record.
+# The service for incoming mail. MX records point to its address.
 apiVersion: v1
 kind: Service
 metadata:
@@ -28,7 +28,7 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.services.type }}
-  # Local keeps the client's address, by which limits count, and costs no second hop.
+  # Local keeps the client's IP address, which the limits depend on, and avoids an extra network hop.
   externalTrafficPolicy: Local
   selector:
     {{- include "mailcluster.selector" . | nindent 4 }}
@@ -37,7 +37,7 @@ spec:
       port: 25
       targetPort: smtp
 ---
-# Where customers' mail programs connect.
+# The service for mail clients: submission, IMAP and POP3.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# A StatefulSet and not a Deployment: the pod's name is the node's name, so a restart is the same node again.
+# The pod's name is the node's name. A StatefulSet keeps that name across restarts.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -23,7 +23,7 @@ spec:
       labels:
         {{- include "mailcluster.selector" . | nindent 8 }}
       annotations:
-        # A changed configuration is a rolling update like a changed image.
+        # This checksum makes a changed configuration cause a rolling update.
         checksum/configuration: {{ include "mailcluster.configuration" . | sha256sum }}
         {{- if not .Values.monitoring.monitor }}
         prometheus.io/scrape: "true"
@@ -33,9 +33,9 @@ spec:
     spec:
       serviceAccountName: {{ .Release.Name }}
       automountServiceAccountToken: false
-      # A service called mailcluster-… would otherwise put MAILCLUSTER_… variables into the environment.
+      # Service links would add MAILCLUSTER_* variables for the mailcluster-* services to the environment.
       enableServiceLinks: false
-      # preStop 15 s + Node.DrainTimeout 660 s + 45 s to flush and end.
+      # 15 s for preStop, 660 s for Node.DrainTimeout, and 45 s to flush and exit.
       terminationGracePeriodSeconds: 720
       securityContext:
         runAsNonRoot: true
@@ -101,7 +101,7 @@ spec:
                   fieldPath: status.podIP
             - name: MailCluster__Node__Name
               value: $(POD_NAME){{ with .Values.hostDomain }}.{{ . }}{{ end }}
-            # The address and not the DNS name: a new pod is reached at once, however long a resolver keeps the old answer.
+            # Advertise the IP address, because a cached DNS answer could still point to the previous pod.
             - name: MailCluster__Node__AdvertisedAddress
               value: $(POD_IP):7000
             - name: MailCluster__Store__ConnectionString
@@ -131,7 +131,7 @@ spec:
             - name: {{ $name }}
               value: {{ $value | toString | quote }}
             {{- end }}
-          # Live while the process answers, whatever PostgreSQL does: a restart would not bring the database back.
+          # Liveness does not depend on PostgreSQL, because restarting the node would not bring the database back.
           startupProbe:
             httpGet:
               path: /health/live
@@ -155,7 +155,7 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              # Load balancers learn that the pod goes while it still takes connections; then SIGTERM begins the drain.
+              # Keep accepting connections while load balancers remove the pod. SIGTERM then starts the drain.
               exec:
                 command: ["sleep", "15"]
           resources:
@@ -202,7 +202,7 @@ spec:
             secretName: {{ . }}
             defaultMode: 0440
         {{- end }}
-  # Little: the admin token, a self-signed certificate, and what tells a restored database from the one this node knew.
+  # The volume holds the admin token, a self-signed certificate and the node's commit position. Mail is in PostgreSQL.
   volumeClaimTemplates:
     - metadata:
         name: data
