@@ -16,7 +16,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: mailcluster, instance: "node2:8080" }
             exp_annotations:
-              summary: "node2:8080  is not responding"
+              summary: "node2:8080 is not responding"
               description: Prometheus cannot scrape this node. In a cluster, the other nodes take over a dead node's shards within seconds. Check the node's log and its host.
       - { eval_time: 4m, alertname: MailClusterTooFewNodes, exp_alerts: [] }
       - eval_time: 7m

@@ -7,7 +7,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}  is not responding"
+          summary: "{{ $labels.instance }} is not responding"
           description: Prometheus cannot scrape this node. In a cluster, the other nodes take over a dead node's shards within seconds. Check the node's log and its host.
       - alert: MailClusterTooFewNodes
         # A single-node installation does not fire this alert while its node is up.
