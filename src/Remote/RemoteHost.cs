@@ -6,7 +6,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Remote;
 
-/// <summary>What a host has to show before it gets mail.</summary>
+/// <summary>The TLS security level that is required for delivery to a host.</summary>
 public abstract record TlsDemand
 {
     private TlsDemand()
@@ -14,43 +14,45 @@ public abstract record TlsDemand
     }
 
     /// <summary>
-    /// STARTTLS where it is offered, any certificate; in the clear where it is not, or fails (RFC 7435).
+    /// Uses STARTTLS with any certificate, and falls back to plaintext if it is not offered or fails (RFC 7435).
     /// </summary>
     public sealed record Opportunistic : TlsDemand
     {
         public static readonly Opportunistic Instance = new();
     }
 
-    /// <summary>A route says so: in the clear, STARTTLS is not looked at.</summary>
+    /// <summary>Always uses plaintext and ignores STARTTLS. Only a configured route can select this.</summary>
     public sealed record Never : TlsDemand
     {
         public static readonly Never Instance = new();
     }
 
-    /// <summary>TLS, any certificate.</summary>
+    /// <summary>Requires TLS but accepts any certificate.</summary>
     public sealed record Encrypted : TlsDemand
     {
         public static readonly Encrypted Instance = new();
     }
 
-    /// <summary>TLS with a certificate that a known authority gave to one of these names.</summary>
-    /// <param name="Names">A name may begin with "*." for one label.</param>
+    /// <summary>Requires TLS with a certificate that a trusted CA issued for one of these names.</summary>
+    /// <param name="Names">The acceptable names. A leading "*." matches one label.</param>
     public sealed record Verified(ImmutableArray<string> Names) : TlsDemand;
 
-    /// <summary>TLS with a certificate that one of these records describes (RFC 7672).</summary>
-    /// <param name="Names">For usage DANE-TA(2): what the certificate may be for. First the name at which the records
-    /// stand, which the host is told as well (§8.1).</param>
+    /// <summary>Requires TLS with a certificate that matches one of these TLSA records (RFC 7672).</summary>
+    /// <param name="Names">
+    /// The acceptable certificate names for DANE-TA(2). The first is the TLSA base domain, which is also sent in SNI
+    /// (§8.1).
+    /// </param>
     public sealed record Dane(ImmutableArray<TlsaRecord> Records, ImmutableArray<string> Names) : TlsDemand;
 }
 
-/// <summary>A login as a client.</summary>
-/// <param name="Mechanism">Null: the best that both know.</param>
+/// <summary>The credentials for SMTP AUTH at a remote server.</summary>
+/// <param name="Mechanism">The SASL mechanism, or null to use the best one that both sides support.</param>
 public sealed record RemoteLogin(string User, string Password, string? Mechanism = null);
 
-/// <summary>A host that takes mail of a domain.</summary>
-/// <param name="Name">With A-labels, or an address literal.</param>
+/// <summary>A remote server that accepts mail for a domain.</summary>
+/// <param name="Name">A host name with A-labels, or an address literal.</param>
 /// <param name="Addresses">At least one, in the order to try them.</param>
-/// <param name="IsTlsFromStart">Port 465: TLS comes before the greeting (RFC 8314 §3.3).</param>
+/// <param name="IsTlsFromStart">Uses implicit TLS, as on port 465 (RFC 8314 §3.3).</param>
 /// <param name="IsNameTrusted">
 /// Forged DNS cannot have chosen the name: it comes from a route or a signed MX record, or is the recipient's domain.
 /// </param>
@@ -72,17 +74,17 @@ public abstract record RouteAnswer
     /// <summary>At least one, in the order to try them.</summary>
     public sealed record Hosts(ImmutableArray<RemoteHost> InOrder) : RouteAnswer;
 
-    /// <summary>Mail for the domain can never go: as <see cref="TransferEnd.Impossible"/> says it.</summary>
+    /// <summary>The domain is permanently undeliverable; see <see cref="TransferEnd.Impossible"/>.</summary>
     public sealed record Never(RemoteReply Why) : RouteAnswer;
 
-    /// <summary>Nobody can tell now.</summary>
+    /// <summary>Routing failed temporarily.</summary>
     public sealed record NotNow(RemoteReply Why) : RouteAnswer;
 }
 
-/// <summary>Finds the hosts that take mail of a domain: routes of the configuration first, then DNS.</summary>
+/// <summary>Finds the hosts for a domain's mail, first in the configured routes and then in DNS.</summary>
 public interface IRouteFinder
 {
-    /// <summary>Keeps answers as long as they may be kept.</summary>
+    /// <summary>Finds the route for a queue. The underlying lookups are cached.</summary>
     ValueTask<RouteAnswer> FindAsync(QueueKey queue, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="IRemoteTransport.HasOwnRoute"/>

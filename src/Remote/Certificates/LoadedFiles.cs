@@ -8,9 +8,10 @@ internal static class LoadedFiles
 }
 
 /// <summary>
-/// What was made of some files. Every <see cref="LoadedFiles.CheckInterval"/> they are looked at again: when their
-/// content has changed it is made anew; when that fails the old stays, and the cause is reported once. Times do not
-/// tell: a link has its own (a Kubernetes secret is two links in a row), and a copy may have those of its original.
+/// A value that is loaded from files and reloaded when their content changes. The files are checked every
+/// <see cref="LoadedFiles.CheckInterval"/>. If a reload fails, the old value stays and the cause is reported once.
+/// Modification times are not reliable: a symbolic link has its own (a Kubernetes secret is a chain of two links), and
+/// a copy may keep those of its original.
 /// </summary>
 internal sealed class LoadedFiles<T> : IDisposable
     where T : class
@@ -46,7 +47,7 @@ internal sealed class LoadedFiles<T> : IDisposable
 
     private static string ContentOf(string[] files) => string.Join(' ', files.Select(ContentOf));
 
-    /// <summary>Empty: it cannot be read, and the load says why.</summary>
+    /// <summary>Returns the file's hash, or an empty string if it is unreadable. Loading then reports why.</summary>
     private static string ContentOf(string file)
     {
         try
@@ -62,7 +63,7 @@ internal sealed class LoadedFiles<T> : IDisposable
 
     private void Look()
     {
-        // A disk that does not answer holds one thread, not one every ten seconds.
+        // Skip this check if the last one still runs, so that a hung disk blocks only one thread.
         if (!_looking.TryEnter())
         {
             return;
@@ -85,7 +86,7 @@ internal sealed class LoadedFiles<T> : IDisposable
             }
             catch (CertificateException e)
             {
-                // Looked at in the midst of a renewal the files do not belong together: the next look has them whole.
+                // During a renewal the files may not match. If they changed again, wait for the next check.
                 if (e.Message != _problem && ContentOf(_files) == content)
                 {
                     _problem = e.Message;

@@ -28,7 +28,7 @@ internal sealed class ClientNames(IDnsLookup dns, DnsOptions options, TimeProvid
     /// <summary>An address can have any number of PTR records. RFC 7208 §4.6.4 has the same limit.</summary>
     public const int NamesMax = 10;
 
-    /// <summary>For all queries about one address. The client is waiting for the reply to its message.</summary>
+    /// <summary>Time limit for all queries about one address. It is short because the client is waiting.</summary>
     public static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(5);
 
     /// <summary>Never throws: a failure is <see cref="ClientNameStatus.Unavailable"/>.</summary>
@@ -52,7 +52,7 @@ internal sealed class ClientNames(IDnsLookup dns, DnsOptions options, TimeProvid
         }
     }
 
-    /// <summary>A name that reads as an address would mislead a filter (RFC 1123 §2.1).</summary>
+    /// <summary>Rejects names that look like IP addresses, which would mislead a filter (RFC 1123 §2.1).</summary>
     private static bool IsHostName(string name) =>
         HostName.IsValid(name) && name.AsSpan(name.LastIndexOf('.') + 1).ContainsAnyExceptInRange('0', '9');
 

@@ -8,8 +8,8 @@ using MailCluster.Actors.Accounts;
 namespace MailCluster.Remote.Dns;
 
 /// <summary>
-/// Asks resolvers and keeps what they say. The library sends and parses; servers, tries and the cache are ours, since
-/// its own goes on to the next server after NXDOMAIN, and keeps without a bound.
+/// A caching DNS client. The DnsClient library only sends queries and parses responses. Server selection, retries and
+/// caching are done here, because the library tries the next server after NXDOMAIN and its cache is unbounded.
 /// </summary>
 public sealed class DnsLookup(DnsOptions options, DnsMetrics metrics, TimeProvider time) : IDnsLookup
 {
@@ -118,12 +118,12 @@ public sealed class DnsLookup(DnsOptions options, DnsMetrics metrics, TimeProvid
                 }
                 catch (Exception) when (!cancellationToken.IsCancellationRequested)
                 {
-                    // The library has an exception of its own for most failures, and whatever its parser stumbles over
-                    // for the rest: each means that this server has said nothing.
+                    // The library throws its own exception for most failures, but its parser can throw any type. In
+                    // every case, treat this server as not having answered.
                 }
                 catch (Exception e) when (e is not OperationCanceledException)
                 {
-                    // The library calls it a time-out.
+                    // The library reports cancellation as a timeout.
                     throw new OperationCanceledException("The DNS lookup was cancelled.", e, cancellationToken);
                 }
             }
@@ -132,7 +132,7 @@ public sealed class DnsLookup(DnsOptions options, DnsMetrics metrics, TimeProvid
         return new DnsAnswer<T>(DnsStatus.Unavailable, [], false, TimeSpan.Zero);
     }
 
-    /// <param name="isTrusted">Ask for signatures (DO), without which there is no AD bit (RFC 6840 §5.8).</param>
+    /// <param name="isTrusted">Sets the DO bit, without which a resolver may omit the AD bit (RFC 6840 §5.8).</param>
     private DnsQueryOptions SettingsFor(bool isTrusted) => new()
     {
         UseCache = false,
@@ -175,8 +175,9 @@ public sealed class DnsLookup(DnsOptions options, DnsMetrics metrics, TimeProvid
     }
 
     /// <summary>
-    /// Those of /etc/resolv.conf; none: every lookup is Unavailable until there is one. The library's other way passes
-    /// over them while only loopback is up, and can fall back to public servers, which would learn whom users write to.
+    /// Returns the resolvers in /etc/resolv.conf. If there are none, every lookup fails as Unavailable. The library's
+    /// automatic discovery is not used: it skips these resolvers while only loopback is up, and it can fall back to
+    /// public servers, which would learn whom users write to.
     /// </summary>
     internal static ImmutableArray<IPEndPoint> SystemServers() =>
         [.. NameServer.ResolveNameServersNative()

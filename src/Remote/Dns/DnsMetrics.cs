@@ -3,44 +3,44 @@ using MailCluster.Actors;
 
 namespace MailCluster.Remote.Dns;
 
-/// <summary>What TLSA records say of a host (RFC 7672).</summary>
+/// <summary>The result of a host's TLSA lookup (RFC 7672).</summary>
 internal enum DaneOutcome
 {
-    /// <summary>The certificate must fit one of them.</summary>
+    /// <summary>The host's certificate must match one of the records.</summary>
     Usable,
 
-    /// <summary>TLS with any certificate.</summary>
+    /// <summary>No record is usable, so TLS is required but any certificate is accepted.</summary>
     Unusable,
 
-    /// <summary>Nobody can tell now: the host gets no mail now.</summary>
+    /// <summary>The lookup failed, so the host is skipped for now.</summary>
     Unavailable,
 }
 
-/// <summary>What a policy of MTA-STS (RFC 8461) says of a host.</summary>
+/// <summary>The result of checking a host against an MTA-STS policy (RFC 8461).</summary>
 internal enum StsOutcome
 {
-    /// <summary>Enforced, and the host is named: its certificate is checked.</summary>
+    /// <summary>The policy is enforced and lists the host, so its certificate is verified.</summary>
     Enforced,
 
-    /// <summary>Enforced, and the host is not named: it gets no mail.</summary>
+    /// <summary>The policy is enforced and does not list the host, so the host gets no mail.</summary>
     LeftOut,
 
-    /// <summary>The policy is tested, and the host is named.</summary>
+    /// <summary>The policy is in testing mode and lists the host.</summary>
     TestPassed,
 
-    /// <summary>The policy is tested; it would leave the host out.</summary>
+    /// <summary>The policy is in testing mode and does not list the host.</summary>
     TestFailed,
 }
 
-/// <summary>How the fetch of a policy of MTA-STS ended.</summary>
+/// <summary>The result of downloading an MTA-STS policy.</summary>
 internal enum StsFetch
 {
     Fetched,
 
-    /// <summary>No answer, a certificate that is not valid, a redirect, or anything but 200 and text/plain.</summary>
+    /// <summary>There was no response, an invalid certificate, or any response but 200 with text/plain.</summary>
     Failed,
 
-    /// <summary>The text is no policy.</summary>
+    /// <summary>The downloaded text is not a valid policy.</summary>
     Invalid,
 }
 

@@ -3,81 +3,83 @@ using System.Net;
 
 namespace MailCluster.Remote.Dns;
 
-/// <summary>When the AD bit of an answer counts (RFC 4035 §4.9.3): whoever sits on the way can set it.</summary>
+/// <summary>
+/// Which resolvers are trusted to validate DNSSEC. Anyone on the network path can forge the AD bit (RFC 4035 §4.9.3).
+/// </summary>
 public enum DnsTrust
 {
-    /// <summary>Of servers on this machine, which are asked over loopback.</summary>
+    /// <summary>Trust only resolvers on a loopback address.</summary>
     Loopback,
 
-    /// <summary>Of all servers: they validate, and nobody else can write on the way to them.</summary>
+    /// <summary>Trust all resolvers. Use this only if they validate DNSSEC and the path to them is secure.</summary>
     Always,
 
-    /// <summary>Never: no DANE.</summary>
+    /// <summary>Trust no resolver, which disables DANE.</summary>
     Never,
 }
 
-/// <summary>Whom to ask, how long to wait and what to keep.</summary>
+/// <summary>The resolvers, timeouts and cache limits for DNS lookups.</summary>
 public sealed record DnsOptions
 {
     /// <summary>
-    /// Resolvers, asked in this order. Default: empty, the system's (/etc/resolv.conf, at most 3 as it has them), read
-    /// anew once a minute.
+    /// The resolvers, in the order in which they are tried. The default is empty, which uses the first 3 in
+    /// /etc/resolv.conf. That file is read again once a minute.
     /// </summary>
     public ImmutableArray<IPEndPoint> Servers { get; init; } = [];
 
     /// <summary>
-    /// For one answer; one that was truncated by UDP gets as long again by TCP. 10 ms to 60 s. Default 3 s: a resolver
-    /// that has to ask far away needs one or two.
+    /// The timeout of one query, 10 ms to 60 s. A truncated UDP response is retried over TCP with the same timeout. The
+    /// default is 3 s, because a resolver can need one or two seconds to reach a distant server.
     /// </summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Rounds through all servers. 1 to 10. Default 2: one lost datagram does not put mail off. The longest wait is
-    /// rounds × servers × 2 × <see cref="Timeout"/>.
+    /// How many times each server is tried, 1 to 10. The default is 2, so that one lost datagram does not defer mail.
+    /// The longest wait is tries × servers × 2 × <see cref="Timeout"/>.
     /// </summary>
     public int Tries { get; init; } = 2;
 
     /// <summary>
-    /// TCP from the first question on. Default false: UDP is quicker. True where others can send datagrams to this
-    /// machine in the resolver's name: the ports of questions by UDP are used again and can be guessed.
+    /// Sends all queries over TCP. The default is false, because UDP is faster. Enable it where others can spoof
+    /// datagrams from the resolver: UDP source ports are reused and can be guessed.
     /// </summary>
     public bool IsTcpOnly { get; init; }
 
     /// <summary>
-    /// Octets of the longest answer by UDP (EDNS, RFC 6891). 512 to 4096. Default 1232: fits in a packet on every way,
-    /// so that it is never cut in fragments, which get lost and can be forged.
+    /// The largest UDP response in bytes (EDNS, RFC 6891), 512 to 4096. The default of 1232 avoids IP fragments, which
+    /// get lost and can be forged.
     /// </summary>
     public int UdpSize { get; init; } = 1232;
 
     public DnsTrust Trust { get; init; } = DnsTrust.Loopback;
 
     /// <summary>
-    /// The least time that an answer is kept, whatever its TTL says. 0 to 1 h. Default 10 s: records with a TTL of 0
-    /// would be asked for with every message.
+    /// The minimum time that an answer is cached, regardless of its TTL, 0 to 1 h. The default is 10 s, so that records
+    /// with a TTL of 0 are not looked up for every message.
     /// </summary>
     public TimeSpan LifetimeMin { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The longest time that records are kept. 0 to 7 days. Default 1 day: a TTL of years, wrong or a lie, would keep
-    /// mail from a host's new address until a restart.
+    /// The maximum time that records are cached, 0 to 7 days. The default is 1 day. Without a limit, a TTL of years
+    /// would hide a host's new address until a restart.
     /// </summary>
     public TimeSpan LifetimeMax { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>
-    /// The longest time that "there is none" is kept. 0 to 3 h (RFC 2308 §5). Default 15 min: whoever corrects his
-    /// zone wants mail soon.
+    /// The maximum time that a negative answer is cached, 0 to 3 h (RFC 2308 §5). The default is 15 min, so that mail
+    /// flows soon after a zone is corrected.
     /// </summary>
     public TimeSpan NegativeLifetimeMax { get; init; } = TimeSpan.FromMinutes(15);
 
     /// <summary>
-    /// How long a failure is kept. Up to 5 min (RFC 9520 §3.2). Default 5 s: many messages for one domain do not ask a
-    /// server in trouble one by one.
+    /// How long a failed lookup is cached, up to 5 min (RFC 9520 §3.2). The default is 5 s, so that a burst of messages
+    /// for one domain does not query a failing server once per message.
     /// </summary>
     public TimeSpan FailureLifetime { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Answers kept; at the bound those go that were not used for the longest time. 2 to 10,000,000. Default 100,000,
-    /// about 50 MB: some five per domain that gets mail.
+    /// The maximum number of cached answers, 2 to 10,000,000. The least recently used are evicted first. The default is
+    /// 100,000 (about 50 MB). Each destination domain needs about five.
     /// </summary>
     public int AnswersMax { get; init; } = 100_000;
 }

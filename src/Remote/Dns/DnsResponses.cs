@@ -6,18 +6,18 @@ using DnsClient.Protocol;
 
 namespace MailCluster.Remote.Dns;
 
-/// <summary>What an answer of a resolver says. Nothing in it is taken for granted.</summary>
+/// <summary>Validates and interprets a resolver's response, which is untrusted input.</summary>
 internal static partial class DnsResponses
 {
-    /// <summary>Aliases followed. More is a fault or a trap: resolvers themselves give up at 8 to 16.</summary>
+    /// <summary>The longest CNAME chain that is followed. Resolvers themselves give up at 8 to 16.</summary>
     private const int AliasesMax = 16;
 
-    /// <summary>Records used of one answer; nobody needs as many.</summary>
+    /// <summary>The maximum number of records that are used from one response.</summary>
     private const int RecordsMax = 256;
 
     /// <returns>
-    /// Null: it says nothing of the question, so another server may know more. The lifetime is the server's, without
-    /// bounds.
+    /// Null if the response does not answer the question, so that the next server is tried. The lifetime is the
+    /// server's TTL, before any limits are applied.
     /// </returns>
     public static DnsAnswer<T>? Read<T>(
         IDnsQueryResponse response, string name, QueryType type, Func<DnsResourceRecord, T> read)
@@ -33,7 +33,7 @@ internal static partial class DnsResponses
 
         if (!TryFollow(response.Answers, name, out var owner, out var lifetime))
         {
-            // RFC 1034 §3.6.2: an error, which is no proof that the name does not exist.
+            // A CNAME loop is an error and does not prove that the name does not exist (RFC 1034 §3.6.2).
             return new DnsAnswer<T>(DnsStatus.Unavailable, [], false, TimeSpan.Zero);
         }
 
@@ -53,11 +53,12 @@ internal static partial class DnsResponses
 
         if (!isNoSuchName && !header.RecursionAvailable && !header.HasAuthorityAnswer)
         {
-            // A referral: the server knows who knows, and does not ask.
+            // This is a referral from a server that does not recurse.
             return null;
         }
 
-        // RFC 2308 §5; without a SOA it must not be kept. With aliases the code is that of the last one (RFC 6604 §3).
+        // A negative answer without a SOA has no TTL (RFC 2308 §5). After a CNAME chain, the response code applies to
+        // the last name (RFC 6604 §3).
         var denial = response.Authorities.OfType<SoaRecord>().FirstOrDefault();
         return new DnsAnswer<T>(isNoSuchName ? DnsStatus.NoSuchName : DnsStatus.NoRecords, [], header.IsAuthenticData,
             denial is null ? TimeSpan.Zero : Min(LifetimeOf(denial), TimeSpan.FromSeconds(denial.Minimum)))
@@ -67,12 +68,13 @@ internal static partial class DnsResponses
     }
 
     /// <summary>
-    /// A name inside a record as it was on the wire. The library keeps two forms, of which one has Unicode instead of
-    /// A-labels: of such a name that is <see cref="DnsString.Original"/>, of an owner's <see cref="DnsString.Value"/>.
+    /// Returns a name in a record's data in its wire form, with A-labels. The library keeps two forms, one of them in
+    /// Unicode. The Unicode form is <see cref="DnsString.Original"/> for names in record data, but
+    /// <see cref="DnsString.Value"/> for owner names.
     /// </summary>
     public static string TargetOf(DnsString name) => Plain(name.Value);
 
-    /// <summary>The name of a question or the owner of a record, as it was on the wire.</summary>
+    /// <summary>Returns a query name or a record's owner name in its wire form.</summary>
     private static string OwnerOf(DnsString name) => name.Original.TrimEnd('.').ToLowerInvariant();
 
     /// <summary>The library escapes names inside records (RFC 1035 §5.1), but not the names of owners.</summary>
@@ -86,7 +88,7 @@ internal static partial class DnsResponses
     [GeneratedRegex(@"\\(?:[0-9]{3}|.)")]
     private static partial Regex Escape();
 
-    /// <returns>False: the aliases make a loop, or are too many.</returns>
+    /// <returns>False if the CNAME chain loops or is too long.</returns>
     private static bool TryFollow(
         IReadOnlyList<DnsResourceRecord> answers, string name, out string owner, out TimeSpan lifetime)
     {
@@ -107,7 +109,7 @@ internal static partial class DnsResponses
         return false;
     }
 
-    /// <summary>RFC 2181 §8: with the highest bit set it is 0.</summary>
+    /// <summary>A TTL with the highest bit set counts as 0 (RFC 2181 §8).</summary>
     private static TimeSpan LifetimeOf(DnsResourceRecord record) =>
         TimeSpan.FromSeconds(Math.Max(0, record.InitialTimeToLive));
 

@@ -2,15 +2,15 @@ using System.Buffers;
 
 namespace MailCluster.Remote.Dns;
 
-/// <summary>Names that a question can be asked for.</summary>
+/// <summary>Checks the syntax of DNS names.</summary>
 internal static class HostName
 {
-    /// <summary>RFC 1035 §2.3.4, without the octets of length at the beginning and of the root.</summary>
+    /// <summary>The limit of RFC 1035 §2.3.4, less the first length byte and the root label.</summary>
     private const int LengthMax = 253;
 
     private const int LabelLengthMax = 63;
 
-    /// <summary>The underscore begins names such as "_mta-sts" (RFC 8552).</summary>
+    /// <summary>The underscore is allowed for names such as "_mta-sts" (RFC 8552).</summary>
     private static readonly SearchValues<char> Allowed =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789-_");
 
@@ -18,10 +18,10 @@ internal static class HostName
     private static readonly SearchValues<char> Printable =
         SearchValues.Create([.. Enumerable.Range(' ', '~' - ' ' + 1).Select(static code => (char)code)]);
 
-    /// <param name="name">In lower case, with A-labels, without the dot of the root.</param>
+    /// <param name="name">A name in lower case, with A-labels and without a trailing dot.</param>
     public static bool IsValid(ReadOnlySpan<char> name) => HasLabelsOf(name, Allowed);
 
-    /// <summary>Whether DNS can be asked for the name, which need not be a host name.</summary>
+    /// <summary>Whether the name can be looked up in DNS. It need not be a host name.</summary>
     /// <inheritdoc cref="IsValid"/>
     public static bool CanBeQueried(ReadOnlySpan<char> name) => HasLabelsOf(name, Printable);
 

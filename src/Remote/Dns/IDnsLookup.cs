@@ -14,37 +14,35 @@ public enum DnsStatus
     /// <summary>NXDOMAIN.</summary>
     NoSuchName,
 
-    /// <summary>No answer, or one that says nothing (SERVFAIL, REFUSED, time-out): ask later.</summary>
+    /// <summary>A temporary failure: SERVFAIL, REFUSED or a timeout.</summary>
     Unavailable,
 }
 
-/// <param name="Records">Empty unless found.</param>
-/// <param name="IsAuthentic">The resolver says that it checked the signatures (RFC 4035 §3.2.3, the AD bit).</param>
-/// <param name="Lifetime">How long the answer may be kept.</param>
+/// <param name="Records">Empty unless the status is Found.</param>
+/// <param name="IsAuthentic">The resolver has validated the answer with DNSSEC (the AD bit, RFC 4035 §3.2.3).</param>
+/// <param name="Lifetime">How long the answer may be cached.</param>
 public readonly record struct DnsAnswer<T>(
     DnsStatus Status, ImmutableArray<T> Records, bool IsAuthentic, TimeSpan Lifetime)
 {
-    /// <summary>
-    /// The name at the end of the chain of aliases (CNAME) that the asked name begins; null: it is no alias.
-    /// </summary>
+    /// <summary>The name at the end of the CNAME chain, or null if the queried name is not an alias.</summary>
     public string? Canonical { get; init; }
 }
 
-/// <param name="Preference">Less is better (RFC 5321 §5.1).</param>
-/// <param name="Host">Empty: the null MX (RFC 7505).</param>
+/// <param name="Preference">Lower values are preferred (RFC 5321 §5.1).</param>
+/// <param name="Host">Empty for a null MX (RFC 7505).</param>
 public readonly record struct MailExchanger(int Preference, string Host);
 
-/// <summary>RFC 2782.</summary>
-/// <param name="Priority">Less is better.</param>
-/// <param name="Host">Empty: the service is not there.</param>
+/// <summary>An SRV record (RFC 2782).</summary>
+/// <param name="Priority">Lower values are preferred.</param>
+/// <param name="Host">Empty if the domain does not offer the service.</param>
 public readonly record struct ServiceHost(int Priority, int Weight, int Port, string Host);
 
-/// <summary>RFC 6698 §2.1.</summary>
+/// <summary>A TLSA record (RFC 6698 §2.1).</summary>
 public sealed record TlsaRecord(byte Usage, byte Selector, byte MatchingType, ReadOnlyMemory<byte> Association);
 
 /// <summary>
-/// Questions to DNS. Names are given with A-labels, without the dot of the root, and come back so, in lower case. Never
-/// throws for what a server does or does not say.
+/// Looks up DNS records. Names use A-labels and have no trailing dot; returned names are also in lower case. A server
+/// failure is returned as a status and never thrown.
 /// </summary>
 public interface IDnsLookup
 {
@@ -54,10 +52,10 @@ public interface IDnsLookup
     ValueTask<DnsAnswer<IPAddress>> AddressesAsync(
         string name, AddressFamily family, CancellationToken cancellationToken);
 
-    /// <summary>TXT, the strings of each record joined (RFC 7208 §3.3).</summary>
+    /// <summary>Looks up TXT records and concatenates the strings of each record (RFC 7208 §3.3).</summary>
     ValueTask<DnsAnswer<string>> TextsAsync(string name, CancellationToken cancellationToken);
 
-    /// <summary>PTR of an address.</summary>
+    /// <summary>Looks up the PTR records of an address.</summary>
     ValueTask<DnsAnswer<string>> NamesAsync(IPAddress address, CancellationToken cancellationToken);
 
     /// <param name="name">Such as "_imaps._tcp.example.test".</param>

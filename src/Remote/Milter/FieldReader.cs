@@ -2,12 +2,10 @@ using System.Buffers;
 
 namespace MailCluster.Remote.Milter;
 
-/// <summary>Reads the header of a message field by field, in bounded memory whatever the message is.</summary>
+/// <summary>Reads a message header field by field, in bounded memory.</summary>
 internal sealed class FieldReader(IOctets octets)
 {
-    /// <summary>
-    /// A packet to a filter has at most 65,535 octets of content; what a field has beyond is not shown.
-    /// </summary>
+    /// <summary>A milter packet holds at most 65,535 bytes, so longer fields are truncated.</summary>
     public const int FieldOctetsMax = 65_535 - 2;
 
     private readonly byte[] _buffer = new byte[16 * 1024];
@@ -15,12 +13,12 @@ internal sealed class FieldReader(IOctets octets)
     private int _from;
     private int _to;
 
-    /// <summary>Octets that were read so far; after the last field: where the body begins.</summary>
+    /// <summary>The number of bytes consumed so far. After the last field, this is the offset of the body.</summary>
     public long Offset { get; private set; }
 
     /// <summary>
-    /// The next field with its line ends, valid until the next call; empty: there is none, and the empty line behind
-    /// the header has been read.
+    /// Returns the next field with its line ends. The memory is valid until the next call. An empty result means that
+    /// the header has ended and its blank line has been consumed.
     /// </summary>
     public async ValueTask<ReadOnlyMemory<byte>> ReadAsync(CancellationToken cancellationToken)
     {
@@ -52,7 +50,7 @@ internal sealed class FieldReader(IOctets octets)
         return _field.WrittenMemory;
     }
 
-    /// <summary>Up to its end, or all that is there. True: the line has ended.</summary>
+    /// <summary>Consumes buffered bytes up to the end of the line. Returns true if the line has ended.</summary>
     private bool TakeLine()
     {
         var there = _buffer.AsSpan(_from, _to - _from);
@@ -69,7 +67,7 @@ internal sealed class FieldReader(IOctets octets)
         Offset += count;
     }
 
-    /// <summary>Until so many octets are there, or no more come.</summary>
+    /// <summary>Reads until this many bytes are buffered or the message ends.</summary>
     private async ValueTask FillAsync(int count, CancellationToken cancellationToken)
     {
         if (_to - _from >= count)

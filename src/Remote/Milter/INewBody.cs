@@ -1,12 +1,13 @@
 namespace MailCluster.Remote.Milter;
 
-/// <summary>Takes the body that a filter puts in the place of a message's own.</summary>
+/// <summary>Receives a replacement body from a milter.</summary>
 public interface INewBody
 {
     /// <param name="headerOctets">
-    /// Length of the message's header with its empty line: it stays, and the old body is gone with the first call.
+    /// The length of the message's header, including the blank line. The first call keeps the header and discards the
+    /// old body.
     /// </param>
-    /// <param name="piece">The next one, with the line ends that the message is to have.</param>
-    /// <returns>False: the message would be too big.</returns>
+    /// <param name="piece">The next chunk of the new body, with its final line ends.</param>
+    /// <returns>False if the message would exceed the size limit.</returns>
     ValueTask<bool> AddAsync(long headerOctets, ReadOnlyMemory<byte> piece, CancellationToken cancellationToken);
 }

@@ -7,12 +7,12 @@ using System.Text;
 namespace MailCluster.Remote.Milter;
 
 /// <summary>
-/// Where a filter listens: <c>inet:port@host</c> and <c>unix:/path</c> as Sendmail writes it, <c>inet:host:port</c> as
-/// Postfix does, or <c>host:port</c>.
+/// The address of a milter: <c>inet:port@host</c> or <c>unix:/path</c> in Sendmail's syntax, <c>inet:host:port</c> in
+/// Postfix's, or plain <c>host:port</c>.
 /// </summary>
 public sealed class MilterAddress
 {
-    /// <summary>What a socket address has room for (unix(7): 108 octets with the final NUL).</summary>
+    /// <summary>The longest path of a Unix socket: 108 bytes including the final NUL, see unix(7).</summary>
     private const int PathOctetsMax = 107;
 
     private readonly string _text;

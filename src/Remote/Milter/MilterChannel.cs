@@ -5,12 +5,14 @@ using System.Net.Sockets;
 namespace MailCluster.Remote.Milter;
 
 /// <summary>
-/// Packets over one socket: four octets of length, a letter, its content. What is written leaves when an answer is
-/// waited for, or when it is much.
+/// Sends and receives milter packets: a four-byte length, a command letter and the content. Output is buffered until a
+/// reply is needed or the buffer is full.
 /// </summary>
 internal sealed class MilterChannel(Socket socket) : IDisposable
 {
-    /// <summary>Without the length: a letter and what libmilter sends at most (MILTER_MAX_DATA_SIZE).</summary>
+    /// <summary>
+    /// The largest packet, without its length field: one letter plus libmilter's MILTER_MAX_DATA_SIZE.
+    /// </summary>
     private const int AnswerOctetsMax = 1 + 65_535;
 
     private const int LengthOctets = 4;
@@ -21,13 +23,13 @@ internal sealed class MilterChannel(Socket socket) : IDisposable
     private int _from;
     private int _to;
 
-    /// <summary>Something was said since the last answer that was waited for.</summary>
+    /// <summary>The milter has sent unsolicited data since the last reply.</summary>
     public bool HasUnasked => _to > _from || socket.Available > 0;
 
-    /// <summary>Open, and nothing was said.</summary>
+    /// <summary>The connection is open and has no unread input.</summary>
     public bool IsQuiet => _to == _from && !socket.Poll(TimeSpan.Zero, SelectMode.SelectRead);
 
-    /// <summary>The filter has said something since the connection was made or taken again.</summary>
+    /// <summary>The milter has replied since the connection was opened or taken from the pool.</summary>
     public bool HasAnswered { get; set; }
 
     public void Write(MilterCommand command, ReadOnlySpan<byte> content)
@@ -52,7 +54,7 @@ internal sealed class MilterChannel(Socket socket) : IDisposable
         _output.ResetWrittenCount();
     }
 
-    /// <summary>The next packet of the filter; its content is valid until the next call.</summary>
+    /// <summary>Reads the milter's next packet. The content is valid until the next call.</summary>
     public async ValueTask<(MilterAnswer Answer, ReadOnlyMemory<byte> Content)> ReadAsync(
         CancellationToken cancellationToken)
     {

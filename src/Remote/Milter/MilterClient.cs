@@ -4,23 +4,23 @@ using System.Net.Sockets;
 namespace MailCluster.Remote.Milter;
 
 /// <summary>
-/// Asks one filter about messages, any number at the same time, each over a connection of its own; a connection serves
-/// the next message when the filter knows that (QUIT_NC of version 6).
+/// The client for one milter. Messages are checked concurrently, each on its own connection. Connections are reused if
+/// the milter supports that (QUIT_NC in protocol version 6).
 /// </summary>
-/// <param name="timeout">For one message, from the connection to the verdict.</param>
+/// <param name="timeout">The time limit for one message, from connecting to the verdict.</param>
 public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimeProvider time) : IDisposable
 {
-    /// <summary>Beyond the busiest moment they are only a burden: a filter has a thread for each.</summary>
+    /// <summary>The maximum number of idle connections. Each one occupies a thread in the milter.</summary>
     private const int KeptMax = 16;
 
-    /// <summary>A firewall or a restart between may have ended an older one without a word.</summary>
+    /// <summary>The idle timeout. A firewall or a restart may have silently dropped an older connection.</summary>
     private static readonly TimeSpan KeptFor = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
     private readonly Stack<Kept> _kept = [];
     private bool _isDisposed;
 
-    /// <exception cref="OperationCanceledException">By the caller.</exception>
+    /// <exception cref="OperationCanceledException">The caller cancelled the operation.</exception>
     public async ValueTask<MilterVerdict> AskAsync(MilterMessage message, CancellationToken cancellationToken)
     {
         using var clock = new MilterTime(time, timeout, cancellationToken);
@@ -36,7 +36,7 @@ public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimePr
                 cancellationToken.ThrowIfCancellationRequested();
                 if (e is not OperationCanceledException && kept is { Channel.HasAnswered: false })
                 {
-                    // The filter ended the kept connection in the moment it was taken.
+                    // The milter closed the pooled connection just as it was reused, so try another one.
                     continue;
                 }
 
@@ -86,7 +86,7 @@ public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimePr
         }
     }
 
-    /// <summary>What we can do, and what of it the filter uses.</summary>
+    /// <summary>Offers the features that we support and reads which of them the milter uses.</summary>
     private static async ValueTask<MilterAgreement> NegotiateAsync(MilterChannel channel, MilterTime clock)
     {
         var offer = new byte[12];
@@ -101,7 +101,7 @@ public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimePr
             throw new MilterFaultException(MilterFault.Protocol, "invalid reply to option negotiation");
         }
 
-        // Some filters name actions that were not offered and never use them; one that does is stopped there.
+        // The requested actions are not checked: some milters request more than was offered but never use them.
         var version = BinaryPrimitives.ReadUInt32BigEndian(content.Span);
         var steps = (MilterSteps)BinaryPrimitives.ReadUInt32BigEndian(content.Span[8..]);
         return version is >= 2 and <= MilterAgreement.VersionMax
@@ -109,7 +109,7 @@ public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimePr
             : throw new MilterFaultException(MilterFault.Protocol, $"unsupported protocol version {version}");
     }
 
-    /// <summary>The verdict holds whether the filter hears the last word or not.</summary>
+    /// <summary>Sends the final command and returns false if that fails. The verdict is valid either way.</summary>
     private static async ValueTask<bool> SaidAsync(MilterChannel channel, MilterTime clock)
     {
         try

@@ -9,21 +9,21 @@ using MailCluster.Remote.Dns;
 namespace MailCluster.Remote.Milter;
 
 /// <summary>
-/// Shows a filter one message: the client's connection, the envelope, the header field by field, the body in pieces.
-/// After each step the filter may say what becomes of the message; then the rest is not shown.
+/// Passes one message to a milter: the connection details, the envelope, each header field, and the body in chunks. The
+/// milter can return its verdict after any step, and the remaining steps are then skipped.
 /// </summary>
 internal sealed class MilterConversation(
     MilterChannel channel, MilterAgreement agreement, MilterMessage message, MilterTime time)
 {
-    /// <summary>MILTER_CHUNK_SIZE.</summary>
+    /// <summary>libmilter's MILTER_CHUNK_SIZE.</summary>
     private const int BodyPieceOctets = 65_535;
 
     private readonly MilterEdits _edits = new();
     private bool _isBodyUnwanted;
 
     /// <summary>
-    /// Another client can follow: libmilter takes one only when "continue" was the last answer, and overhears it behind
-    /// any other.
+    /// The connection can be reused. libmilter accepts QUIT_NC only if its last reply was "continue", and ignores it
+    /// otherwise.
     /// </summary>
     public bool IsOpenEnded { get; private set; }
 
@@ -94,8 +94,8 @@ internal sealed class MilterConversation(
                 MilterCommand.Recipient, Texts($"<{recipient}>"), MilterSteps.WithoutRecipients,
                 MilterSteps.SilentAtRecipient).ConfigureAwait(false);
 
-            // The client has one answer left for all of them. Who is refused for good is left out, and the others get
-            // the message; who is put off puts it off for all, since the client cannot come again for him alone.
+            // Only one SMTP reply is left for all recipients. A rejected recipient is dropped and the others get the
+            // message. A deferral applies to all, because the client cannot retry just that recipient.
             if (verdict is MilterVerdict.Refuse { Reply.Code: >= 500 } refuse
                 && _edits.Refuse(place, refuse.Reply) < message.Recipients.Length)
             {
@@ -137,8 +137,8 @@ internal sealed class MilterConversation(
             .ConfigureAwait(false);
     }
 
-    /// <summary>Name and value, each with a NUL behind it; folded lines are separated by LF.</summary>
-    /// <returns>False: it has no name.</returns>
+    /// <summary>Writes the field's name and value, each followed by NUL. Folded lines are separated by LF.</summary>
+    /// <returns>False if the field has no name.</returns>
     private bool TryWriteField(ReadOnlySpan<byte> field, ArrayBufferWriter<byte> content)
     {
         var colon = field.IndexOf((byte)':');
@@ -244,7 +244,7 @@ internal sealed class MilterConversation(
         }
     }
 
-    /// <summary>Null: the filter wants to see more.</summary>
+    /// <summary>Sends a command. Returns the milter's verdict, or null if it wants to continue.</summary>
     private async ValueTask<MilterVerdict?> TellAsync(
         MilterCommand command, ReadOnlyMemory<byte> content, MilterSteps unwanted, MilterSteps silent)
     {
@@ -286,7 +286,7 @@ internal sealed class MilterConversation(
         }
     }
 
-    /// <summary>Whatever was said before the question cannot be its answer.</summary>
+    /// <summary>Flushes a command that needs a reply. Input that arrived earlier is a protocol error.</summary>
     private async ValueTask AskAsync(bool isLast)
     {
         if (channel.HasUnasked)
@@ -306,7 +306,7 @@ internal sealed class MilterConversation(
         await channel.SendAsync(time.Token).ConfigureAwait(false);
     }
 
-    /// <summary>Null: it is still at work.</summary>
+    /// <summary>Converts a reply to a verdict. Returns null for a progress notification.</summary>
     private static MilterVerdict? Judge(MilterCommand command, MilterAnswer answer, ReadOnlySpan<byte> content) =>
         (answer, content.IsEmpty) switch
         {

@@ -5,12 +5,12 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Remote.Milter;
 
 /// <summary>
-/// What a filter changes: recipients that it refuses when it is shown them, all else at the end of the message, until
-/// it says that this was all.
+/// Collects a milter's changes to one message. Recipients are rejected at RCPT; all other changes arrive between the
+/// end of the message and the final verdict.
 /// </summary>
 internal sealed class MilterEdits
 {
-    /// <summary>Of all changes of one message.</summary>
+    /// <summary>The size limit for all changes to one message.</summary>
     private const int OctetsMax = 64 * 1024;
 
     private readonly List<MilterField> _inserted = [];
@@ -23,14 +23,14 @@ internal sealed class MilterEdits
     private int _octets;
     private bool _isQuarantined;
 
-    /// <returns>How many it has refused so far.</returns>
+    /// <returns>The number of recipients rejected so far.</returns>
     public int Refuse(int place, SmtpReply reply)
     {
         _refusedRecipients.Add(new(place, reply));
         return _refusedRecipients.Count;
     }
 
-    /// <returns>False: it is no change.</returns>
+    /// <returns>False if the reply is not a modification.</returns>
     public bool Take(MilterAnswer answer, ReadOnlySpan<byte> content)
     {
         switch (answer)
@@ -39,7 +39,7 @@ internal sealed class MilterEdits
                 _added.Add(Field(ref content));
                 break;
             case MilterAnswer.InsertHeader:
-                // 0 is above and 1 below our own Received:, which stays where it is.
+                // Index 0 is above our own Received: field and 1 is below it. That field stays on top in both cases.
                 var place = Number(ref content);
                 _inserted.Insert((int)Math.Clamp(place - 1L, 0, _inserted.Count), Field(ref content));
                 break;
@@ -63,7 +63,7 @@ internal sealed class MilterEdits
             case MilterAnswer.ChangeSender:
                 _sender = Address(ref content);
 
-                // The parameters of MAIL tell of the message and its client, who are known.
+                // The new MAIL parameters are ignored: they describe the message and its client, which are known.
                 _ = content.IsEmpty ? "" : Text(ref content);
                 break;
             case MilterAnswer.Quarantine:

@@ -1,6 +1,6 @@
 namespace MailCluster.Remote.Milter;
 
-/// <summary>Ends a conversation with a filter; <see cref="MilterClient"/> makes a verdict of it.</summary>
+/// <summary>Aborts a milter conversation. <see cref="MilterClient"/> converts it to a Failed verdict.</summary>
 internal sealed class MilterFaultException(MilterFault fault, string problem) : Exception(problem)
 {
     public MilterFault Fault => fault;

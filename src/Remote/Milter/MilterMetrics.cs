@@ -3,7 +3,7 @@ using MailCluster.Actors;
 
 namespace MailCluster.Remote.Milter;
 
-/// <summary>How filters judge, how long they take and how often they do not come to a verdict.</summary>
+/// <summary>Metrics for the verdicts, durations and failures of milters.</summary>
 public sealed class MilterMetrics
 {
     private static readonly KeyValuePair<string, object?> Passed = new("verdict", "passed");
@@ -61,9 +61,9 @@ public sealed class MilterMetrics
         }
     }
 
-    /// <summary>A recipient or sender that the milter wanted; the message goes on without.</summary>
+    /// <summary>Counts a recipient or sender change that was ignored. The message is still processed.</summary>
     public void AddressRefused() => _addresses.Add(1);
 
-    /// <summary>The milter was not asked.</summary>
+    /// <summary>Counts a message that was too large to be passed to the milter.</summary>
     public void WasTooBig() => _messages.Add(1, TooBig);
 }

@@ -2,18 +2,18 @@ namespace MailCluster.Remote.Milter;
 
 // The protocol has no RFC: the letters and bits are those of Sendmail's include/libmilter/mfdef.h, version 6.
 
-/// <summary>What we tell a filter (SMFIC_*).</summary>
+/// <summary>The commands that are sent to a milter (SMFIC_*).</summary>
 internal enum MilterCommand : byte
 {
     Body = (byte)'B',
     Connect = (byte)'C',
 
-    /// <summary>Values that belong to the command named first; never answered.</summary>
+    /// <summary>Macro values for the command named in the first byte. There is no reply.</summary>
     Macros = (byte)'D',
     EndOfMessage = (byte)'E',
     Helo = (byte)'H',
 
-    /// <summary>Another client's connection follows over the same socket.</summary>
+    /// <summary>Ends the session and keeps the socket open for the next one.</summary>
     NextClient = (byte)'K',
     Header = (byte)'L',
     Mail = (byte)'M',
@@ -24,20 +24,20 @@ internal enum MilterCommand : byte
     Data = (byte)'T',
 }
 
-/// <summary>What a filter answers (SMFIR_*); other letters are none that we negotiate.</summary>
+/// <summary>The replies of a milter (SMFIR_*). Replies for features that we do not offer are omitted.</summary>
 internal enum MilterAnswer : byte
 {
     AddRecipient = (byte)'+',
     RemoveRecipient = (byte)'-',
 
-    /// <summary>With the parameters that RCPT would have.</summary>
+    /// <summary>Adds a recipient with ESMTP parameters.</summary>
     AddRecipientWithParameters = (byte)'2',
 
     /// <summary>Sendmail closes the client's connection with 421.</summary>
     ShutDown = (byte)'4',
     Accept = (byte)'a',
 
-    /// <summary>The next piece of another body.</summary>
+    /// <summary>The next chunk of a replacement body.</summary>
     ReplaceBody = (byte)'b',
     Continue = (byte)'c',
     Discard = (byte)'d',
@@ -50,18 +50,21 @@ internal enum MilterAnswer : byte
     ChangeHeader = (byte)'m',
     Negotiate = (byte)'O',
 
-    /// <summary>It is still at work.</summary>
+    /// <summary>The milter is still working.</summary>
     Progress = (byte)'p',
     Quarantine = (byte)'q',
     Reject = (byte)'r',
 
-    /// <summary>No more of the body is wanted.</summary>
+    /// <summary>The milter does not need the rest of the body.</summary>
     Skip = (byte)'s',
     Defer = (byte)'t',
     Reply = (byte)'y',
 }
 
-/// <summary>What a filter may change (SMFIF_*): all but SMFIF_SETSYMLIST (0x100), other macros.</summary>
+/// <summary>
+/// The changes that a milter may make (SMFIF_*). We offer all except SMFIF_SETSYMLIST (0x100), which requests other
+/// macros.
+/// </summary>
 [Flags]
 internal enum MilterActions : uint
 {
@@ -77,7 +80,7 @@ internal enum MilterActions : uint
     Ours = 0xFF,
 }
 
-/// <summary>Which commands a filter does not want, and which it does not answer (SMFIP_*).</summary>
+/// <summary>The commands that a milter wants skipped or will not reply to (SMFIP_*).</summary>
 [Flags]
 internal enum MilterSteps : uint
 {
@@ -102,20 +105,23 @@ internal enum MilterSteps : uint
     SilentAtEndOfHeader = 0x4_0000,
     SilentAtBody = 0x8_0000,
 
-    /// <summary>Values of header fields with the blank behind the colon.</summary>
+    /// <summary>Header values include the space after the colon.</summary>
     KeepsBlank = 0x10_0000,
 
-    /// <summary>All but SMFIP_RCPT_REJ (0x800): refused recipients are not known any more at the end.</summary>
+    /// <summary>
+    /// We offer all except SMFIP_RCPT_REJ (0x800), because the milter runs at the end of the message, when rejected
+    /// recipients are no longer known.
+    /// </summary>
     Ours = 0x1F_F7FF,
 }
 
-/// <summary>What both sides know after the first exchange.</summary>
+/// <summary>The result of option negotiation.</summary>
 internal readonly record struct MilterAgreement(uint Version, MilterSteps Steps)
 {
-    /// <summary>Ours.</summary>
+    /// <summary>The highest protocol version that we support.</summary>
     public const uint VersionMax = 6;
 
-    /// <summary>Older filters close when they meet a command that they do not know.</summary>
+    /// <summary>Older milters close the connection when they receive an unknown command.</summary>
     public bool KnowsData => Version >= 4;
 
     /// <inheritdoc cref="KnowsData"/>

@@ -5,10 +5,10 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Remote.Milter;
 
-/// <summary>Replies to a client in the place of a filter, or in its words.</summary>
+/// <summary>The SMTP replies that a client gets when a milter rejects or defers its message.</summary>
 internal static partial class MilterReplies
 {
-    /// <summary>Of the text: a reply line has at most 512 octets (RFC 5321 §4.5.3.1.5).</summary>
+    /// <summary>The limit for the text of a line. A reply line has at most 512 bytes (RFC 5321 §4.5.3.1.5).</summary>
     private const int LineCharactersMax = 480;
 
     private const int LinesMax = 32;
@@ -19,13 +19,13 @@ internal static partial class MilterReplies
     public static readonly MilterVerdict Deferred =
         new MilterVerdict.Refuse(new SmtpReply(451, "4.7.1", "Message deferred by a filter, try again later"));
 
-    /// <summary>By the body that a filter has written.</summary>
+    /// <summary>The milter's replacement body exceeds the size limit.</summary>
     public static readonly MilterVerdict TooBig =
         new MilterVerdict.Refuse(new SmtpReply(552, "5.3.4", "Message is too big to be changed by a filter"));
 
     /// <summary>
-    /// "550 5.7.1 text", or several such lines with a hyphen behind the code of all but the last. Null: it is none of
-    /// 4yz and 5yz.
+    /// Parses a milter's custom reply, such as "550 5.7.1 text", which may have several lines. Returns null unless it
+    /// is a 4xx or 5xx reply.
     /// </summary>
     public static SmtpReply? Parse(ReadOnlySpan<byte> content)
     {
@@ -35,7 +35,7 @@ internal static partial class MilterReplies
             return null;
         }
 
-        // Sendmail takes the text for a format, so filters double the percent sign.
+        // Sendmail treats the text as a format string, so milters double the percent sign.
         var texts = lines
             .Select(line => Line().Match(line) is { Success: true } match ? match.Groups["text"].Value : line)
             .Select(text => text.Replace("%%", "%", StringComparison.Ordinal))
@@ -43,7 +43,7 @@ internal static partial class MilterReplies
         var code = int.Parse(first.Groups["code"].Value, CultureInfo.InvariantCulture);
         var enhanced = first.Groups["enhanced"] is { Success: true } group ? group.Value : null;
 
-        // 421 says that the connection ends (RFC 5321 §3.8), and ours does not.
+        // 421 means that the connection is closing (RFC 5321 §3.8). Ours stays open, so send 451.
         return new SmtpReply(code == 421 ? 451 : code, enhanced, [.. texts]);
     }
 

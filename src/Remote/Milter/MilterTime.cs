@@ -1,9 +1,11 @@
 namespace MailCluster.Remote.Milter;
 
-/// <summary>The time that a filter has for one message, and for each answer in it.</summary>
+/// <summary>Enforces a milter's timeouts: one for the whole message and one for each step.</summary>
 internal sealed class MilterTime : IDisposable
 {
-    /// <summary>For a connection, and for each answer but the last (Postfix: milter_command_timeout).</summary>
+    /// <summary>
+    /// The timeout for connecting and for each reply but the last, like milter_command_timeout in Postfix.
+    /// </summary>
     private static readonly TimeSpan StepMax = TimeSpan.FromSeconds(30);
 
     private readonly TimeProvider _time;
@@ -23,10 +25,10 @@ internal sealed class MilterTime : IDisposable
 
     public CancellationToken Token => _over.Token;
 
-    /// <summary>A step begins.</summary>
+    /// <summary>Starts the timeout of a step.</summary>
     public void Step() => Give(StepMax);
 
-    /// <summary>The last step has all that is left.</summary>
+    /// <summary>Gives the last step all of the remaining time.</summary>
     public void LastStep() => Give(_whole);
 
     public void Dispose()

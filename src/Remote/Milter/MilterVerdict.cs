@@ -3,16 +3,16 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Remote.Milter;
 
-/// <summary>Why a filter came to no verdict.</summary>
+/// <summary>Why a milter failed to return a verdict.</summary>
 public enum MilterFault
 {
-    /// <summary>It takes no connection, or closed it.</summary>
+    /// <summary>The milter refused or closed the connection.</summary>
     Away,
 
-    /// <summary>Its time was over.</summary>
+    /// <summary>The milter timed out.</summary>
     Slow,
 
-    /// <summary>What it said is not in the protocol, or was not negotiated.</summary>
+    /// <summary>The milter sent an invalid reply, or one that was not negotiated.</summary>
     Protocol,
 }
 
@@ -21,21 +21,21 @@ public enum MilterFault
 public sealed record MilterField(string Name, string Value);
 
 /// <summary>A field that a filter changes.</summary>
-/// <param name="Occurrence">From 1, among the fields of this name as the filter was shown them.</param>
-/// <param name="Value">Null: the field is removed.</param>
+/// <param name="Occurrence">The 1-based index among the fields of this name that the milter received.</param>
+/// <param name="Value">The new value, or null to remove the field.</param>
 public sealed record MilterChange(string Name, int Occurrence, string? Value);
 
 /// <summary>A recipient that a filter adds.</summary>
 /// <param name="Address">As the filter wrote it, without angle brackets.</param>
-/// <param name="Parameters">As behind the path of RCPT, such as NOTIFY=NEVER; mostly empty.</param>
+/// <param name="Parameters">The ESMTP parameters, such as NOTIFY=NEVER. Usually empty.</param>
 public sealed record MilterRecipient(string Address, string Parameters);
 
-/// <summary>A recipient that a filter refuses, while others get the message.</summary>
-/// <param name="Place">In <see cref="MilterMessage.Recipients"/>.</param>
-/// <param name="Reply">5yz.</param>
+/// <summary>A recipient that a milter rejects. The other recipients still get the message.</summary>
+/// <param name="Place">The index in <see cref="MilterMessage.Recipients"/>.</param>
+/// <param name="Reply">A 5xx reply.</param>
 public sealed record MilterRefusal(int Place, SmtpReply Reply);
 
-/// <summary>What a filter says about a message.</summary>
+/// <summary>A milter's decision about a message.</summary>
 public abstract record MilterVerdict
 {
     private MilterVerdict()
@@ -46,29 +46,29 @@ public abstract record MilterVerdict
     {
         public static readonly Pass Unchanged = new();
 
-        /// <summary>From the top of the header.</summary>
+        /// <summary>The fields to add, in order from the top of the header.</summary>
         public ImmutableArray<MilterField> Fields { get; init; } = [];
 
         public ImmutableArray<MilterChange> Changes { get; init; } = [];
 
-        /// <summary>To be added after the others are removed.</summary>
+        /// <summary>The recipients to add. They are added after the removals are applied.</summary>
         public ImmutableArray<MilterRecipient> AddedRecipients { get; init; } = [];
 
-        /// <summary>As the filter wrote them, without angle brackets.</summary>
+        /// <summary>The recipients to remove, as the milter wrote them but without angle brackets.</summary>
         public ImmutableArray<string> RemovedRecipients { get; init; } = [];
 
         public ImmutableArray<MilterRefusal> RefusedRecipients { get; init; } = [];
 
         /// <summary>
-        /// As the filter wrote it, without angle brackets; empty: the null path; null: it stays who it is.
+        /// The new sender without angle brackets. It is empty for the null sender, and null if the sender is unchanged.
         /// </summary>
         public string? Sender { get; init; }
 
-        /// <summary>Sendmail would hold it for an administrator.</summary>
+        /// <summary>The milter requested quarantine, for which Sendmail would hold the message.</summary>
         public bool IsQuarantined { get; init; }
     }
 
-    /// <param name="Reply">4yz or 5yz.</param>
+    /// <param name="Reply">A 4xx or 5xx reply.</param>
     public sealed record Refuse(SmtpReply Reply) : MilterVerdict;
 
     public sealed record Discard : MilterVerdict
@@ -76,6 +76,6 @@ public abstract record MilterVerdict
         public static readonly Discard Instance = new();
     }
 
-    /// <param name="Problem">For the log.</param>
+    /// <param name="Problem">A description for the log.</param>
     public sealed record Failed(MilterFault Fault, string Problem) : MilterVerdict;
 }

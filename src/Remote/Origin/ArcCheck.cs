@@ -8,17 +8,17 @@ using MimeKit.Cryptography;
 
 namespace MailCluster.Remote.Origin;
 
-/// <param name="Sealer">d= of the seal.</param>
-/// <param name="Results">What the sealer saw when the message came to it; null: it cannot be read.</param>
+/// <param name="Sealer">The domain in the seal's d= tag.</param>
+/// <param name="Results">The authentication results that the sealer recorded, or null if they are malformed.</param>
 internal sealed record ArcSet(string Sealer, AuthenticationResults? Results);
 
-/// <param name="Sets">Of a chain that passes, the latest first.</param>
+/// <param name="Sets">The sets of a valid chain, newest first.</param>
 internal sealed record ArcVerdict(OriginResult Code, string Reason, ImmutableArray<ArcSet> Sets);
 
-/// <summary>Authenticated Received Chain: the validator of RFC 8617 §5.2.</summary>
+/// <summary>Validates an Authenticated Received Chain (RFC 8617 §5.2).</summary>
 internal static partial class ArcCheck
 {
-    /// <summary>RFC 8617 §4.2.1.</summary>
+    /// <summary>The limit of RFC 8617 §4.2.1.</summary>
     private const int SetsMax = 50;
 
     private const string ResultsName = "arc-authentication-results";
@@ -75,7 +75,7 @@ internal static partial class ArcCheck
             : await VerifySealsAsync(results, signatures, seals, sealTags, keys).ConfigureAwait(false);
     }
 
-    /// <summary>§5.1.1: each seal is about all sets up to its own, and about itself without its b=.</summary>
+    /// <summary>Each seal covers all sets up to its own, including itself with an empty b= (§5.1.1).</summary>
     private static async ValueTask<ArcVerdict> VerifySealsAsync(
         HeaderField[] results, HeaderField[] signatures, HeaderField[] seals, Dictionary<string, string>[] tags,
         DkimKeys keys)
@@ -111,7 +111,7 @@ internal static partial class ArcCheck
         return new(OriginResult.Pass, "", sets.ToImmutable());
     }
 
-    /// <summary>By i=, which has to be 1 to n.</summary>
+    /// <summary>Sorts the fields by i=. Returns false unless they are numbered 1 to n.</summary>
     private static bool Order(HeaderField[] fields)
     {
         int[] instances = [.. fields.Select(InstanceOf)];
@@ -119,7 +119,10 @@ internal static partial class ArcCheck
         return instances.SequenceEqual(Enumerable.Range(1, fields.Length));
     }
 
-    /// <summary>0: none. It comes first in ARC-Authentication-Results: and anywhere in the others (§4.1).</summary>
+    /// <summary>
+    /// Returns the i= value, or 0 if there is none. It must come first in ARC-Authentication-Results, but can be
+    /// anywhere in the other fields (§4.1).
+    /// </summary>
     private static int InstanceOf(HeaderField field)
     {
         var text = field.Name == ResultsName ? Instance().Match(field.Text).Groups[1].Value

@@ -2,16 +2,14 @@ using System.Buffers;
 
 namespace MailCluster.Remote.Origin;
 
-/// <param name="OctetsMax">l=; null: all of the body.</param>
+/// <param name="OctetsMax">The l= tag, or null for the whole body.</param>
 internal readonly record struct BodyScope(bool IsRelaxed, long? OctetsMax);
 
-/// <param name="Hash">SHA-256 of the octets that l= covers.</param>
-/// <param name="Octets">Of the whole body in that form, signed or not.</param>
+/// <param name="Hash">The SHA-256 hash of the bytes that l= covers.</param>
+/// <param name="Octets">The length of the whole canonicalized body, including any unsigned part.</param>
 internal readonly record struct BodyHash(byte[] Hash, long Octets);
 
-/// <summary>
-/// Hashes of a body in the forms that its signatures ask for, in one pass and in 64 KiB, whatever its size.
-/// </summary>
+/// <summary>Computes all body hashes that a message's signatures need, in one pass with a 64 KiB buffer.</summary>
 internal static class BodyHashes
 {
     private const int PieceOctets = 64 * 1024;

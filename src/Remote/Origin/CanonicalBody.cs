@@ -4,15 +4,17 @@ using System.Security.Cryptography;
 namespace MailCluster.Remote.Origin;
 
 /// <summary>
-/// A body as it is signed: "simple" without empty lines at its end (RFC 6376 §3.4.3), "relaxed" also with one space for
-/// white space, and none at the end of a line (§3.4.4). A bare LF ends a line, as signers see it (§5.3).
+/// Canonicalizes and hashes a body. "simple" removes trailing empty lines (RFC 6376 §3.4.3). "relaxed" also collapses
+/// white space and removes it at line ends (§3.4.4). A bare LF counts as a line end, as it does for signers (§5.3).
 /// </summary>
 internal sealed class CanonicalBody(bool isRelaxed, IEnumerable<BodyScope> scopes) : IDisposable
 {
     private static readonly SearchValues<byte> LineEnds = SearchValues.Create("\r\n"u8);
     private static readonly SearchValues<byte> LineEndsAndBlanks = SearchValues.Create("\r\n \t"u8);
 
-    /// <summary>Hashing takes few large pieces better than many small ones.</summary>
+    /// <summary>
+    /// Buffers the output, because hashing a few large chunks is faster than hashing many small ones.
+    /// </summary>
     private readonly byte[] _pending = new byte[8 * 1024];
 
     private readonly (BodyScope Scope, IncrementalHash Hash)[] _hashes =
@@ -63,7 +65,8 @@ internal sealed class CanonicalBody(bool isRelaxed, IEnumerable<BodyScope> scope
     }
 
     /// <summary>
-    /// A last line without its end gets one; an empty body is a CRLF when simple, nothing when relaxed.
+    /// Returns the hashes. An unterminated last line gets a CRLF. An empty body is hashed as CRLF in simple mode, and
+    /// as nothing in relaxed mode.
     /// </summary>
     public IEnumerable<(BodyScope Scope, BodyHash Hash)> End()
     {
@@ -139,7 +142,7 @@ internal sealed class CanonicalBody(bool isRelaxed, IEnumerable<BodyScope> scope
 
     private void Flush() => Hash(_octets);
 
-    /// <param name="end">Octets of the canonical body up to the end of what is pending.</param>
+    /// <param name="end">The offset in the canonical body at which the buffered bytes end.</param>
     private void Hash(long end)
     {
         foreach (var (scope, hash) in _hashes)

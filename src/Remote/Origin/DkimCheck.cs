@@ -2,16 +2,16 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Remote.Origin;
 
-/// <param name="Domain">d=; empty: there is no signature, or none that can be read.</param>
+/// <param name="Domain">The d= tag. Empty if there is no signature or it cannot be parsed.</param>
 internal sealed record DkimVerdict(OriginResult Code, string Reason, string Domain, SignatureTags? Tags = null);
 
-/// <summary>DKIM signatures: RFC 6376 §6, with the keys and algorithms of RFC 8301 and RFC 8463.</summary>
+/// <summary>Verifies DKIM signatures (RFC 6376 §6) with the keys and algorithms of RFC 8301 and RFC 8463.</summary>
 internal static class DkimCheck
 {
     public const string FieldName = "dkim-signature";
 
     /// <param name="signaturesMax">
-    /// Others are counted and not checked; those of the authors' domains come first.
+    /// The maximum number of signatures to verify; the rest are only counted. Those of the From domains have priority.
     /// </param>
     public static async ValueTask<ImmutableArray<DkimVerdict>> CheckAsync(
         MessageHead head, IOctets message, ImmutableArray<string> authorDomains, int signaturesMax, DkimKeys keys,
@@ -42,7 +42,7 @@ internal static class DkimCheck
             }
             else
             {
-                // All questions go out before the first answer is waited for.
+                // Start all key lookups before awaiting the first one.
                 _ = keys.FindAsync(tags.Domain, tags.Selector);
                 ready.Add((field, tags, null!));
             }
@@ -69,7 +69,7 @@ internal static class DkimCheck
 
     public static BodyScope ScopeOf(SignatureTags tags) => new(tags.IsBodyRelaxed, tags.BodyOctets);
 
-    /// <param name="hashes">Has the scope of every signature whose key can be used.</param>
+    /// <param name="hashes">Must contain the body hash for every signature that has a usable key.</param>
     public static DkimVerdict Verify(
         MessageHead head, HeaderField field, SignatureTags tags, DkimKey key, Dictionary<BodyScope, BodyHash> hashes)
     {
@@ -90,13 +90,13 @@ internal static class DkimCheck
             return new(key.IsTest ? OriginResult.Neutral : OriginResult.Fail, problem, tags.Domain, tags);
         }
 
-        // §8.2: whoever adds text behind l= octets has a message with a valid signature.
+        // Anyone can append text after the first l= bytes without breaking the signature (§8.2).
         return tags.BodyOctets < body.Octets
             ? new(OriginResult.Policy, "part of the body is not signed", tags.Domain, tags)
             : new(OriginResult.Pass, "", tags.Domain, tags);
     }
 
-    /// <summary>What needs no key.</summary>
+    /// <summary>Runs the checks that need no key. Returns null if they pass.</summary>
     private static DkimVerdict? Refuse(SignatureTags tags, DateTimeOffset now) =>
         tags.Algorithm == "rsa-sha1" ? new(OriginResult.Policy, "SHA-1 is not accepted", tags.Domain, tags)
         : tags.Algorithm is not ("rsa-sha256" or "ed25519-sha256")

@@ -5,19 +5,19 @@ using Org.BouncyCastle.Math.EC.Rfc8032;
 
 namespace MailCluster.Remote.Origin;
 
-/// <param name="Code">Pass: the key can be used.</param>
-/// <param name="Rsa">Null: it is an Ed25519 key.</param>
-/// <param name="Ed25519Key">32 octets (RFC 8463 §4).</param>
-/// <param name="IsExact">t=s: i= has the domain of d=, not one below it.</param>
-/// <param name="IsTest">t=y: a signature that fails is none (RFC 6376 §3.6.1).</param>
+/// <param name="Code">Pass if the key is usable.</param>
+/// <param name="Rsa">The RSA key, or null for an Ed25519 key.</param>
+/// <param name="Ed25519Key">The 32-byte public key (RFC 8463 §4).</param>
+/// <param name="IsExact">The flag t=s: the domain in i= must equal d= and must not be a subdomain.</param>
+/// <param name="IsTest">The flag t=y: a failed signature is treated as no signature (RFC 6376 §3.6.1).</param>
 internal sealed record DkimKey(
     OriginResult Code, string Reason, RSA? Rsa = null, byte[]? Ed25519Key = null, bool IsExact = false,
     bool IsTest = false)
 {
     private readonly Lock _turn = new();
 
-    /// <param name="algorithm">a= of the signature.</param>
-    /// <param name="hash">SHA-256 of what was signed; Ed25519 signs the hash (RFC 8463 §3).</param>
+    /// <param name="algorithm">The signature's a= tag.</param>
+    /// <param name="hash">The SHA-256 hash of the signed data. Ed25519 signs this hash (RFC 8463 §3).</param>
     public bool Verifies(string algorithm, byte[] hash, byte[] signature)
     {
         if (Rsa is null)
@@ -26,7 +26,7 @@ internal sealed record DkimKey(
                 && Ed25519.Verify(signature, 0, Ed25519Key, 0, hash, 0, hash.Length);
         }
 
-        // DKIM and ARC of a message are checked at the same time, often with one key; it takes 30 µs.
+        // DKIM and ARC are checked concurrently, often with the same key. The lock is held for about 30 µs.
         lock (_turn)
         {
             return algorithm == "rsa-sha256"
@@ -35,20 +35,22 @@ internal sealed record DkimKey(
     }
 }
 
-/// <summary>Keys of one message's signatures (RFC 6376 §3.6), each asked for once.</summary>
+/// <summary>Looks up the public keys for one message's signatures (RFC 6376 §3.6), each only once.</summary>
 /// <remarks>
-/// RSA is the platform's: MimeKit wants keys as BouncyCastle has them, which tests each modulus for 50 ms and more.
-/// With keys that strangers publish, that is a way to stop a server.
+/// This uses .NET's RSA. MimeKit needs BouncyCastle keys, and BouncyCastle spends 50 ms or more validating each
+/// modulus. Since anyone can publish a key, that would allow a denial of service.
 /// </remarks>
 internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : IDisposable
 {
-    /// <summary>RFC 8301 §3.2.</summary>
+    /// <summary>The minimum of RFC 8301 §3.2.</summary>
     private const int BitsMin = 1024;
 
-    /// <summary>RFC 6376 §3.3.3 asks for 2048, RFC 8301 for 4096; a longer one costs more than it is worth.</summary>
+    /// <summary>
+    /// RFC 6376 §3.3.3 requires support for 2048 bits and RFC 8301 for 4096. Keys above this limit cost too much CPU.
+    /// </summary>
     private const int BitsMax = 8192;
 
-    /// <summary>Real ones have three octets; a long one makes a check as slow as signing.</summary>
+    /// <summary>Real exponents have three bytes. A long one makes verification as slow as signing.</summary>
     private const int ExponentOctetsMax = 8;
 
     private readonly ConcurrentDictionary<string, Task<DkimKey>> _keys = [];
@@ -56,7 +58,7 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : I
     public Task<DkimKey> FindAsync(string domain, string selector) =>
         _keys.GetOrAdd($"{selector}._domainkey.{domain}", AskAsync);
 
-    /// <summary>Only when no check is under way any more.</summary>
+    /// <summary>Call this only after all checks have finished.</summary>
     public void Dispose()
     {
         foreach (var key in _keys.Values.Where(x => x.IsCompletedSuccessfully).Select(x => x.Result))
@@ -145,7 +147,7 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : I
         }
         catch (CryptographicException)
         {
-            // What §3.6.1 says and nearly nobody does: RSAPublicKey without its frame.
+            // Fall back to a bare RSAPublicKey, which §3.6.1 specifies but almost nobody publishes.
             rsa.ImportRSAPublicKey(octets, out _);
         }
     }

@@ -5,26 +5,28 @@ using MailCluster.Remote.Dns;
 
 namespace MailCluster.Remote.Origin;
 
-/// <summary>A domain that SPF (of MAIL FROM) or a DKIM signature (d=) stands for.</summary>
-/// <param name="Code">Only a pass says who it was; a temporary error keeps a fail from being final.</param>
+/// <summary>The domain of an SPF check (from MAIL FROM) or a DKIM signature (d=), with its result.</summary>
+/// <param name="Code">Only Pass authenticates the domain. TempError prevents a final DMARC failure.</param>
 public readonly record struct AuthenticatedName(OriginMethod Method, OriginResult Code, string Domain);
 
-/// <param name="AuthorDomain">Of From:, with A-labels.</param>
-/// <param name="Request">What the domain asks for with this result: nothing unless it is a fail.</param>
+/// <param name="AuthorDomain">The From domain, with A-labels.</param>
+/// <param name="Request">The action that the domain's policy requests. Nothing unless the result is Fail.</param>
 public sealed record DmarcVerdict(OriginResult Code, string Reason, string AuthorDomain, DmarcRequest Request);
 
 /// <summary>
-/// DMARC as RFC 9989 has it: policies and organizational domains by a walk up the tree of DNS, without a list of public
-/// suffixes. Of one message: what DNS said is remembered.
+/// Evaluates DMARC (RFC 9989). Policies and organizational domains are found by a DNS tree walk, without a public
+/// suffix list. An instance serves one message and caches its DNS answers.
 /// </summary>
 public sealed class DmarcCheck(IDnsLookup dns)
 {
-    /// <summary>§4.10: a name of more than eight labels is asked for, and then its last seven.</summary>
+    /// <summary>
+    /// For a name of more than eight labels, the walk skips from the full name to its last seven (§4.10).
+    /// </summary>
     private const int LabelsMax = 8;
 
     private readonly ConcurrentDictionary<string, Task<DnsAnswer<string>>> _answers = [];
 
-    /// <summary>Asks for the policy of a domain before it is known who the message is from.</summary>
+    /// <summary>Prefetches the domain's policy while SPF and DKIM are still being checked.</summary>
     public async Task PrepareAsync(string authorDomain, CancellationToken cancellationToken)
     {
         if (QueryName.From(authorDomain) is { } domain)
@@ -33,7 +35,9 @@ public sealed class DmarcCheck(IDnsLookup dns)
         }
     }
 
-    /// <param name="names">At most one walk for each that could be of the same organization.</param>
+    /// <param name="names">
+    /// The SPF and DKIM results. Each domain that might be aligned costs at most one tree walk.
+    /// </param>
     public async ValueTask<DmarcVerdict> CheckAsync(
         string authorDomain, ImmutableArray<AuthenticatedName> names, CancellationToken cancellationToken)
     {
@@ -73,8 +77,8 @@ public sealed class DmarcCheck(IDnsLookup dns)
             isOpen |= isAligned != false;
         }
 
-        // §5.3.6: a fail is final only when every question was answered. Names of others do not count, or a stranger
-        // could be excused by a name server that is silent.
+        // A failure is final only if every lookup was answered (§5.3.6). Errors for unaligned domains do not count, or
+        // a forger could avoid the failure by using an unresponsive name server.
         if (isOpen)
         {
             return new(
@@ -87,7 +91,9 @@ public sealed class DmarcCheck(IDnsLookup dns)
         return new(OriginResult.Fail, "policy of " + policy.Domain, author, policy.Record.For(isOwn, exists));
     }
 
-    /// <returns>Null: DNS did not say, so that it is neither a pass nor a fail (§5.3.6).</returns>
+    /// <returns>
+    /// Null if a DNS error leaves the alignment unknown, which is neither a pass nor a fail (§5.3.6).
+    /// </returns>
     private async ValueTask<bool?> IsAlignedAsync(
         string author, Walk walk, string domain, bool isStrict, CancellationToken cancellationToken)
     {
@@ -97,7 +103,7 @@ public sealed class DmarcCheck(IDnsLookup dns)
             return name is not null;
         }
 
-        // An organization has the names at and below its domain, so others need no walk.
+        // A name outside the organizational domain cannot be aligned, so it needs no tree walk.
         if (isStrict || !QueryName.IsAtOrBelow(name, walk.Organization))
         {
             return !isStrict && walk.IsIncomplete && LastLabels(author) == LastLabels(name) ? null : false;
@@ -115,7 +121,7 @@ public sealed class DmarcCheck(IDnsLookup dns)
         {
             var answer = await AskAsync(name, cancellationToken).ConfigureAwait(false);
 
-            // Of a top-level domain only psd=y would matter, and some of their servers refuse such names.
+            // Ignore errors for a top-level domain: only psd=y matters there, and some TLD servers refuse the query.
             isIncomplete |= answer.Status == DnsStatus.Unavailable && (name == domain || name.Contains('.'));
             if (answer.Status == DnsStatus.Found && DmarcRecord.Single(answer.Records) is { } record)
             {
@@ -130,11 +136,11 @@ public sealed class DmarcCheck(IDnsLookup dns)
         return new(domain, found, isIncomplete);
     }
 
-    /// <summary>Two names without them in common have no organization in common, whatever DNS did not say.</summary>
+    /// <summary>Returns the last two labels. Names that differ in them cannot share an organizational domain.</summary>
     private static string LastLabels(string domain) =>
         domain[(domain.LastIndexOf('.', Math.Max(0, domain.LastIndexOf('.') - 1)) + 1)..];
 
-    /// <summary>Where a policy is looked for (§4.10): the domain first, its top-level domain last.</summary>
+    /// <summary>Lists the names to search for a policy, from the domain up to its top-level domain (§4.10).</summary>
     internal static IEnumerable<string> Steps(string domain)
     {
         yield return domain;
@@ -151,7 +157,8 @@ public sealed class DmarcCheck(IDnsLookup dns)
             : Task.FromResult(new DnsAnswer<string>(DnsStatus.NoSuchName, [], false, default)));
 
     /// <summary>
-    /// §3.2.13: any record makes it exist, so every type is as good to ask for. Without an answer it is taken to exist.
+    /// A domain exists if it has any record, so the query type does not matter (§3.2.13). If the lookup fails, the
+    /// domain is assumed to exist.
     /// </summary>
     private async ValueTask<bool> ExistsAsync(string domain, CancellationToken cancellationToken)
     {
@@ -161,20 +168,25 @@ public sealed class DmarcCheck(IDnsLookup dns)
     }
 
     /// <param name="found">Records from the longest name to the shortest.</param>
-    /// <param name="isIncomplete">DNS did not say whether a name has a record.</param>
+    /// <param name="isIncomplete">At least one lookup of the walk failed.</param>
     private sealed class Walk(string start, List<(string Domain, DmarcRecord Record)> found, bool isIncomplete)
     {
         public bool IsIncomplete => isIncomplete;
 
-        /// <summary>A name that did not answer may have the policy that goes before those found.</summary>
+        /// <summary>The policy is unknown, because a failed lookup may hide one that takes precedence.</summary>
         public bool IsPolicyOpen => isIncomplete && !found.Exists(x => x.Domain == start);
 
-        /// <summary>§4.10.2: at psd=n, below psd=y, else where the shortest name has a record.</summary>
+        /// <summary>
+        /// The organizational domain (§4.10.2): the name with psd=n, the name one label below psd=y, or else the
+        /// shortest name that has a record.
+        /// </summary>
         public string Organization { get; } = found.Count == 0 ? start
             : found[^1].Record.Suffix == PublicSuffix.Yes && found[^1].Domain != start ? Below(found[^1].Domain, start)
             : found[^1].Domain;
 
-        /// <summary>§4.10.1: of the domain itself, of its organization, of the public suffix.</summary>
+        /// <summary>
+        /// The policy of the domain itself, else of its organizational domain, else of its public suffix (§4.10.1).
+        /// </summary>
         public (string Domain, DmarcRecord Record)? Policy
         {
             get

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Remote.Origin;
 
-/// <summary>What the owner of a domain wants done with a message that fails (RFC 9989 §4.7), mildest first.</summary>
+/// <summary>The action that a domain requests for failing mail (RFC 9989 §4.7), from mildest to strictest.</summary>
 public enum DmarcRequest
 {
     Nothing,
@@ -17,11 +17,11 @@ internal enum PublicSuffix
     Yes,
 }
 
-/// <param name="Policy">p=; nothing without it (RFC 9989 §4.7).</param>
-/// <param name="Existing">sp=; null: as p=.</param>
-/// <param name="Missing">np=; null: as for subdomains that exist.</param>
+/// <param name="Policy">The p= tag. Nothing if the tag is absent (RFC 9989 §4.7).</param>
+/// <param name="Existing">The sp= tag, for existing subdomains. If null, p= applies.</param>
+/// <param name="Missing">The np= tag, for non-existent subdomains. If null, sp= or p= applies.</param>
 /// <param name="IsVoid">
-/// p=, sp= or np= is malformed, and nobody wants reports either: DMARC does not apply to the message (§4.10.1).
+/// p=, sp= or np= is malformed and there is no valid rua=, so DMARC does not apply (§4.10.1).
 /// </param>
 internal sealed record DmarcRecord(
     DmarcRequest Policy, DmarcRequest? Existing, DmarcRequest? Missing, bool IsDkimStrict, bool IsSpfStrict,
@@ -29,7 +29,7 @@ internal sealed record DmarcRecord(
 {
     private const string Version = "DMARC1";
 
-    /// <returns>Null: no DMARC record, which has v=DMARC1 first, in these letters.</returns>
+    /// <returns>Null unless the text starts with v=DMARC1. The version is case-sensitive.</returns>
     public static DmarcRecord? Parse(string text)
     {
         var tags = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -64,23 +64,21 @@ internal sealed record DmarcRecord(
             tags.GetValueOrDefault("t") == "y", suffix, isMalformed && !isReported);
     }
 
-    /// <summary>Records of one name: one, or they all are void (§4.10).</summary>
+    /// <summary>Returns the only DMARC record of a name. If there are several, all are ignored (§4.10).</summary>
     public static DmarcRecord? Single(ImmutableArray<string> texts)
     {
         DmarcRecord[] records = [.. texts.Select(Parse).OfType<DmarcRecord>()];
         return records.Length == 1 ? records[0] : null;
     }
 
-    /// <param name="isOwn">The record stands at the author's domain, not above it.</param>
+    /// <param name="isOwn">The record was found at the From domain itself and not at a parent.</param>
     public DmarcRequest For(bool isOwn, bool exists)
     {
         var request = isOwn ? Policy : (exists ? Existing : Missing ?? Existing) ?? Policy;
         return IsTest && request > DmarcRequest.Nothing ? request - 1 : request;
     }
 
-    /// <summary>
-    /// §4.8: a URI, perhaps with the greatest size of a report behind a "!", which older records have.
-    /// </summary>
+    /// <summary>Accepts a URI, optionally followed by "!" and a size limit as in older records (§4.8).</summary>
     private static bool IsReportingUri(string text)
     {
         var uri = text.Split('!')[0].Trim();

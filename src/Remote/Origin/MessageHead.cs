@@ -4,12 +4,12 @@ using MailCluster.Shared.Mime;
 
 namespace MailCluster.Remote.Origin;
 
-/// <param name="Name">In lower case, without white space before the colon.</param>
-/// <param name="Octets">The whole field with its last CRLF, as it came but for bare LF, which became CRLF.</param>
-/// <param name="ValueAt">Behind the colon.</param>
+/// <param name="Name">The field name in lower case, without white space before the colon.</param>
+/// <param name="Octets">The raw field, including its final CRLF. Each bare LF has been converted to CRLF.</param>
+/// <param name="ValueAt">The offset after the colon.</param>
 internal sealed record HeaderField(string Name, ReadOnlyMemory<byte> Octets, int ValueAt)
 {
-    /// <summary>Octet by octet, with its folding.</summary>
+    /// <summary>The value with one character per byte, not unfolded.</summary>
     public string Value => Encoding.Latin1.GetString(Octets.Span[ValueAt..]);
 
     /// <summary>The value as UTF-8: the tags of a signature can contain U-labels (RFC 8617 §4.1.4).</summary>
@@ -19,19 +19,19 @@ internal sealed record HeaderField(string Name, ReadOnlyMemory<byte> Octets, int
 }
 
 /// <summary>
-/// The header section with each field's own octets, which signatures are about. The body is never held: it is read when
-/// its hash is asked for.
+/// A message header with the raw bytes of each field, as signature verification needs them. The body is not kept in
+/// memory; it is streamed when it is hashed.
 /// </summary>
 /// <param name="BodyAt">Offset of the body in the message.</param>
 internal sealed record MessageHead(ImmutableArray<HeaderField> Fields, long BodyAt)
 {
     private const int PieceOctets = 16 * 1024;
 
-    /// <returns>Null: it is longer than that.</returns>
+    /// <returns>Null if the header exceeds the limit.</returns>
     public static async ValueTask<MessageHead?> ReadAsync(
         IOctets message, int octetsMax, CancellationToken cancellationToken)
     {
-        // The same eyes that see where the header ends when the message arrives.
+        // Use the same scanner as on receipt, so that both agree on where the header ends.
         var scanner = new HeaderScanner([]);
         var header = new byte[Math.Min(message.Length, PieceOctets)];
         var length = 0;
@@ -84,7 +84,7 @@ internal sealed record MessageHead(ImmutableArray<HeaderField> Fields, long Body
         return fields.ToImmutable();
     }
 
-    /// <summary>Signers see CRLF only (RFC 6376 §5.3); the last line gets one too.</summary>
+    /// <summary>Ends every line in CRLF, including the last, as a signer does (RFC 6376 §5.3).</summary>
     private static byte[] WithCrLf(ReadOnlySpan<byte> header)
     {
         var octets = new List<byte>(header.Length + 2);

@@ -6,20 +6,20 @@ using MimeKit;
 namespace MailCluster.Remote.Origin;
 
 /// <summary>
-/// Who a message that comes from outside is really from: SPF, DKIM, ARC, DMARC and, if wanted, Sender ID. A message of
-/// a user who is logged in needs none of it.
+/// Authenticates the sender of an inbound message with SPF, DKIM, ARC, DMARC and optionally Sender ID. Mail from
+/// authenticated users does not need these checks.
 /// </summary>
 /// <remarks>
-/// A message holds its header in memory and 64 KiB, whatever its size. A header that is too long is not parsed: what
-/// needs it is "policy" for DKIM, as a retry would change nothing, and "permerror" for ARC, DMARC and Sender ID, which
-/// have no such result (RFC 8601 §2.7).
+/// A check keeps the header and a 64 KiB buffer in memory, regardless of the message's size. A header that is too long
+/// is not parsed. The DKIM result is then "policy", because a retry would not help. ARC, DMARC and Sender ID have no
+/// such result and report "permerror" (RFC 8601 §2.7).
 /// </remarks>
 public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMetrics metrics, TimeProvider time)
 {
     private readonly SpfCheck _spf = new(dns, time);
 
-    /// <summary>Always a report, within the time limit; DNS that is silent gives "temperror".</summary>
-    /// <param name="message">As it came, without our own trace fields.</param>
+    /// <summary>Always returns a report within the time limit. A DNS timeout results in "temperror".</summary>
+    /// <param name="message">The message as it was received, without our own trace fields.</param>
     public async ValueTask<OriginReport> CheckAsync(
         OriginFacts facts, IOctets message, CancellationToken cancellationToken)
     {
@@ -27,7 +27,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
         using var end = new CancellationTokenSource(options.TimeLimit, time);
         using var all = CancellationTokenSource.CreateLinkedTokenSource(end.Token, cancellationToken);
 
-        // Keys and records of a sender who is slow on purpose must leave time for what his victim's domain says.
+        // End the SPF and key lookups early, so that a deliberately slow sender leaves time for the DMARC lookup.
         using var lookupsEnd = new CancellationTokenSource(options.TimeLimit * 2 / 3, time);
         using var lookups = CancellationTokenSource.CreateLinkedTokenSource(lookupsEnd.Token, all.Token);
         var head = await WithinAsync(
@@ -60,7 +60,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
         await Task.WhenAll(prepared, helo, mailFrom, dkim, arc, senderId ?? Task.CompletedTask).ConfigureAwait(false);
         if (!run.Lookups.IsCancellationRequested)
         {
-            // Otherwise a check that came too late may still be at work with them.
+            // After a timeout the keys are not disposed, because a late check may still be using them.
             keys.Dispose();
         }
 
@@ -105,7 +105,8 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
             new(OriginResult.Fail, "timed out reading the message", []), run.All, run.Caller);
 
     /// <summary>
-    /// The worst of the authors' domains counts, or a forger would add one of his own (RFC 9989 §5.3.1).
+    /// Returns the worst result of all From domains. Otherwise a forger could pass by adding a domain of their own
+    /// (RFC 9989 §5.3.1).
     /// </summary>
     private async Task<DmarcVerdict> CheckDmarcAsync(
         DmarcCheck dmarc, ImmutableArray<AuthenticatedName> names, Run run)
@@ -135,7 +136,9 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
         }))!;
     }
 
-    /// <summary>RFC 4406 §4: the records of SPF or its own, for the address of RFC 4407.</summary>
+    /// <summary>
+    /// Evaluates the Sender ID or SPF records for the Purported Responsible Address (RFC 4406 §4, RFC 4407).
+    /// </summary>
     private async Task<OriginVerdict> CheckSenderIdAsync(Run run)
     {
         if (run.Head is null || ResponsibleAddress.Of(run.Head) is not { } responsible)
@@ -154,8 +157,8 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
     }
 
     /// <summary>
-    /// From the latest set back, as long as we trust who sealed it: one of them saw the message pass DMARC when it
-    /// came.
+    /// Whether a trusted sealer recorded a DMARC pass. The sets are searched from the newest back to the first
+    /// untrusted sealer.
     /// </summary>
     private bool IsVouchedFor(ArcVerdict arc, string authorDomain) =>
         arc.Sets.TakeWhile(x => options.TrustedSealers.Any(y => QueryName.From(y) == x.Sealer))
@@ -163,7 +166,9 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
                 y is { Method: "dmarc", Result: "pass" }
                 && y.Properties.All(z => z.Property != "from" || QueryName.From(z.Value) == authorDomain)) == true);
 
-    /// <summary>Each once, with A-labels. A field that says nothing is none (RFC 9989 §5.3.1).</summary>
+    /// <summary>
+    /// Returns the distinct From domains, with A-labels. Fields without an address are skipped (RFC 9989 §5.3.1).
+    /// </summary>
     private static ImmutableArray<string> AuthorsOf(MessageHead? head) =>
     [
         .. (head?.Named("from") ?? [])
@@ -178,7 +183,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
     private static OriginVerdict OfSpf(SpfVerdict verdict, string property, string value) => new(
         OriginMethod.Spf, verdict.Code, verdict.Reason, value.Length == 0 ? [] : [new(property, value)]);
 
-    /// <summary>header.b tells signatures of one domain apart (RFC 6008).</summary>
+    /// <summary>header.b distinguishes signatures of the same domain (RFC 6008).</summary>
     private static OriginVerdict OfDkim(DkimVerdict verdict) => new(
         OriginMethod.Dkim, verdict.Code, verdict.Reason, verdict.Tags is not { } tags ? [] :
         [
@@ -201,7 +206,9 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
                 })],
         ]);
 
-    /// <summary>What is late gives its own result; only the caller's wish to stop goes up.</summary>
+    /// <summary>
+    /// Runs a check and returns a fallback result if it times out. Only the caller's cancellation throws.
+    /// </summary>
     private static async Task<T> WithinAsync<T>(
         Func<CancellationToken, ValueTask<T>> check, T late, CancellationToken end, CancellationToken caller)
     {
@@ -215,7 +222,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
         }
     }
 
-    /// <param name="Lookups">Ends earlier than <paramref name="All"/>.</param>
+    /// <param name="Lookups">Cancels the SPF and key lookups. It fires earlier than <paramref name="All"/>.</param>
     private sealed record Run(
         OriginFacts Facts, IOctets Message, MessageHead? Head, ImmutableArray<string> Authors,
         CancellationToken Lookups, CancellationToken All, CancellationToken Caller);

@@ -39,7 +39,7 @@ public sealed class OriginMetrics
             });
     }
 
-    /// <summary>What became of a message that DMARC asked to quarantine or reject.</summary>
+    /// <summary>Counts the action taken on a message that failed a DMARC policy of quarantine or reject.</summary>
     public void Acted(DmarcAction action) =>
         _actions.Add(1, new KeyValuePair<string, object?>("action", Actions[(int)action]));
 

@@ -2,41 +2,43 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Remote.Origin;
 
-/// <summary>How much work a stranger's message may make, and whom we believe.</summary>
+/// <summary>The resource limits and trust settings for sender authentication.</summary>
 public sealed record OriginOptions
 {
     /// <summary>
-    /// All checks of one message, 1 to 120 seconds. 30: SPF has two thirds of it, and RFC 7208 §4.6.4 wants that to be
-    /// 20 at least; a client waits ten minutes for the answer to its message (RFC 5321 §4.5.3.2.6).
+    /// The time limit for all checks of one message, 1 to 120 s. The default is 30 s: SPF gets two thirds of it, and
+    /// RFC 7208 §4.6.4 recommends at least 20 s. A client waits ten minutes for the reply to its message (RFC 5321
+    /// §4.5.3.2.6).
     /// </summary>
     public TimeSpan TimeLimit { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Octets of a header that is read, 16 KiB to 4 MiB. 256 KiB: real ones with a long chain of lists have 60 KiB. The
-    /// body may have any size, as it is hashed piece by piece.
+    /// The largest header that is parsed, 16 KiB to 4 MiB. The default is 256 KiB; real headers reach 60 KiB after a
+    /// long chain of mailing lists. The body can have any size, because it is hashed in chunks.
     /// </summary>
     public int HeaderOctetsMax { get; init; } = 256 * 1024;
 
     /// <summary>
-    /// DKIM signatures that are checked, 1 to 50. 10: each costs a question to DNS and a computation, and messages have
-    /// one to four.
+    /// The maximum number of DKIM signatures to verify, 1 to 50. The default is 10. Each costs a DNS lookup and CPU
+    /// time, and real messages have one to four.
     /// </summary>
     public int SignaturesMax { get; init; } = 10;
 
     /// <summary>
-    /// Domains in From: for which DMARC is checked, 1 to 10. 4: nearly every message has one. With more than that the
-    /// result is a permanent error.
+    /// The maximum number of From domains for which DMARC is checked, 1 to 10. The default is 4; almost every message
+    /// has one. A message with more gets "permerror".
     /// </summary>
     public int AuthorDomainsMax { get; init; } = 4;
 
     /// <summary>
-    /// Domains of forwarders and lists (d= of their ARC seals) whose word for a message is taken when DMARC fails.
-    /// None: anybody can seal (RFC 8617 §9.4).
+    /// The forwarders and mailing lists (d= of their ARC seals) whose recorded DMARC pass overrides a failure here. The
+    /// default is none, because anyone can add a seal (RFC 8617 §9.4).
     /// </summary>
     public ImmutableArray<string> TrustedSealers { get; init; } = [];
 
     /// <summary>
-    /// RFC 4406. Off: it is historic, and takes records of SPF for something their owners did not mean.
+    /// Enables Sender ID (RFC 4406). It is off by default: it is historic, and it applies SPF records in a way that
+    /// their owners did not intend.
     /// </summary>
     public bool ChecksSenderId { get; init; }
 }

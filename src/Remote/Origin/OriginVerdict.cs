@@ -12,31 +12,33 @@ public enum OriginMethod
     SenderId,
 }
 
-/// <summary>RFC 8601 §2.7; each method uses some of them.</summary>
+/// <summary>The results of RFC 8601 §2.7. Each method uses a subset.</summary>
 public enum OriginResult
 {
-    /// <summary>Nothing to check: no record, no signature.</summary>
+    /// <summary>There is no record or signature to check.</summary>
     None,
     Pass,
     Fail,
     SoftFail,
     Neutral,
 
-    /// <summary>It may be right, and we do not take it: a weak key, a part of the body without signature.</summary>
+    /// <summary>
+    /// Local policy does not accept the signature, for example for a weak key or a partly unsigned body.
+    /// </summary>
     Policy,
 
-    /// <summary>Another attempt may say more.</summary>
+    /// <summary>A temporary error. A retry may give a definite result.</summary>
     TempError,
 
-    /// <summary>Another attempt will say the same.</summary>
+    /// <summary>A permanent error. A retry would give the same result.</summary>
     PermError,
 }
 
-/// <param name="Name">Kind and property with a dot between them, such as "smtp.mailfrom" (RFC 8601 §2.3).</param>
-/// <param name="Value">As the message or DNS had it: foreign text.</param>
+/// <param name="Name">The type and property, such as "smtp.mailfrom" (RFC 8601 §2.3).</param>
+/// <param name="Value">Untrusted text from the message or from DNS.</param>
 public readonly record struct OriginProperty(string Name, string Value);
 
 /// <param name="Code">What RFC 8601 calls the result.</param>
-/// <param name="Reason">For people; it may quote a record of the sender's domain.</param>
+/// <param name="Reason">A human-readable reason. It may quote a DNS record of the sender's domain.</param>
 public sealed record OriginVerdict(
     OriginMethod Method, OriginResult Code, string Reason, ImmutableArray<OriginProperty> Properties);

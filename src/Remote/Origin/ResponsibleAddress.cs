@@ -3,12 +3,12 @@ using MimeKit;
 
 namespace MailCluster.Remote.Origin;
 
-/// <summary>Who seems to have sent a message last: the Purported Responsible Address (RFC 4407 §2).</summary>
-/// <param name="Field">That names it, in lower case.</param>
-/// <param name="Address">With a domain.</param>
+/// <summary>The Purported Responsible Address, which identifies the most recent sender (RFC 4407 §2).</summary>
+/// <param name="Field">The name of the header field that contains the address, in lower case.</param>
+/// <param name="Address">The address, which always has a domain.</param>
 internal sealed record ResponsibleAddress(string Field, string Address)
 {
-    /// <returns>Null: the message is ill-formed (step 6).</returns>
+    /// <returns>Null if the message is ill-formed (step 6).</returns>
     public static ResponsibleAddress? Of(MessageHead head)
     {
         HeaderField[] fields = [.. head.Fields.Where(x => !x.IsBlank)];
@@ -18,8 +18,8 @@ internal sealed record ResponsibleAddress(string Field, string Address)
     }
 
     /// <summary>
-    /// Steps 1 and 2: the first Resent-Sender:, unless a Resent-From: with trace fields behind it stands before it and
-    /// so belongs to a later sending; else the first Resent-From:.
+    /// Steps 1 and 2: returns the first Resent-Sender, or else the first Resent-From. A Resent-From also wins if it
+    /// precedes the Resent-Sender with trace fields between them, because it then belongs to a later resend.
     /// </summary>
     private static HeaderField? Resent(HeaderField[] fields)
     {
@@ -30,7 +30,7 @@ internal sealed record ResponsibleAddress(string Field, string Address)
         return sender >= 0 && !isLater ? fields[sender] : from >= 0 ? fields[from] : null;
     }
 
-    /// <summary>Steps 3 and 4.</summary>
+    /// <summary>Steps 3 and 4: returns the field only if it occurs exactly once.</summary>
     private static HeaderField? One(HeaderField[] fields, string name, out bool isSeveral)
     {
         HeaderField[] named = [.. fields.Where(x => x.Name == name)];
@@ -38,7 +38,7 @@ internal sealed record ResponsibleAddress(string Field, string Address)
         return named.Length == 1 ? named[0] : null;
     }
 
-    /// <summary>Step 5: one mailbox with a domain.</summary>
+    /// <summary>Step 5: the field must contain exactly one mailbox, with a domain.</summary>
     private static string? AddressOf(HeaderField field) =>
         InternetAddressList.TryParse(Encoding.Latin1.GetBytes(field.Value), out var list) && list.Count == 1
         && list[0] is MailboxAddress { Address: var address } && address.IndexOf('@') is > 0 and var at

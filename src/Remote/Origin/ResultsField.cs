@@ -3,16 +3,16 @@ using System.Text;
 
 namespace MailCluster.Remote.Origin;
 
-/// <summary>Authentication-Results: as RFC 8601 §2.2 has it, with one result on a line.</summary>
+/// <summary>Writes the Authentication-Results field (RFC 8601 §2.2), with one result per line.</summary>
 internal static class ResultsField
 {
-    /// <summary>RFC 5322 §2.1.1 wants lines of 78; foreign values may make one longer, never beyond 998.</summary>
+    /// <summary>The length that RFC 5322 §2.1.1 recommends. A long value can exceed it, but never 998.</summary>
     private const int LineMax = 78;
 
-    /// <summary>Longer values are cut: reverse-paths have 256 octets, domains 253.</summary>
+    /// <summary>Longer values are truncated. A reverse-path has at most 256 bytes, and a domain 253.</summary>
     private const int ValueMax = 320;
 
-    /// <summary>token of RFC 2045 §5.1, and the @ of an address (RFC 8601 §2.2, pvalue).</summary>
+    /// <summary>The characters that need no quotes: a token (RFC 2045 §5.1) and "@" (pvalue, RFC 8601 §2.2).</summary>
     private static readonly SearchValues<char> Plain = SearchValues.Create(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789!#$%&'*+-.^_`{|}~@");
 
@@ -61,7 +61,9 @@ internal static class ResultsField
         value.Length is > 0 and <= ValueMax && !value.AsSpan().ContainsAnyExcept(Plain) && value.AsSpan().Count('@') < 2
             ? value : Quoted(value);
 
-    /// <summary>Nothing in it can end the string, the line or the field; what is not printable becomes a "?".</summary>
+    /// <summary>
+    /// Quotes a value so that it cannot end the string or the field. Unprintable characters become "?".
+    /// </summary>
     private static string Quoted(string value)
     {
         var text = new StringBuilder("\"");

@@ -4,18 +4,18 @@ using System.Globalization;
 namespace MailCluster.Remote.Origin;
 
 /// <summary>
-/// What DKIM-Signature: (RFC 6376 §3.5) and ARC-Message-Signature: (RFC 8617 §4.1.2) say. The second has no v=, and its
-/// i= is a number.
+/// The tags of a DKIM-Signature (RFC 6376 §3.5) or ARC-Message-Signature (RFC 8617 §4.1.2). The ARC field has no v=,
+/// and its i= is a number.
 /// </summary>
-/// <param name="Algorithm">"rsa-sha256", "ed25519-sha256" or one that nobody takes any more.</param>
-/// <param name="Identity">i=, at d= or below it; empty: not given.</param>
-/// <param name="SignedFields">h=, in lower case.</param>
-/// <param name="BodyOctets">l=; null: all of the body.</param>
+/// <param name="Algorithm">The a= tag. Only "rsa-sha256" and "ed25519-sha256" can be verified.</param>
+/// <param name="Identity">The i= tag, whose domain is d= or a subdomain of it. Empty if the tag is absent.</param>
+/// <param name="SignedFields">The field names in h=, in lower case.</param>
+/// <param name="BodyOctets">The l= tag, or null for the whole body.</param>
 internal sealed record SignatureTags(
     string Algorithm, string Domain, string Selector, string Identity, bool IsHeaderRelaxed, bool IsBodyRelaxed,
     ImmutableArray<string> SignedFields, byte[] BodyHash, byte[] Signature, long? BodyOctets, long? ExpiresAt)
 {
-    /// <param name="problem">For people.</param>
+    /// <param name="problem">A human-readable reason if parsing fails.</param>
     public static SignatureTags? Parse(HeaderField field, bool isArc, out string problem)
     {
         var tags = TagList.Parse(isArc ? ArcCheck.WithPlainInstance(field.Text) : field.Text);

@@ -3,15 +3,17 @@ using System.Text;
 
 namespace MailCluster.Remote.Origin;
 
-/// <summary>The octets of a header that a signature is about (RFC 6376 §3.4, §3.7).</summary>
+/// <summary>Computes the header data that a signature covers (RFC 6376 §3.4, §3.7).</summary>
 internal static class SignedHeader
 {
-    /// <summary>SHA-256 of the fields that h= names, from the bottom up, and of the signature without its b=.</summary>
+    /// <summary>
+    /// Hashes the fields in h=, taking repeated ones from the bottom up, and then the signature with an empty b=.
+    /// </summary>
     public static byte[] Hash(MessageHead head, HeaderField signature, SignatureTags tags)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
 
-        // §3.5: a name in h= never stands for the signature that is being verified.
+        // A name in h= never refers to the signature that is being verified (§3.5).
         var left = head.Fields.Where(x => !ReferenceEquals(x, signature))
             .GroupBy(x => x.Name).ToDictionary(x => x.Key, x => new Stack<HeaderField>(x));
         foreach (var name in tags.SignedFields)
@@ -27,7 +29,7 @@ internal static class SignedHeader
         return hash.GetHashAndReset();
     }
 
-    /// <summary>The field with an empty b=, whatever white space was around the value.</summary>
+    /// <summary>Returns the field with the value of b= and its surrounding white space removed.</summary>
     public static byte[] WithoutSignature(HeaderField field)
     {
         var octets = field.Octets.Span;
@@ -51,7 +53,8 @@ internal static class SignedHeader
     }
 
     /// <summary>
-    /// §3.4.2: name in lower case, one space for any white space, none around the colon and at the end.
+    /// Applies relaxed canonicalization (§3.4.2): lowercases the name, collapses white space, and removes it around the
+    /// colon and at the end.
     /// </summary>
     public static byte[] Relaxed(ReadOnlySpan<byte> field)
     {

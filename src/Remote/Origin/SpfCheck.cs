@@ -5,16 +5,19 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Remote.Origin;
 
-/// <param name="Domain">Whose record is asked for.</param>
-/// <param name="Sender">Local-part, @ and domain, for macros.</param>
-/// <param name="Receiver">Our own name, which the text of a refusal may have.</param>
+/// <param name="Domain">The domain whose SPF record is evaluated.</param>
+/// <param name="Sender">The sender's full address, for macro expansion.</param>
+/// <param name="Receiver">This server's name, which an explanation text can refer to.</param>
 public sealed record SpfQuestion(IPAddress Client, string Domain, string Sender, string HeloName, string Receiver)
 {
-    /// <summary>RFC 7208 §2.3: the identity HELO.</summary>
+    /// <summary>Creates the check of the HELO identity (RFC 7208 §2.3).</summary>
     public static SpfQuestion OfHelo(IPAddress client, string heloName, string receiver) =>
         new(client, heloName, "postmaster@" + heloName, heloName, receiver);
 
-    /// <summary>RFC 7208 §2.4: the identity MAIL FROM; of a null reverse-path it is the postmaster of HELO.</summary>
+    /// <summary>
+    /// Creates the check of the MAIL FROM identity. The null sender is checked as postmaster at the HELO name (RFC 7208
+    /// §2.4).
+    /// </summary>
     public static SpfQuestion OfMailFrom(IPAddress client, string reversePath, string heloName, string receiver)
     {
         var at = reversePath.LastIndexOf('@');
@@ -26,25 +29,29 @@ public sealed record SpfQuestion(IPAddress Client, string Domain, string Sender,
     }
 }
 
-/// <param name="Domain">As it was asked for: with A-labels where it is a name at all.</param>
-/// <param name="Reason">The term that matched, or what is wrong.</param>
-/// <param name="Explanation">Of a fail: what the domain wants the client to read (§6.2); foreign text.</param>
+/// <param name="Domain">The domain that was checked, with A-labels if it is a valid name.</param>
+/// <param name="Reason">The term that matched, or a description of the error.</param>
+/// <param name="Explanation">
+/// For a Fail result, the domain's explanation for the client (§6.2). It is untrusted text.
+/// </param>
 public sealed record SpfVerdict(OriginResult Code, string Domain, string Reason, string? Explanation);
 
-/// <summary>Which records count.</summary>
+/// <summary>Selects which kind of record is evaluated.</summary>
 internal enum SpfScope
 {
     /// <summary>"v=spf1" (RFC 7208 §4.5).</summary>
     Spf,
 
-    /// <summary>"spf2.0" with the scope "pra"; without any "spf2.0" the others (RFC 4406 §3.4, §4.4).</summary>
+    /// <summary>
+    /// "spf2.0" records with the scope "pra", or "v=spf1" if there is no "spf2.0" (RFC 4406 §3.4, §4.4).
+    /// </summary>
     ResponsibleAddress,
 }
 
 /// <summary>Sender Policy Framework: check_host() of RFC 7208 §4.</summary>
 public sealed class SpfCheck(IDnsLookup dns, TimeProvider time)
 {
-    /// <summary>Asks only <see cref="IDnsLookup"/>, at most 10 terms with at most 11 questions each.</summary>
+    /// <summary>Uses only <see cref="IDnsLookup"/>, for at most 10 terms with at most 11 queries each.</summary>
     public ValueTask<SpfVerdict> CheckAsync(SpfQuestion question, CancellationToken cancellationToken) =>
         CheckAsync(question, SpfScope.Spf, cancellationToken);
 
@@ -62,7 +69,9 @@ public sealed class SpfCheck(IDnsLookup dns, TimeProvider time)
             outcome.Code, QueryName.From(question.Domain) ?? question.Domain, outcome.Reason, explanation);
     }
 
-    /// <summary>RFC 7208 §4.3: macros too have domains with A-labels only.</summary>
+    /// <summary>
+    /// Converts the sender's domain to A-labels, which macro expansion also requires (RFC 7208 §4.3).
+    /// </summary>
     private static string WithALabels(string sender)
     {
         var domainAt = sender.LastIndexOf('@') + 1;

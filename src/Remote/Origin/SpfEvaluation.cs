@@ -6,24 +6,25 @@ using MailCluster.Remote.Dns;
 
 namespace MailCluster.Remote.Origin;
 
-/// <param name="Explanation">Domain-spec of exp=, in the record that decided.</param>
-/// <param name="Domain">Of that record.</param>
+/// <param name="Explanation">The exp= domain-spec of the record that determined the result.</param>
+/// <param name="Domain">The domain of that record.</param>
 internal readonly record struct SpfOutcome(
     OriginResult Code, string Reason, string? Explanation = null, string Domain = "");
 
-/// <summary>One question's way through the records, with the limits that all of them share (RFC 7208 §4.6.4).</summary>
+/// <summary>One SPF evaluation. Its lookup limits are shared by all included records (RFC 7208 §4.6.4).</summary>
 internal sealed class SpfEvaluation(
     IDnsLookup dns, SpfQuestion question, SpfScope scope, DateTimeOffset now, CancellationToken cancellationToken)
 {
-    /// <summary>Terms that ask DNS: include, a, mx, ptr, exists, redirect, and the macro p.</summary>
+    /// <summary>The limit for terms that query DNS: include, a, mx, ptr, exists, redirect and the p macro.</summary>
     private const int LookupsMax = 10;
 
     /// <summary>
-    /// Terms for which DNS had nothing. Terms, not questions: three hosts without an IPv6 address are one void mx.
+    /// The limit for void lookups. It counts terms and not queries: an mx term with three hosts that lack an IPv6
+    /// address counts once.
     /// </summary>
     private const int VoidLookupsMax = 2;
 
-    /// <summary>Hosts of one mx, names of one address (§4.6.4).</summary>
+    /// <summary>The limit for the hosts of one mx term, and for the PTR names of one address (§4.6.4).</summary>
     private const int HostsMax = 10;
 
     private static readonly SpfOutcome NoMatch = new(OriginResult.None, "");
@@ -40,7 +41,7 @@ internal sealed class SpfEvaluation(
 
     private AddressFamily Family => question.Client.AddressFamily;
 
-    /// <summary>What ends the evaluation; null: it stays within the limits.</summary>
+    /// <summary>The error if a lookup limit has been exceeded; otherwise null.</summary>
     private SpfOutcome? Excess => _lookups > LookupsMax ? TooManyLookups
         : _voidLookups > VoidLookupsMax ? TooManyVoidLookups : null;
 
@@ -79,8 +80,8 @@ internal sealed class SpfEvaluation(
     }
 
     /// <summary>
-    /// §6.2: no text at all is better than an error about it. It is for a reply, so that it has to be of one line, in
-    /// US-ASCII, whatever the record and the sender have in them.
+    /// Returns the explanation text, or null on any error (§6.2). The text goes into an SMTP reply, so it must be one
+    /// line of US-ASCII, whatever the record and the sender contain.
     /// </summary>
     public async ValueTask<string?> ExplainAsync(SpfOutcome outcome)
     {
@@ -112,7 +113,7 @@ internal sealed class SpfEvaluation(
 
         if (answer.Status == DnsStatus.NoSuchName && scope == SpfScope.ResponsibleAddress)
         {
-            // RFC 4406 §4.3, unlike SPF.
+            // Unlike SPF, Sender ID fails for a domain that does not exist (RFC 4406 §4.3).
             return (null, new(OriginResult.Fail, "domain does not exist"));
         }
 
@@ -127,7 +128,7 @@ internal sealed class SpfEvaluation(
         return (record, new(OriginResult.PermError, "syntax error in " + error));
     }
 
-    /// <returns>Pass: it matches. None: it does not. Anything else ends the evaluation.</returns>
+    /// <returns>Pass if the directive matches and None if it does not. Any other result ends the evaluation.</returns>
     private async ValueTask<SpfOutcome> MatchAsync(SpfDirective directive, string domain)
     {
         switch (directive.Mechanism)
@@ -148,8 +149,8 @@ internal sealed class SpfEvaluation(
 
         if (target is null)
         {
-            // A name that DNS cannot have is one that it does not have (§4.8). When it is the sender's local-part that
-            // makes none, since it is beyond US-ASCII, the record is not to blame.
+            // An invalid name is treated as non-existent (§4.8). If a non-ASCII sender made it invalid, the record is
+            // not at fault, so the term simply does not match.
             return !Ascii.IsValid(question.Sender) ? NoMatch
                 : directive.Mechanism == SpfMechanism.Include
                     ? new(OriginResult.PermError, "invalid domain in " + directive.Text) : CountVoid();
@@ -165,7 +166,7 @@ internal sealed class SpfEvaluation(
         };
     }
 
-    /// <summary>§5.2: only a pass of the other record matches.</summary>
+    /// <summary>An include matches only if the included record returns Pass (§5.2).</summary>
     private async ValueTask<SpfOutcome> IncludeAsync(string target)
     {
         var included = await CheckNameAsync(target).ConfigureAwait(false);
@@ -178,7 +179,7 @@ internal sealed class SpfEvaluation(
         };
     }
 
-    /// <summary>§6.1: the other record's result as it is.</summary>
+    /// <summary>A redirect returns the result of the target's record (§6.1).</summary>
     private async ValueTask<SpfOutcome> RedirectAsync(string redirect, string domain)
     {
         _lookups++;
@@ -238,14 +239,14 @@ internal sealed class SpfEvaluation(
         return isVoid ? CountVoid() : NoMatch;
     }
 
-    /// <summary>§5.5: an error of DNS is no match here.</summary>
+    /// <summary>For ptr, a DNS error counts as no match (§5.5).</summary>
     private async ValueTask<SpfOutcome> MatchNamesAsync(string target)
     {
         var names = await ValidatedNamesAsync().ConfigureAwait(false);
         return Excess ?? When(names.Any(x => QueryName.IsAtOrBelow(x, target)));
     }
 
-    /// <summary>§5.7: an IPv4 address, whatever the client has.</summary>
+    /// <summary>The exists mechanism always queries A records, even for an IPv6 client (§5.7).</summary>
     private async ValueTask<SpfOutcome> ExistsAsync(string target)
     {
         var answer = await dns.AddressesAsync(target, AddressFamily.InterNetwork, cancellationToken)
@@ -258,7 +259,7 @@ internal sealed class SpfEvaluation(
         };
     }
 
-    /// <summary>Names of the client's address that have this address in turn, of the first 10 (§5.5).</summary>
+    /// <summary>Returns those of the client's first 10 PTR names that resolve back to its address (§5.5).</summary>
     private async ValueTask<ImmutableArray<string>> ValidatedNamesAsync()
     {
         if (_validatedNames is { } known)
@@ -285,7 +286,7 @@ internal sealed class SpfEvaluation(
         return _validatedNames.Value;
     }
 
-    /// <summary>Null: the macros make no name.</summary>
+    /// <summary>Expands a domain-spec. Returns null if the result is not a valid name.</summary>
     private async ValueTask<string?> TargetAsync(string domainSpec, string domain)
     {
         var values = await ValuesAsync(domainSpec, domain).ConfigureAwait(false);
@@ -294,7 +295,8 @@ internal sealed class SpfEvaluation(
     }
 
     /// <summary>
-    /// %{p}: the domain itself, else a name below it, else any (§7.3). Its question counts like a term (§4.6.4).
+    /// Collects the macro values. For %{p} it prefers the domain itself, then a subdomain, then any validated name
+    /// (§7.3). That lookup counts as one term (§4.6.4).
     /// </summary>
     private async ValueTask<SpfMacroValues> ValuesAsync(string text, string domain)
     {

@@ -6,10 +6,10 @@ using System.Text;
 
 namespace MailCluster.Remote.Origin;
 
-/// <param name="Sender">Local-part, @ and domain.</param>
-/// <param name="Domain">Whose record is read.</param>
-/// <param name="ValidatedName">%{p}; "unknown" without one.</param>
-/// <param name="Receiver">Our own name, for exp= only.</param>
+/// <param name="Sender">The sender's full address.</param>
+/// <param name="Domain">The domain whose record is being evaluated.</param>
+/// <param name="ValidatedName">The value of %{p}, which is "unknown" if there is no validated name.</param>
+/// <param name="Receiver">This server's name. Only explanation texts can use it.</param>
 internal sealed record SpfMacroValues(
     string Sender, string Domain, IPAddress Client, string HeloName, string ValidatedName, string Receiver,
     DateTimeOffset Now);
@@ -20,22 +20,22 @@ internal sealed record SpfMacroValues(
 internal static class SpfMacros
 {
     /// <summary>
-    /// Characters of an expansion. A name has 253 and a line of a reply 512; a record of 64 KiB that is all macros
-    /// could make megabytes.
+    /// The maximum length of an expansion. A name has 253 characters and a reply line 512, but a 64 KiB record full of
+    /// macros could expand to megabytes.
     /// </summary>
     private const int ExpansionMax = 4096;
 
-    /// <summary>What "%-" stands for.</summary>
+    /// <summary>The expansion of "%-".</summary>
     private const string EscapedSpace = "%20";
 
     private const string Letters = "slodiphv";
 
-    /// <summary>Have a meaning in the text that exp= names only (§7.2).</summary>
+    /// <summary>The macro letters that are allowed only in an explanation text (§7.2).</summary>
     private const string ExplanationLetters = "crt";
 
     private static readonly SearchValues<char> Delimiters = SearchValues.Create(".-+,/_=");
 
-    /// <summary>Unreserved characters of RFC 3986 §2.3; others are escaped for a macro with a capital letter.</summary>
+    /// <summary>The unreserved characters of RFC 3986 §2.3. An uppercase macro URL-escapes all others.</summary>
     private static readonly SearchValues<char> Unreserved = SearchValues.Create(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~");
 
@@ -75,10 +75,10 @@ internal static class SpfMacros
         return isMacro || IsTopLabel(name, name.LastIndexOf('.'));
     }
 
-    /// <summary>Whether %{p} is in it, which costs questions to DNS.</summary>
+    /// <summary>Whether the text contains %{p}, which needs DNS lookups.</summary>
     public static bool NeedsValidatedName(string text) => text.Contains("%{p", StringComparison.OrdinalIgnoreCase);
 
-    /// <returns>Null: not by the grammar, longer than we read, or no name where one is wanted.</returns>
+    /// <returns>Null if the text is malformed, the result is too long, or a domain name would not be ASCII.</returns>
     public static string? Expand(string text, SpfMacroValues values, bool isExplanation)
     {
         var expansion = new StringBuilder();
@@ -102,7 +102,7 @@ internal static class SpfMacros
                 var value = ValueOf(macro.Letter, values);
                 if (!isExplanation && !Ascii.IsValid(value))
                 {
-                    // Only a local-part or a HELO can have such letters, and neither has A-labels.
+                    // Only a local-part or a HELO name can be non-ASCII, and neither is converted to A-labels.
                     return null;
                 }
 
@@ -120,7 +120,7 @@ internal static class SpfMacros
         return expansion.ToString();
     }
 
-    /// <summary>§7.3: too long a name loses labels on the left.</summary>
+    /// <summary>Removes labels from the left until the name is short enough (§7.3).</summary>
     public static string Shorten(string name)
     {
         name = name.EndsWith('.') ? name[..^1] : name;
@@ -154,7 +154,7 @@ internal static class SpfMacros
         return !isNumber;
     }
 
-    /// <summary>Octets of the macro or character at the beginning, which is by the grammar.</summary>
+    /// <summary>Returns the length of the first macro or character. The text must be well-formed.</summary>
     private static int LengthOf(ReadOnlySpan<char> text) =>
         text[0] != '%' ? 1 : text[1] != '{' ? 2 : text.IndexOf('}') + 1;
 
@@ -197,15 +197,15 @@ internal static class SpfMacros
         };
     }
 
-    /// <summary>An IPv6 address as 32 digits with dots between them, as ip6.arpa has them (§7.3).</summary>
+    /// <summary>Formats an address for %{i}. IPv6 is written as 32 dot-separated hex digits (§7.3).</summary>
     private static string Dotted(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork
         ? address.ToString() : string.Join('.', Convert.ToHexStringLower(address.GetAddressBytes()).AsEnumerable());
 
-    /// <param name="Parts">How many on the right are kept.</param>
-    /// <param name="SplitAt">Empty: dots.</param>
+    /// <param name="Parts">The number of rightmost parts to keep.</param>
+    /// <param name="SplitAt">The delimiters. If empty, the value is split at dots.</param>
     private readonly record struct Macro(char Letter, int Parts, bool IsReversed, string SplitAt)
     {
-        /// <summary>macro-letter *DIGIT [ "r" ] *delimiter; a number is not 0 (§7.3).</summary>
+        /// <summary>Parses macro-letter *DIGIT [ "r" ] *delimiter. The number must not be 0 (§7.3).</summary>
         public static bool Read(ReadOnlySpan<char> text, bool isExplanation, out Macro macro)
         {
             macro = default;

@@ -17,25 +17,25 @@ internal enum SpfMechanism
     Exists,
 }
 
-/// <param name="DomainSpec">Empty: the domain whose record it is.</param>
-/// <param name="Network">Of ip4 and ip6.</param>
-/// <param name="Prefix4">Bits of an IPv4 address that count, 0–32.</param>
-/// <param name="Prefix6">Bits of an IPv6 address that count, 0–128.</param>
-/// <param name="Text">As it stands in the record.</param>
+/// <param name="DomainSpec">The target domain. If empty, the record's own domain is used.</param>
+/// <param name="Network">The address of an ip4 or ip6 mechanism.</param>
+/// <param name="Prefix4">The IPv4 prefix length, 0–32.</param>
+/// <param name="Prefix6">The IPv6 prefix length, 0–128.</param>
+/// <param name="Text">The term as it appears in the record.</param>
 internal sealed record SpfDirective(
     OriginResult Qualifier, SpfMechanism Mechanism, string DomainSpec, IPAddress? Network, int Prefix4, int Prefix6,
     string Text);
 
 /// <summary>
-/// RFC 7208 §4.6.1: terms = *( 1*SP ( directive / modifier ) ). A syntax error anywhere makes the whole record void, so
-/// all of it is read before anything is asked for.
+/// A parsed SPF record: terms = *( 1*SP ( directive / modifier ) ) (RFC 7208 §4.6.1). A syntax error anywhere
+/// invalidates the record, so all of it is parsed before any term is evaluated.
 /// </summary>
 /// <param name="Redirect">Domain-spec of redirect= (§6.1).</param>
 /// <param name="Explanation">Domain-spec of exp= (§6.2).</param>
 internal sealed record SpfRecord(ImmutableArray<SpfDirective> Directives, string? Redirect, string? Explanation)
 {
-    /// <param name="terms">The record behind its version.</param>
-    /// <param name="error">The term that is wrong.</param>
+    /// <param name="terms">The text after the version.</param>
+    /// <param name="error">The invalid term, if parsing fails.</param>
     public static SpfRecord? Parse(string terms, out string error)
     {
         var directives = ImmutableArray.CreateBuilder<SpfDirective>();
@@ -69,7 +69,7 @@ internal sealed record SpfRecord(ImmutableArray<SpfDirective> Directives, string
         error = "";
         return new(directives.ToImmutable(), redirect, explanation);
 
-        // §6: each of the two at most once.
+        // redirect= and exp= may each appear only once (§6).
         static bool Once(ref string? modifier, string value)
         {
             var isFirst = modifier is null;
@@ -160,7 +160,9 @@ internal sealed record SpfRecord(ImmutableArray<SpfDirective> Directives, string
             : WithDomain(directive with { Prefix4 = prefix4, Prefix6 = prefix6 }, rest);
     }
 
-    /// <summary>A number behind the mark at the end; -1: it is there and no length of a prefix.</summary>
+    /// <summary>
+    /// Removes a trailing mark and prefix length. Returns the length, null if absent, or -1 if invalid.
+    /// </summary>
     private static int? CutPrefix(ref string text, string mark)
     {
         var digits = text.Length;
@@ -179,7 +181,7 @@ internal sealed record SpfRecord(ImmutableArray<SpfDirective> Directives, string
         return prefix;
     }
 
-    /// <summary>"0" / %x31-39 0*1DIGIT: without zeros before it.</summary>
+    /// <summary>Parses a prefix length without leading zeros. Returns -1 if it is invalid.</summary>
     private static int ParsePrefix(ReadOnlySpan<char> digits) =>
         digits.Length is > 0 and <= 3 && (digits.Length == 1 || digits[0] != '0')
         && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var prefix) ? prefix : -1;
@@ -196,7 +198,7 @@ internal sealed record SpfRecord(ImmutableArray<SpfDirective> Directives, string
         var bits = family == AddressFamily.InterNetwork ? 32 : 128;
         var prefix = slash < 0 ? bits : ParsePrefix(rest.AsSpan(slash + 1));
 
-        // The platform also reads "10.1" and "[::1]", which no record may have.
+        // IPAddress.TryParse also accepts "10.1" and "[::1]", which SPF does not allow.
         var isWritten = family == AddressFamily.InterNetworkV6
             ? !address.AsSpan().ContainsAny('[', ']', '%') : address.AsSpan().Count('.') == 3;
         if (prefix < 0 || prefix > bits || !isWritten || !IPAddress.TryParse(address, out var network)

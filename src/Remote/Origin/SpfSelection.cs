@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Remote.Origin;
 
-/// <summary>Which texts of a domain are its policy.</summary>
+/// <summary>Selects the SPF or Sender ID records among a domain's TXT records.</summary>
 internal static class SpfSelection
 {
     private const string Version1 = "v=spf1";
     private const string Version2 = "spf2.0";
 
-    /// <returns>What stands behind the version.</returns>
+    /// <returns>The text after the version in each matching record.</returns>
     public static ImmutableArray<string> Of(ImmutableArray<string> texts, SpfScope scope)
     {
         var isVersion2 = scope == SpfScope.ResponsibleAddress
@@ -16,12 +16,14 @@ internal static class SpfSelection
         return [.. texts.Select(x => isVersion2 ? TermsForAddress(x) : Terms(x)).OfType<string>()];
     }
 
-    /// <summary>RFC 7208 §4.5: the version ends at a space or with the record, so "v=spf10" is none.</summary>
+    /// <summary>
+    /// The version must be followed by a space or the end, so "v=spf10" does not match (RFC 7208 §4.5).
+    /// </summary>
     private static string? Terms(string text) =>
         text.StartsWith(Version1, StringComparison.OrdinalIgnoreCase)
         && (text.Length == Version1.Length || text[Version1.Length] == ' ') ? text[Version1.Length..] : null;
 
-    /// <summary>"spf2." minor version "/" scopes with commas (RFC 4406 §3.1).</summary>
+    /// <summary>Matches "spf2.0/" followed by a comma-separated list of scopes with "pra" (RFC 4406 §3.1).</summary>
     private static string? TermsForAddress(string text)
     {
         var end = text.IndexOf(' ');

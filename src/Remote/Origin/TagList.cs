@@ -7,7 +7,7 @@ internal static class TagList
 {
     private static readonly char[] White = [' ', '\t', '\r', '\n'];
 
-    /// <returns>Null: a part without a name, or a name twice.</returns>
+    /// <returns>Null if a tag has no name or occurs twice.</returns>
     public static Dictionary<string, string>? Parse(string text)
     {
         var tags = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -41,10 +41,12 @@ internal static class TagList
     public static string? Find(string text, string name) =>
         text.Split(';').Select(part => Parse(part)?.GetValueOrDefault(name)).OfType<string>().FirstOrDefault();
 
-    /// <summary>The text begins with "v=" and this version, which tells it from other records at its name.</summary>
+    /// <summary>
+    /// Whether the text begins with "v=" and this version, which distinguishes it from other TXT records.
+    /// </summary>
     public static bool IsOf(string text, string version) => WithoutWhite(text.Split(';')[0]) == "v=" + version;
 
-    /// <summary>Values such as signatures may be folded anywhere.</summary>
+    /// <summary>Removes all white space, because values such as signatures may be folded anywhere.</summary>
     public static string WithoutWhite(string value) =>
         value.AsSpan().ContainsAny(White) ? string.Concat(value.Split(White)) : value;
 
@@ -67,7 +69,7 @@ internal static class TagList
             ? Uri.UnescapeDataString(text.Replace("%", "%25", StringComparison.Ordinal).Replace('=', '%')) : text;
     }
 
-    /// <returns>Null: no base64.</returns>
+    /// <returns>Null if the value is not valid base64.</returns>
     public static byte[]? Base64(string? value)
     {
         if (value is null)

@@ -1,10 +1,11 @@
 namespace MailCluster.Remote.Policy;
 
-/// <summary>Where the texts of policies come from.</summary>
+/// <summary>Downloads MTA-STS policies.</summary>
 public interface IStsSource
 {
     /// <returns>
-    /// Null: no policy could be had. Always ends within a time of its own, and never throws for what a server does.
+    /// The policy text, or null if the download failed. The method has its own timeout and does not throw for server
+    /// errors.
     /// </returns>
     Task<string?> FetchAsync(string domain);
 }

@@ -11,10 +11,10 @@ using MailCluster.Remote.Smtp;
 namespace MailCluster.Remote.Policy;
 
 /// <summary>
-/// https://mta-sts.DOMAIN/.well-known/mta-sts.txt (RFC 8461 §3.3). The host's name is looked up with the same guards as
-/// that of an exchanger: its owner must not have us ask hosts of our own network.
+/// Downloads https://mta-sts.DOMAIN/.well-known/mta-sts.txt (RFC 8461 §3.3). The host's addresses are filtered like
+/// those of an MX host, so that a domain owner cannot direct requests into our own network.
 /// </summary>
-/// <param name="routes">Its guards and its order of families.</param>
+/// <param name="routes">Provides the address restrictions and the IPv4/IPv6 preference.</param>
 public sealed class StsHttpSource(StsOptions options, RouteOptions routes, IDnsLookup dns, TimeProvider time)
     : IStsSource
 {
@@ -23,7 +23,7 @@ public sealed class StsHttpSource(StsOptions options, RouteOptions routes, IDnsL
     public async Task<string?> FetchAsync(string domain)
     {
         using var deadline = new CancellationTokenSource(options.Timeout, time);
-        // One per fetch: a host is asked once a day, so no connection would be used again.
+        // Each fetch has its own client. A host is contacted once a day, so no connection would be reused.
         using var client = new HttpClient(Handler()) { Timeout = Timeout.InfiniteTimeSpan };
         try
         {

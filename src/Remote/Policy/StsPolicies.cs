@@ -5,8 +5,8 @@ using MailCluster.Remote.Dns;
 namespace MailCluster.Remote.Policy;
 
 /// <summary>
-/// Finds and keeps the policies of domains. What was once fetched stays in force for its time, whatever DNS and the
-/// policy's host say later: whoever could silence them would have switched it off (RFC 8461 §10.2).
+/// Finds and caches MTA-STS policies. A cached policy applies until it expires, even if DNS or the policy host stop
+/// answering. Otherwise an attacker could disable it by blocking them (RFC 8461 §10.2).
 /// </summary>
 public sealed class StsPolicies(
     StsOptions options, IDnsLookup dns, IStsSource source, IStsPolicyStore store, DnsMetrics metrics,
@@ -14,11 +14,13 @@ public sealed class StsPolicies(
 {
     private readonly BoundedCache<string, Kept> _kept = new(options.PoliciesMax, options.LifetimeMax, time);
 
-    /// <summary>Fetches under way, at most one per domain; as many as there are domains being looked for.</summary>
+    /// <summary>The fetches in progress, at most one per domain. Concurrent route lookups bound their number.</summary>
     private readonly Dictionary<string, Task<StsPolicy?>> _fetches = [];
 
-    /// <returns>Null: the domain has none.</returns>
-    /// <exception cref="StoreUnavailableException">It may have one in the store, so its mail must wait.</exception>
+    /// <returns>Null if the domain has no policy.</returns>
+    /// <exception cref="StoreUnavailableException">
+    /// The store may hold a policy for the domain, so its mail must be deferred.
+    /// </exception>
     public async ValueTask<StsPolicy?> FindAsync(string domain, CancellationToken cancellationToken)
     {
         var texts = await dns.TextsAsync("_mta-sts." + domain, cancellationToken);
@@ -35,7 +37,7 @@ public sealed class StsPolicies(
 
             if (!_fetches.TryGetValue(domain, out fetch))
             {
-                // Not given up with the one that asked first: others may wait for it.
+                // The fetch is not cancelled with the first caller, because others may be waiting for it.
                 fetch = FetchAsync(domain, id, kept);
                 _fetches.Add(domain, fetch);
             }
@@ -44,7 +46,9 @@ public sealed class StsPolicies(
         return await fetch.WaitAsync(cancellationToken);
     }
 
-    /// <summary>That the store has none is cached too, so that it is not asked with every message.</summary>
+    /// <summary>
+    /// Loads a policy from the store. A miss is cached too, so that not every message queries the store.
+    /// </summary>
     private async ValueTask<Kept> LoadAsync(string domain, CancellationToken cancellationToken)
     {
         var stored = await store.FindAsync(domain, cancellationToken);
@@ -59,7 +63,7 @@ public sealed class StsPolicies(
 
         lock (_fetches)
         {
-            // What a fetch has brought meanwhile, or is about to bring, is newer.
+            // Do not overwrite the result of a concurrent fetch, which is newer.
             if (!_fetches.ContainsKey(domain) && !_kept.TryGet(domain, out _))
             {
                 _kept.Set(domain, kept, kept.Lifetime - time.GetElapsedTime(kept.FetchedAt, now));
@@ -77,7 +81,7 @@ public sealed class StsPolicies(
         }
         catch (StoreUnavailableException)
         {
-            // The policy is in force from memory, and its next renewal saves it.
+            // The policy still applies from memory, and its next renewal saves it.
         }
     }
 
@@ -92,7 +96,7 @@ public sealed class StsPolicies(
 
     private async Task<StsPolicy?> FetchAsync(string domain, string id, Kept before)
     {
-        // Who asks holds the lock, and the fetch must be in the list before it can end.
+        // The caller holds the lock. Yield so that it can register this fetch before the fetch finishes.
         await Task.Yield();
         try
         {
@@ -128,8 +132,8 @@ public sealed class StsPolicies(
         }
     }
 
-    /// <param name="Policy">Null: none could be fetched yet.</param>
-    /// <param name="Id">From the TXT record when it was fetched.</param>
+    /// <param name="Policy">Null if no policy has been fetched yet.</param>
+    /// <param name="Id">The id in the TXT record at the time of the fetch.</param>
     /// <param name="TriedAt">Timestamp of the last fetch, whether it failed or not.</param>
     private sealed record Kept(
         StsPolicy? Policy, string Id, long FetchedAt, long TriedAt, TimeSpan Lifetime, bool HasFailed = false);

@@ -6,7 +6,7 @@ namespace MailCluster.Remote.Policy;
 
 public enum StsMode
 {
-    /// <summary>The domain has given MTA-STS up.</summary>
+    /// <summary>The domain no longer uses MTA-STS.</summary>
     None,
 
     /// <summary>Failures are only counted.</summary>
@@ -15,22 +15,24 @@ public enum StsMode
     Enforce,
 }
 
-/// <summary>What a domain demands of its exchangers (RFC 8461 §3.2).</summary>
-/// <param name="Exchangers">In lower case; a name may begin with "*." for one label.</param>
+/// <summary>A domain's MTA-STS policy (RFC 8461 §3.2).</summary>
+/// <param name="Exchangers">The allowed MX names, in lower case. A leading "*." matches one label.</param>
 public sealed record StsPolicy(StsMode Mode, TimeSpan MaxAge, ImmutableArray<string> Exchangers)
 {
-    /// <summary>Seconds (RFC 8461 §3.2): about a year. More counts as so much.</summary>
+    /// <summary>The largest max_age in seconds, about a year (RFC 8461 §3.2). Larger values are capped.</summary>
     internal const int MaxAgeMax = 31_557_600;
 
-    /// <summary>Nobody has as many; a policy is kept for long, and its size must not be its author's choice.</summary>
+    /// <summary>
+    /// Far more than any real domain has. Policies are cached for a long time, so their size is limited.
+    /// </summary>
     private const int ExchangersMax = 100;
 
     private const int MaxAgeDigitsMax = 10;
     private const string Blanks = " \t";
 
     /// <summary>
-    /// sts-policy-record = sts-policy-field *WSP *(sts-policy-term sts-policy-field *WSP) [sts-policy-term]. Empty
-    /// lines are passed over, unknown fields too; of a field that comes twice the first counts, but for mx.
+    /// Parses sts-policy-record = sts-policy-field *WSP *(sts-policy-term sts-policy-field *WSP) [sts-policy-term].
+    /// Empty lines and unknown fields are ignored. If a field other than mx is repeated, the first value is used.
     /// </summary>
     public static bool TryParse(ReadOnlySpan<char> text, out StsPolicy? policy)
     {
@@ -81,7 +83,9 @@ public sealed record StsPolicy(StsMode Mode, TimeSpan MaxAge, ImmutableArray<str
         return true;
     }
 
-    /// <summary>The text that <see cref="TryParse"/> reads, without what else the domain had put into it.</summary>
+    /// <summary>
+    /// Formats the policy so that <see cref="TryParse"/> can read it. Unknown fields are not preserved.
+    /// </summary>
     public string ToText() => string.Join('\n', (string[])
     [
         "version: STSv1",
@@ -90,8 +94,8 @@ public sealed record StsPolicy(StsMode Mode, TimeSpan MaxAge, ImmutableArray<str
         .. Exchangers.Select(static name => $"mx: {name}"),
     ]);
 
-    /// <summary>RFC 8461 §4.1: "*." stands for one label, the first.</summary>
-    /// <param name="host">In lower case, with A-labels.</param>
+    /// <summary>Whether the policy lists the host. A leading "*." matches exactly one label (RFC 8461 §4.1).</summary>
+    /// <param name="host">The host name in lower case, with A-labels.</param>
     public bool Names(string host)
     {
         var dot = host.IndexOf('.', StringComparison.Ordinal);
@@ -99,10 +103,10 @@ public sealed record StsPolicy(StsMode Mode, TimeSpan MaxAge, ImmutableArray<str
     }
 
     /// <summary>
-    /// The id of the policy from the texts of "_mta-sts.DOMAIN" (RFC 8461 §3.1). Exactly one of them may begin with
-    /// "v=STSv1;", and it needs an id of 1 to 32 letters and digits.
+    /// Extracts the policy id from the TXT records of "_mta-sts.DOMAIN" (RFC 8461 §3.1). Exactly one record must begin
+    /// with "v=STSv1;", and its id must have 1 to 32 letters and digits.
     /// </summary>
-    /// <returns>Null: the domain has no policy.</returns>
+    /// <returns>Null if the domain announces no valid policy.</returns>
     public static string? IdOf(ImmutableArray<string> texts)
     {
         var records = texts.Where(static text => text.StartsWith("v=STSv1", StringComparison.Ordinal)

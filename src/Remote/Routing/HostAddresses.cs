@@ -6,18 +6,18 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Remote.Routing;
 
-/// <summary>The addresses of a host, as far as mail may go there.</summary>
-/// <param name="Status">Of the lookups; found too when all addresses were left out.</param>
-/// <param name="LeftOut">Null, or an address that was left out and why: "127.0.0.1 (loopback)".</param>
-/// <param name="IsAuthentic">Of all records that were found (RFC 7672 §2.2.2).</param>
-/// <param name="IsOurs">One of them is our own.</param>
+/// <summary>The addresses of a host to which mail may be delivered.</summary>
+/// <param name="Status">The lookup status. It is Found even if all addresses were excluded.</param>
+/// <param name="LeftOut">The first excluded address and the reason, such as "127.0.0.1 (loopback)", or null.</param>
+/// <param name="IsAuthentic">All records that were found are validated by DNSSEC (RFC 7672 §2.2.2).</param>
+/// <param name="IsOurs">One of the addresses belongs to this server.</param>
 internal sealed record HostAddresses(
     DnsStatus Status, ImmutableArray<IPAddress> InOrder, string? LeftOut, bool IsAuthentic, bool IsOurs)
 {
     /// <inheritdoc cref="DnsAnswer{T}.Canonical"/>
     public string? Canonical { get; init; }
 
-    /// <param name="isNamedByOperator">All addresses will do.</param>
+    /// <param name="isNamedByOperator">The host comes from the configuration, so no address is excluded.</param>
     public static async ValueTask<HostAddresses> FindAsync(
         IDnsLookup dns, RouteOptions options, string name, bool isNamedByOperator, CancellationToken cancellationToken)
     {
@@ -74,7 +74,7 @@ internal sealed record HostAddresses(
     }
 
     /// <summary>
-    /// One of each, as long as there are: a limit on their number leaves both kinds (RFC 3974 §3; RFC 8305 §4).
+    /// Interleaves two address families, so that both remain when the list is truncated (RFC 3974 §3; RFC 8305 §4).
     /// </summary>
     private static ImmutableArray<IPAddress> InTurn(ImmutableArray<IPAddress> first, ImmutableArray<IPAddress> second)
     {
@@ -88,7 +88,10 @@ internal sealed record HostAddresses(
         return mixed.ToImmutable();
     }
 
-    /// <summary>RFC 3974 §3: one kind is enough; without any, the failure of one lookup leaves it open.</summary>
+    /// <summary>
+    /// Combines the AAAA and A results. An address of either family is enough. Without any, a failed lookup makes the
+    /// result temporary (RFC 3974 §3).
+    /// </summary>
     private static DnsStatus StatusOf(DnsStatus six, DnsStatus four) =>
         six == DnsStatus.Found || four == DnsStatus.Found ? DnsStatus.Found
         : six == DnsStatus.Unavailable || four == DnsStatus.Unavailable ? DnsStatus.Unavailable

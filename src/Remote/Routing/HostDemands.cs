@@ -5,13 +5,15 @@ using MailCluster.Remote.Policy;
 
 namespace MailCluster.Remote.Routing;
 
-/// <summary>What the exchangers of a domain have to show: DANE first (RFC 7672), then MTA-STS (RFC 8461 §2).</summary>
+/// <summary>
+/// Determines the TLS requirements of MX hosts. DANE (RFC 7672) takes precedence over MTA-STS (RFC 8461 §2).
+/// </summary>
 internal sealed class HostDemands(RouteOptions options, IDnsLookup dns, StsPolicies? policies, DnsMetrics metrics)
 {
     private const int Sha256Length = 32;
     private const int Sha512Length = 64;
 
-    /// <param name="exchangers">The MX records, or the news that there are none.</param>
+    /// <param name="exchangers">The result of the MX lookup, which may have no records.</param>
     /// <param name="hosts">At least one, each with addresses.</param>
     public async ValueTask<RouteAnswer> ApplyAsync(
         string domain, DnsAnswer<MailExchanger> exchangers, ImmutableArray<(string Name, HostAddresses Host)> hosts,
@@ -58,11 +60,13 @@ internal sealed class HostDemands(RouteOptions options, IDnsLookup dns, StsPolic
     }
 
     /// <summary>
-    /// RFC 7672 §2.2.2: of a host whose name is an alias the records at the end of the chain count, and where there are
-    /// none those at its own name.
+    /// Looks up a host's TLSA records. If its name is a CNAME, the target is tried first and then the original name
+    /// (RFC 7672 §2.2.2).
     /// </summary>
-    /// <param name="domains">Whose mail it is; a certificate may be for them too (§3.2.2).</param>
-    /// <returns>Null: the host gets no mail now.</returns>
+    /// <param name="domains">
+    /// The recipient's domain and its CNAME target. A certificate may name them too (§3.2.2).
+    /// </param>
+    /// <returns>Null if the lookup failed and the host must be skipped for now.</returns>
     private async Task<TlsDemand?> DaneAsync(
         ImmutableArray<string> domains, string host, string? canonical, CancellationToken cancellationToken)
     {
@@ -73,7 +77,7 @@ internal sealed class HostDemands(RouteOptions options, IDnsLookup dns, StsPolic
                 cancellationToken);
             if (answer.Status == DnsStatus.Unavailable)
             {
-                // Someone on the way may suppress them (RFC 7672 §2.1.2).
+                // An attacker may be blocking the lookup to force a downgrade (RFC 7672 §2.1.2).
                 metrics.Judged(DaneOutcome.Unavailable);
                 return null;
             }
@@ -90,8 +94,8 @@ internal sealed class HostDemands(RouteOptions options, IDnsLookup dns, StsPolic
     }
 
     /// <summary>
-    /// RFC 7672 §3.1: DANE-TA(2) and DANE-EE(3), of the whole certificate or its key, in full or as SHA-2. The usages 0
-    /// and 1 stand on authorities that mail hosts have not agreed on (§3.1.3).
+    /// Accepts DANE-TA(2) and DANE-EE(3) records for a certificate or its key, in full or as a SHA-2 hash (RFC 7672
+    /// §3.1). Usages 0 and 1 rely on CAs, and mail servers have no agreed set of those (§3.1.3).
     /// </summary>
     private static bool IsUsable(TlsaRecord record) => record is { Usage: 2 or 3, Selector: 0 or 1 }
         && record.MatchingType switch
@@ -102,7 +106,7 @@ internal sealed class HostDemands(RouteOptions options, IDnsLookup dns, StsPolic
             _ => false,
         };
 
-    /// <returns>Null: the policy forbids the host.</returns>
+    /// <returns>Null if the policy forbids the host.</returns>
     private RemoteHost? Apply(StsPolicy policy, RemoteHost host)
     {
         if (host.Tls is TlsDemand.Dane)

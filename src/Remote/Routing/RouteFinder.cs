@@ -7,11 +7,13 @@ using MailCluster.Shared;
 namespace MailCluster.Remote.Routing;
 
 /// <summary>
-/// Routes of the configuration, else what DNS says (RFC 5321 §5.1). Answers are kept by <see cref="IDnsLookup"/>, so
-/// equal exchangers have a new turn with every question.
+/// Finds a domain's hosts in the configured routes, or else in DNS (RFC 5321 §5.1). Only <see cref="IDnsLookup"/>
+/// caches, so MX hosts of equal preference are shuffled again on every call.
 /// </summary>
-/// <param name="policies">Null: MTA-STS is not heeded.</param>
-/// <param name="random">Orders equal exchangers; safe for threads, as <see cref="Random.Shared"/> is.</param>
+/// <param name="policies">Null disables MTA-STS.</param>
+/// <param name="random">
+/// Shuffles MX hosts of equal preference. It must be thread-safe, like <see cref="Random.Shared"/>.
+/// </param>
 public sealed class RouteFinder(
     RouteOptions options, IDnsLookup dns, StsPolicies? policies, DnsMetrics metrics, Random random) : IRouteFinder
 {
@@ -43,14 +45,14 @@ public sealed class RouteFinder(
             }
         }
 
-        // A relay that DNS does not know is a fault of ours: the mail waits until it is corrected.
+        // A relay that does not resolve is our own configuration error, so the mail is deferred and not bounced.
         return hosts.IsEmpty ? RouteReplies.NoRelay(route.Hosts[0].Name) : new RouteAnswer.Hosts(hosts);
     }
 
     private static TlsDemand DemandOf(SmartHost relay) => relay.Tls
         ?? (relay.Login is null ? TlsDemand.Opportunistic.Instance : new TlsDemand.Verified([relay.Name]));
 
-    /// <summary>RFC 5321 §4.1.3.</summary>
+    /// <summary>Routes an address literal (RFC 5321 §4.1.3).</summary>
     private RouteAnswer OfLiteral(string domain)
     {
         const string V6 = "IPv6:";
@@ -109,16 +111,19 @@ public sealed class RouteFinder(
         : isImplicit ? RouteReplies.NoHost(domain)
         : RouteReplies.NoAddresses(domain);
 
-    /// <summary>By preference; equal ones in random turn, so that all get their share.</summary>
+    /// <summary>Sorts MX records by preference, and shuffles equal ones to spread the load.</summary>
     private ImmutableArray<MailExchanger> InOrder(ImmutableArray<MailExchanger> exchangers)
     {
-        // A null MX beside others is a mistake of the zone (RFC 7505 §3): the others count.
+        // A null MX next to other MX records is a mistake in the zone (RFC 7505 §3), so it is ignored.
         var named = exchangers.Where(static exchanger => exchanger.Host.Length > 0).ToArray();
         random.Shuffle(named);
         return [.. named.OrderBy(static exchanger => exchanger.Preference)];
     }
 
-    /// <summary>An equal one may think that we are better, and send the mail back (RFC 5321 §5.1).</summary>
+    /// <summary>
+    /// Keeps only the MX hosts that are preferred over this server. Any other, even one of equal preference, might send
+    /// the mail back (RFC 5321 §5.1).
+    /// </summary>
     private IEnumerable<MailExchanger> BetterThanOurselves(ImmutableArray<MailExchanger> inOrder)
     {
         var own = inOrder

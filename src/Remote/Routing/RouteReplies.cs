@@ -2,7 +2,7 @@ using MailCluster.Actors.Outbound;
 
 namespace MailCluster.Remote.Routing;
 
-/// <summary>Why mail for a domain cannot go. Senders read it in reports, so it names what to correct.</summary>
+/// <summary>The reasons why mail cannot be routed. Senders read them in bounces, so each names the cause.</summary>
 internal static class RouteReplies
 {
     public static RouteAnswer NoSuchDomain(string domain) => Never("5.1.2", $"The domain {domain} does not exist");
@@ -10,7 +10,7 @@ internal static class RouteReplies
     public static RouteAnswer NoHost(string domain) =>
         Never("5.1.2", $"The domain {domain} has no MX, A or AAAA record");
 
-    /// <summary>RFC 7505 §4.2.</summary>
+    /// <summary>The domain publishes a null MX (RFC 7505 §4.2).</summary>
     public static RouteAnswer NullExchanger(string domain) =>
         Never("5.1.10", $"The domain {domain} does not accept mail (null MX)");
 
@@ -28,7 +28,7 @@ internal static class RouteReplies
 
     public static RouteAnswer NoRelay(string host) => NotNow("4.4.3", $"Could not resolve the relay host {host}");
 
-    /// <summary>RFC 7672 §2.2: without an answer on its certificate a host gets no mail.</summary>
+    /// <summary>A host whose TLSA lookup fails must not be used (RFC 7672 §2.2).</summary>
     public static RouteAnswer NoTlsa(string domain) =>
         NotNow("4.7.5", $"TLSA (DANE) lookup failed for the MX hosts of {domain}");
 

@@ -4,14 +4,14 @@ using MailCluster.Shared;
 
 namespace MailCluster.Remote.Routing;
 
-/// <summary>The routes of the configuration by domain, so that a thousand of them cost no more than one.</summary>
+/// <summary>Indexes the configured routes by domain, so that lookup time does not depend on their number.</summary>
 internal sealed class RouteTable(ImmutableArray<Route> routes)
 {
     private readonly FrozenDictionary<(string Domain, TenantId? Tenant), Route> _routes = routes
         .DistinctBy(KeyOf)
         .ToFrozenDictionary(KeyOf);
 
-    /// <returns>Null: DNS says where.</returns>
+    /// <returns>Null if no route matches, so that DNS is used.</returns>
     public Route? Find(QueueKey queue)
     {
         if (Of(queue.Domain) is { } exact)
@@ -19,7 +19,7 @@ internal sealed class RouteTable(ImmutableArray<Route> routes)
             return exact;
         }
 
-        // A literal's dots separate no labels.
+        // The dots in an address literal do not separate labels.
         var isLiteral = queue.Domain.StartsWith('[');
         for (var dot = isLiteral ? -1 : queue.Domain.IndexOf('.', StringComparison.Ordinal); dot >= 0;
             dot = queue.Domain.IndexOf('.', dot + 1))

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace MailCluster.Remote.Routing;
 
 /// <summary>
-/// Addresses that no mail host elsewhere can have (RFC 6890). Who has a domain can write any of them into DNS, and must
-/// not get us to speak to this machine or its neighbours.
+/// The address ranges that no public mail server can have (RFC 6890). A domain owner can publish any address in DNS,
+/// and must not be able to make us connect to this machine or its local network.
 /// </summary>
 internal static class SpecialNetworks
 {
@@ -35,10 +35,10 @@ internal static class SpecialNetworks
     private static readonly IPNetwork Translated = IPNetwork.Parse("64:ff9b::/96");
     private static readonly IPNetwork SixToFour = IPNetwork.Parse("2002::/16");
 
-    /// <summary>IPv4 written as IPv6 ("::ffff:192.0.2.1") is IPv4; all else stays.</summary>
+    /// <summary>Converts an IPv4-mapped address ("::ffff:192.0.2.1") to IPv4. Others are returned unchanged.</summary>
     public static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
-    /// <returns>Null: mail may go there. Otherwise the kind of network, such as "loopback".</returns>
+    /// <returns>Null if the address is allowed; otherwise the kind of network, such as "loopback".</returns>
     public static string? KindOf(IPAddress address, RouteOptions options)
     {
         var plain = Plain(address);
@@ -64,7 +64,9 @@ internal static class SpecialNetworks
         return Inner(address) is { } inner ? KindOf(inner) : null;
     }
 
-    /// <summary>The IPv4 address that its packets end at: RFC 4291 §2.5.5.1, RFC 6052 §2.1, RFC 3056 §2.</summary>
+    /// <summary>
+    /// Returns the IPv4 address embedded in an IPv6 one (RFC 4291 §2.5.5.1, RFC 6052 §2.1, RFC 3056 §2).
+    /// </summary>
     private static IPAddress? Inner(IPAddress address)
     {
         if (address.AddressFamily != AddressFamily.InterNetworkV6)

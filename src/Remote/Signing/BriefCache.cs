@@ -3,8 +3,8 @@ using MailCluster.Actors.Accounts;
 namespace MailCluster.Remote.Signing;
 
 /// <summary>
-/// Keeps what was made for a key for a fixed time from its beginning, so that who asks meanwhile waits for it or has it
-/// at once.
+/// Caches the result of an asynchronous computation for a fixed time from its start. Concurrent callers with the same
+/// key share one computation.
 /// </summary>
 internal sealed class BriefCache<TKey, TValue>(int entriesMax, TimeSpan lifetime, TimeProvider time)
     where TKey : notnull
@@ -13,7 +13,8 @@ internal sealed class BriefCache<TKey, TValue>(int entriesMax, TimeSpan lifetime
     private readonly BoundedCache<TKey, Lazy<Task<TValue>>> _made = new(entriesMax, lifetime, time);
 
     /// <param name="make">
-    /// Runs to its end, whoever stops waiting; after a failure it runs again for who asks next.
+    /// Computes the value. It runs to completion even if callers cancel. After a failure, the next caller runs it
+    /// again.
     /// </param>
     public async ValueTask<TValue> GetAsync(
         TKey key, Func<TKey, Task<TValue>> make, CancellationToken cancellationToken) =>
@@ -26,7 +27,7 @@ internal sealed class BriefCache<TKey, TValue>(int entriesMax, TimeSpan lifetime
             if (!_made.TryGet(key, out var made)
                 || made is { IsValueCreated: true, Value: { IsFaulted: true } or { IsCanceled: true } })
             {
-                // Lazy: nothing is made under the lock.
+                // Lazy keeps the computation from running under the lock.
                 made = new Lazy<Task<TValue>>(() => make(key));
                 _made.Set(key, made);
             }

@@ -6,8 +6,8 @@ using MimeKit;
 namespace MailCluster.Remote.Signing;
 
 /// <summary>
-/// Makes a message into what a host takes (RFC 6152 §3, RFC 3030 §3): parts in quoted-printable or base64, fields as
-/// RFC 2047 and 2231 have them. What somebody signed is not touched.
+/// Converts a message for a server that lacks an extension (RFC 6152 §3, RFC 3030 §3). Parts are encoded as
+/// quoted-printable or base64, and header fields as in RFC 2047 and 2231. Signed content is never changed.
 /// </summary>
 internal sealed class Conversion
 {
@@ -20,7 +20,7 @@ internal sealed class Conversion
     private static readonly OutgoingText.Unsuitable IsSigned =
         Not("5.6.3", "The host does not support the message's encoding, and conversion would break a signature");
 
-    /// <summary>It is held in memory while it is converted and sent.</summary>
+    /// <summary>The size limit, because the message stays in memory while it is converted and sent.</summary>
     private const int OctetsMax = 32 * 1024 * 1024;
 
     private readonly Lacks _lacks;
@@ -36,8 +36,10 @@ internal sealed class Conversion
         _isDeclared = isDeclared;
     }
 
-    /// <summary>Neither octets nor a reason why not: there is nothing to convert.</summary>
-    /// <param name="isDeclared">False: only parts that are labelled as 8-bit text are converted.</param>
+    /// <summary>
+    /// Returns the converted message or the reason for failure. Both are null if nothing needs conversion.
+    /// </summary>
+    /// <param name="isDeclared">If false, only parts that are labelled as 8bit or binary are converted.</param>
     public static async ValueTask<(IOctets? Octets, OutgoingText.Unsuitable? Why)> ConvertAsync(
         IOctets message, Lacks lacks, bool takesEightBit, bool isDeclared, CancellationToken cancellationToken)
     {
@@ -129,7 +131,7 @@ internal sealed class Conversion
         }
     }
 
-    /// <summary>What consists of other parts is never encoded itself, and says what these are.</summary>
+    /// <summary>Updates the encoding label of a composite part. Only its children are actually encoded.</summary>
     private void Relabel(MimeEntity entity, bool isSigned)
     {
         if (!isSigned && IsLabelled(entity) && (_lacks.Binary || !_takesEightBit))
@@ -163,7 +165,7 @@ internal sealed class Conversion
             LineNormalizer.LineOctetsMax);
         if (isBinary && part is not TextPart && best is ContentEncoding.SevenBit or ContentEncoding.EightBit)
         {
-            // Its line ends would change on the way.
+            // Without base64, line-end conversion in transit would corrupt the binary content.
             best = ContentEncoding.Base64;
         }
 
@@ -216,7 +218,7 @@ internal sealed class Conversion
         }
     }
 
-    /// <summary>What MimeKit can write in US-ASCII; null: there is no such form.</summary>
+    /// <summary>Returns a value that MimeKit can encode in US-ASCII, or null if the field has no such form.</summary>
     private static string? AsciiValue(Header field)
     {
         switch (field.Id)
@@ -229,7 +231,7 @@ internal sealed class Conversion
                 or HeaderId.ContentId or HeaderId.ContentLocation:
                 return null;
             case HeaderId.Received:
-                // Only its "for" has an address (RFC 5321 §4.4), which no program needs.
+                // Only the "for" clause holds an address (RFC 5321 §4.4), and no software depends on it.
                 return string.Concat(field.Value.Select(static c => char.IsAscii(c) ? c : '?'));
             default:
                 return field.Value;

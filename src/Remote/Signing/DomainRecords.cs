@@ -9,13 +9,15 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Remote.Signing;
 
 /// <summary>
-/// What a domain of ours should publish, and whether it does: MX, SPF, DKIM of each key, DMARC, MTA-STS, TLS reporting,
-/// and where mail programs find its servers. Records count by what they mean: order, white space and more than is
-/// wanted make no difference.
+/// Lists the DNS records that a hosted domain should publish, and checks them: MX, SPF, DKIM for each key, DMARC,
+/// MTA-STS, TLS reporting, and SRV records for mail clients. Records are compared by meaning, so order, white space and
+/// additional terms do not matter.
 /// </summary>
 public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
 {
-    /// <param name="keys">Of the domain, active or not: a record comes before its key is used.</param>
+    /// <param name="keys">
+    /// All DKIM keys of the domain. Inactive ones are included, because they are published before use.
+    /// </param>
     public async ValueTask<ImmutableArray<PublishedRecord>> CheckAsync(
         string domain, MailHosts hosts, ImmutableArray<SigningKey> keys, CancellationToken cancellationToken)
     {
@@ -182,11 +184,11 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
             : record with { State = RecordState.Different, Why = why };
     }
 
-    /// <param name="list">Separated by colons; null: the tag is not there, and all are allowed.</param>
+    /// <param name="list">A colon-separated list. Null means that the tag is absent, which allows everything.</param>
     private static bool Allows(string? list, string one) =>
         list is null || list.Split(':').Any(each => each.Trim() is "*" || each.Trim() == one);
 
-    /// <summary>DMARC: of the domain, or of one above it, whose policy counts then (RFC 9989 §4.10).</summary>
+    /// <summary>Checks the domain's DMARC record, or the one that it inherits from a parent (RFC 9989 §4.10).</summary>
     private async ValueTask<PublishedRecord> PolicyAsync(string domain, CancellationToken cancellationToken)
     {
         var wanted = $"v=DMARC1; p=none; rua=mailto:postmaster@{domain}";
@@ -233,7 +235,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         string domain, string wanted, CancellationToken cancellationToken) =>
         TextAsync($"_dmarc.{domain}", wanted, static text => TagList.IsOf(text, "DMARC1"), cancellationToken);
 
-    /// <summary>Nothing is wrong without it.</summary>
+    /// <summary>Checks an optional TXT record.</summary>
     private async ValueTask<PublishedRecord> HintAsync(
         string name, string version, string tag, string wanted, string use, CancellationToken cancellationToken)
     {
@@ -251,7 +253,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         };
     }
 
-    /// <summary>Nothing is wrong without it: people can type the name of the server.</summary>
+    /// <summary>Checks an SRV record. It is optional, because users can enter the server name by hand.</summary>
     private async ValueTask<PublishedRecord> ServiceAsync(
         string domain, MailService service, ImmutableArray<string> names, ImmutableArray<IPAddress> ours,
         CancellationToken cancellationToken)
@@ -283,7 +285,8 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
     }
 
     /// <summary>
-    /// By its name, or by an address, as one in the owner's own domain may lead here too. Null: DNS does not say.
+    /// Whether a host is this server, by name or by address; a name in the tenant's domain may point here too. Returns
+    /// null if the DNS lookup fails.
     /// </summary>
     private async ValueTask<bool?> IsOursAsync(
         string host, ImmutableArray<string> names, ImmutableArray<IPAddress> ours, CancellationToken cancellationToken)
@@ -297,7 +300,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         return found.Addresses.Any(ours.Contains) ? true : found.AreKnown ? false : null;
     }
 
-    /// <summary>Right when there is a record, whatever it says.</summary>
+    /// <summary>Looks up a TXT record. The state is Right if one exists; the caller checks its content.</summary>
     private async ValueTask<(PublishedRecord Record, string[] Found)> TextAsync(
         string name, string wanted, Func<string, bool> isMeant, CancellationToken cancellationToken)
     {
@@ -317,7 +320,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
     private static PublishedRecord Unknown(PublishedRecord record) =>
         record with { State = RecordState.Unknown, Why = "The DNS lookup failed. Try again later." };
 
-    /// <summary>Of both families; not known when DNS does not answer for one of them.</summary>
+    /// <summary>Resolves the names to IPv4 and IPv6 addresses. AreKnown is false if any lookup fails.</summary>
     private async ValueTask<(ImmutableArray<IPAddress> Addresses, bool AreKnown)> AddressesAsync(
         ImmutableArray<string> names, CancellationToken cancellationToken)
     {

@@ -6,15 +6,16 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Remote.Signing;
 
 /// <summary>
-/// Two addresses that forward to each other would send a message around until it has too many Received: fields. So a
-/// forwarded copy says in Delivered-To: (RFC 9228) by which address it went on, and does not go on by it again.
+/// Detects forwarding loops. Two addresses that forward to each other would otherwise pass a message around until it
+/// has too many Received fields. Each forwarded copy records the forwarding address in Delivered-To (RFC 9228), and the
+/// same address does not forward it again.
 /// </summary>
 internal static class ForwardLoop
 {
     public static readonly OutgoingText.Unsuitable Found = new(
         new RemoteReply(0, "5.4.6", "Mail forwarding loop: this address has already forwarded the message"));
 
-    /// <summary>The addresses that a message has been to, as they compare.</summary>
+    /// <summary>Returns the addresses in the Delivered-To fields, normalized for comparison.</summary>
     public static ImmutableArray<string> Read(MessageHeader header)
     {
         var addresses = ImmutableArray.CreateBuilder<string>();
@@ -22,7 +23,7 @@ internal static class ForwardLoop
         {
             if (header.Is(i, "Delivered-To"u8))
             {
-                // Some write it in angle brackets.
+                // Some servers put the address in angle brackets.
                 var value = Encoding.UTF8.GetString(header.ValueOf(i)).Trim();
                 addresses.Add(DomainName.FoldAddress(value is ['<', .., '>'] ? value[1..^1] : value));
             }
@@ -31,10 +32,10 @@ internal static class ForwardLoop
         return addresses.DrainToImmutable();
     }
 
-    /// <summary>The field with its CRLF, to be put before the copy.</summary>
+    /// <summary>Returns the Delivered-To field, with its CRLF, to prepend to a forwarded copy.</summary>
     /// <param name="forwardedBy">
-    /// As in <see cref="Transfer.ForwardedBy"/>. Nothing is written for a name in UTF-8, which not every host takes,
-    /// nor for the domain alone, which rows of earlier versions have.
+    /// See <see cref="Transfer.ForwardedBy"/>. No field is written for a UTF-8 local part, which not every server
+    /// accepts, or for a bare domain, which earlier versions stored in the queue.
     /// </param>
     public static byte[] Field(string forwardedBy) =>
         forwardedBy.Contains('@', StringComparison.Ordinal)

@@ -10,17 +10,17 @@ internal static class HeaderSignature
 {
     private const int LineCharactersMax = 76;
 
-    /// <summary>Of fields that somebody repeats more often, the last ones are signed.</summary>
+    /// <summary>If a field occurs more often than this, only the last occurrences are signed.</summary>
     private const int RepetitionsMax = 32;
 
     /// <summary>
-    /// Signed once more than they are there (RFC 6376 §5.4.2), also when they are not: nobody can add one that readers
-    /// would see.
+    /// These fields are oversigned (RFC 6376 §5.4.2), even when absent, so that nobody can add one without breaking the
+    /// signature.
     /// </summary>
     private static readonly string[] Closed = ["from", "reply-to", "subject", "to", "cc"];
 
     /// <summary>
-    /// So only when they are there: hosts on the way add them where they are missing (RFC 6409 §8).
+    /// These fields are oversigned only when present, because relays may add missing ones (RFC 6409 §8).
     /// </summary>
     private static readonly string[] ClosedWhenThere =
     [
@@ -28,14 +28,14 @@ internal static class HeaderSignature
         "content-transfer-encoding", "sender",
     ];
 
-    /// <summary>As they are: lists and those who send a message on put theirs before them.</summary>
+    /// <summary>These fields are not oversigned, because mailing lists and resenders prepend their own.</summary>
     private static readonly string[] Open =
     [
         "resent-date", "resent-from", "resent-to", "resent-cc", "list-id", "list-help", "list-unsubscribe",
         "list-unsubscribe-post", "list-subscribe", "list-post", "list-owner", "list-archive",
     ];
 
-    /// <summary>One field for each key, made over the same octets.</summary>
+    /// <summary>Returns one DKIM-Signature field per key. All of them cover the same data.</summary>
     public static byte[] Write(
         MessageHeader header, ReadOnlySpan<byte> bodyHash, IEnumerable<SigningDomain.Key> keys, string domain,
         DateTimeOffset now)
@@ -100,7 +100,7 @@ internal static class HeaderSignature
         }
     }
 
-    /// <summary>From the last one up (RFC 6376 §5.4.2). Returns how many.</summary>
+    /// <summary>Writes the fields of this name from the bottom up (RFC 6376 §5.4.2), and returns their count.</summary>
     private static int Sign(MessageHeader header, string name, ArrayBufferWriter<byte> signed)
     {
         Span<byte> wanted = stackalloc byte[name.Length];

@@ -12,7 +12,9 @@ public static class MessageAuthors
     private const int FieldOctetsMax = 8192;
     private const int AuthorsMax = 10;
 
-    /// <returns>Empty: there is no From:. Null: one is malformed, names nobody, or exceeds a bound.</returns>
+    /// <returns>
+    /// An empty list if there is no From field. Null if one is malformed, has no address, or exceeds a limit.
+    /// </returns>
     public static async ValueTask<IReadOnlyList<string>?> ReadAsync(
         IOctets message, CancellationToken cancellationToken)
     {
@@ -31,7 +33,7 @@ public static class MessageAuthors
         return null;
     }
 
-    /// <summary>Reads up to the empty line, past lines that are no fields: some receivers do so too.</summary>
+    /// <summary>Reads up to the empty line and skips lines that are not fields, as some receivers do.</summary>
     private static List<string>? Read(ReadOnlySpan<byte> rest, out bool hasEnded)
     {
         List<string> authors = [];

@@ -5,9 +5,9 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Remote.Signing;
 
 /// <summary>
-/// The fields at the beginning of a message, as hosts read them: up to the empty line, or to the first line that is
-/// neither a field nor the rest of one, which belongs to the text then. Without our own Return-Path:, which is stored
-/// first and does not leave (RFC 5321 §4.4).
+/// A message header as receiving servers parse it. It ends at the empty line, or at the first line that is neither a
+/// field nor a continuation; that line begins the body. Our own Return-Path is stored as the first field but is not
+/// sent (RFC 5321 §4.4), so it is excluded.
 /// </summary>
 internal sealed class MessageHeader
 {
@@ -27,24 +27,24 @@ internal sealed class MessageHeader
         }
     }
 
-    /// <summary>With which it came to us; empty: the null one.</summary>
+    /// <summary>The envelope sender with which the message arrived. Empty for the null sender.</summary>
     public string ReturnPath { get; } = "";
 
-    /// <summary>Where what leaves begins.</summary>
+    /// <summary>The offset of the first byte that is sent, after our Return-Path.</summary>
     public int Start { get; }
 
-    /// <summary>Behind the empty line, when there is one.</summary>
+    /// <summary>The offset of the body, after the empty line if there is one.</summary>
     public int BodyAt { get; }
 
     public int Count => _fields.Count;
 
-    /// <summary>With its name and all its line ends.</summary>
+    /// <summary>Returns a raw field, including its name and line ends.</summary>
     public ReadOnlySpan<byte> this[int index] => _octets.Span[_fields[index]];
 
     public bool HasNonAscii => _octets.Span[Start..BodyAt].ContainsAnyInRange((byte)0x80, (byte)0xFF);
 
-    /// <summary>Null: the header goes on behind these octets.</summary>
-    /// <param name="isWhole">Nothing comes behind them.</param>
+    /// <summary>Parses the header. Returns null if it continues beyond these bytes.</summary>
+    /// <param name="isWhole">No more bytes follow.</param>
     public static MessageHeader? Read(ReadOnlyMemory<byte> octets, bool isWhole)
     {
         var span = octets.Span;
@@ -79,14 +79,17 @@ internal sealed class MessageHeader
         return isWhole ? new MessageHeader(octets, fields, at) : null;
     }
 
-    /// <summary>Empty: the line begins no field (RFC 5322 §2.2; blanks before the colon are obsolete, §4.5).</summary>
+    /// <summary>
+    /// Returns the field name, or nothing if the line does not begin a field (RFC 5322 §2.2). The obsolete white space
+    /// before the colon is accepted (§4.5).
+    /// </summary>
     public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> line)
     {
         var colon = line.IndexOf((byte)':');
         var name = colon < 0 ? [] : line[..colon].TrimEnd(" \t"u8);
         foreach (var octet in name)
         {
-            // Names in UTF-8 are against RFC 6532 §3.2 and come all the same.
+            // UTF-8 in field names violates RFC 6532 §3.2 but occurs in real mail.
             if (octet < 0x80 && !AsciiSets.FieldName.Contains(octet))
             {
                 return [];
@@ -96,13 +99,13 @@ internal sealed class MessageHeader
         return name;
     }
 
-    /// <summary>Behind the colon, with its line ends.</summary>
+    /// <summary>Returns the raw value after the colon, including its line ends.</summary>
     public ReadOnlySpan<byte> ValueOf(int index) => this[index][(this[index].IndexOf((byte)':') + 1)..];
 
     public bool Is(int index, ReadOnlySpan<byte> name) =>
         Ascii.EqualsIgnoreCase(NameOf(this[index]), name);
 
-    /// <summary>The last before <paramref name="before"/> with this name; -1: there is none.</summary>
+    /// <summary>Returns the index of the last field with this name before <paramref name="before"/>, or -1.</summary>
     public int LastIndexOf(ReadOnlySpan<byte> name, int before)
     {
         for (var i = before - 1; i >= 0; i--)
@@ -117,8 +120,8 @@ internal sealed class MessageHeader
     }
 
     /// <summary>
-    /// The "relaxed" form (RFC 6376 §3.4.2): the name in lower case, the value on one line, one blank for each white
-    /// space and none around. Without a line end.
+    /// Writes a field in relaxed form (RFC 6376 §3.4.2), without a line end. The name is lowercased, the value is
+    /// unfolded and trimmed, and white space is collapsed.
     /// </summary>
     public static void WriteRelaxed(ReadOnlySpan<byte> field, IBufferWriter<byte> output)
     {

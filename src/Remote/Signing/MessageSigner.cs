@@ -4,25 +4,27 @@ using MailCluster.Remote.Origin;
 
 namespace MailCluster.Remote.Signing;
 
-/// <summary>What is known of a message after one reading.</summary>
-/// <param name="Start">Where what leaves begins: behind our Return-Path:.</param>
-/// <param name="Signatures">Whole fields to be put before it; empty: nobody of ours signs it.</param>
-/// <param name="HasNonAsciiHeader">Octets above 127 in the header.</param>
-/// <param name="HasNonAsciiBody">Octets above 127 behind it; false also while nobody had to read it.</param>
-/// <param name="DeliveredTo">As <see cref="ForwardLoop.Read"/> gives them.</param>
+/// <summary>The signatures and properties of a message, collected in one pass.</summary>
+/// <param name="Start">The offset of the first byte that is sent, after our Return-Path.</param>
+/// <param name="Signatures">The DKIM-Signature fields to prepend. Empty if the message is not signed.</param>
+/// <param name="HasNonAsciiHeader">The header contains bytes above 127.</param>
+/// <param name="HasNonAsciiBody">The body contains bytes above 127. Also false if the body was not read.</param>
+/// <param name="DeliveredTo">The result of <see cref="ForwardLoop.Read"/>.</param>
 internal sealed record SignedMessage(
     int Start, ReadOnlyMemory<byte> Signatures, bool HasNonAsciiHeader, bool HasNonAsciiBody,
     ImmutableArray<string> DeliveredTo);
 
-/// <summary>Reads a message once, in bounded memory, and signs it as its octets will stand on the wire.</summary>
+/// <summary>Signs a message exactly as it will be sent, in one pass and in bounded memory.</summary>
 internal sealed class MessageSigner(SigningDomains domains, TimeProvider time)
 {
     private const int BufferOctets = 64 * 1024;
 
-    /// <summary>Of a longer header nothing is known, and it leaves unsigned: far above what is accepted.</summary>
+    /// <summary>
+    /// A message with a longer header is sent unsigned. This is far above the limit for accepted mail.
+    /// </summary>
     private const int HeaderOctetsMax = 4 * 1024 * 1024;
 
-    /// <param name="readsBody">Also when nobody signs it.</param>
+    /// <param name="readsBody">Scans the body for 8-bit data even if the message is not signed.</param>
     public async Task<SignedMessage> SignAsync(
         IOctets message, MessageSource source, bool readsBody, CancellationToken cancellationToken)
     {
@@ -82,9 +84,9 @@ internal sealed class MessageSigner(SigningDomains domains, TimeProvider time)
         return larger;
     }
 
-    /// <summary>Whether there is an octet above 127.</summary>
-    /// <param name="first">Of the body, as far as it was read with the header.</param>
-    /// <param name="at">Behind them.</param>
+    /// <summary>Hashes the body, and returns whether it contains a byte above 127.</summary>
+    /// <param name="first">The start of the body, which was read together with the header.</param>
+    /// <param name="at">The offset at which reading continues.</param>
     private static async ValueTask<bool> ReadBodyAsync(
         IOctets message, ReadOnlyMemory<byte> first, long at, CanonicalBody body, CancellationToken cancellationToken)
     {

@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Remote.Signing;
 
-/// <summary>What <see cref="LineNormalizer"/> makes of one message that needs it.</summary>
+/// <summary>The plan for a message that <see cref="LineNormalizer"/> has to rewrite.</summary>
 /// <param name="Length">Bytes of the normalized message.</param>
 internal sealed record Normalization(IReadOnlySet<int> EntitiesToEncode, bool IsBinary, long Length)
 {

@@ -3,7 +3,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Remote.Signing;
 
-/// <summary>A body in the store, for one transfer. A small one that was read whole is not read again.</summary>
+/// <summary>Reads a stored message for one delivery. A small message is cached after the first full read.</summary>
 internal sealed class StoredOctets(IBodyStore bodies, BodyId body, long octets) : IOctets
 {
     private const int HeldOctetsMax = 16 * 1024;
@@ -43,7 +43,7 @@ internal sealed class HeldOctets(ReadOnlyMemory<byte> octets) : IOctets
     }
 }
 
-/// <summary>New fields, and behind them a message from one of its octets on.</summary>
+/// <summary>Concatenates new header fields and a message, starting at a given offset in the message.</summary>
 internal sealed class PrecededOctets(ReadOnlyMemory<byte> first, IOctets rest, long from) : IOctets
 {
     public long Length => first.Length + rest.Length - from;

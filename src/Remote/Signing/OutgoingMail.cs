@@ -9,25 +9,27 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Remote.Signing;
 
 /// <summary>
-/// Stored messages as they leave. A host that takes what the message has gets the stored octets, with signatures before
-/// them; for others it is converted and signed anew. Long lines and bare line ends are repaired before signing.
+/// Prepares stored messages for sending. If the server supports the message's encoding, it gets the stored bytes with
+/// DKIM signatures prepended. Otherwise the message is converted and signed again. Long lines and bare line ends are
+/// repaired before signing.
 /// </summary>
 /// <remarks>
-/// 8-bit text that nobody declared or labelled goes to a host without 8BITMIME as it is. RFC 6152 §3 speaks of what is
-/// declared; whose charset nobody knows cannot be encoded for a reader, a signature would break, and such hosts take it
-/// as a rule. So do Sendmail and Postfix.
+/// Undeclared and unlabelled 8-bit text is sent unchanged even to a server without 8BITMIME, as Sendmail and Postfix
+/// do. RFC 6152 §3 covers only declared 8-bit mail. Text in an unknown charset cannot be encoded usefully, conversion
+/// would break signatures, and such servers usually accept it.
 /// </remarks>
 public sealed class OutgoingMail : IOutgoingMail
 {
     /// <summary>
-    /// Messages that go to many domains are signed once. An entry has about 1 KiB.
+    /// The size of the signature cache, which lets a message to many domains be signed once. An entry takes about 1
+    /// KiB.
     /// </summary>
     private const int SignedMax = 2000;
 
     /// <summary>How much of a message is searched for TLS-Required:. A field beyond it is ignored.</summary>
     private const int SearchedOctetsMax = 64 * 1024;
 
-    /// <summary>Short, as the signature tells when it was made.</summary>
+    /// <summary>The cache lifetime is short because a signature contains its creation time.</summary>
     private static readonly TimeSpan SignedLifetime = TimeSpan.FromMinutes(2);
 
     private readonly IBodyStore _bodies;
@@ -95,7 +97,7 @@ public sealed class OutgoingMail : IOutgoingMail
             signed = await _signer.SignAsync(octets, source, readsBody: true, cancellationToken).ConfigureAwait(false);
         }
 
-        // Such as text before the first part, which has no encoding.
+        // 8-bit data can remain where no encoding is possible, such as in a multipart preamble.
         return isDeclared && signed.HasNonAsciiBody && !abilities.TakesEightBit
             ? Conversion.NotSupported : Ready(octets, signed);
 
@@ -135,7 +137,8 @@ public sealed class OutgoingMail : IOutgoingMail
     }
 
     /// <summary>
-    /// Of the reverse-path and recipients, before the @: a domain has another form (RFC 5890), a name has none.
+    /// Whether the sender or a recipient has a non-ASCII local part. Unlike a domain (RFC 5890), a local part has no
+    /// ASCII form.
     /// </summary>
     private static bool HasUtf8Address(Transfer transfer)
     {
@@ -145,13 +148,13 @@ public sealed class OutgoingMail : IOutgoingMail
             !System.Text.Ascii.IsValid(address.AsSpan(0, Math.Max(address.LastIndexOf('@'), 0)));
     }
 
-    /// <summary>Messages of one form leave with the same octets.</summary>
+    /// <summary>The key of the signature cache. Deliveries with equal keys send the same bytes.</summary>
     private readonly record struct Form(BodyId Body, long Octets, MessageSource Source, bool ReadsBody, bool IsBinary);
 
     private sealed record Prepared(Normalization? Normalization, SignedMessage Signed);
 }
 
-/// <summary>What a message has and its host does not take.</summary>
+/// <summary>The features that a message needs and the remote server does not support.</summary>
 internal readonly record struct Lacks(bool Binary, bool EightBit, bool Utf8Header)
 {
     public bool Any => Binary || EightBit || Utf8Header;

@@ -8,30 +8,32 @@ public enum RecordState
     Right,
     Missing,
 
-    /// <summary>There is one, and it says something else.</summary>
+    /// <summary>A record exists, but its content is wrong.</summary>
     Different,
 
-    /// <summary>DNS gives no answer now.</summary>
+    /// <summary>The DNS lookup failed.</summary>
     Unknown,
 }
 
-/// <summary>One record that a domain should publish, and what is there.</summary>
+/// <summary>A DNS record that a domain should publish, and what was actually found.</summary>
 /// <param name="Type">"MX", "TXT" or "SRV".</param>
-/// <param name="Wanted">As a zone has it, but a TXT record without quotes and in one piece.</param>
-/// <param name="Found">Several are separated by " | "; empty: none.</param>
-/// <param name="Why">One sentence for the owner of the domain.</param>
+/// <param name="Wanted">The expected value in zone file syntax, except that TXT is unquoted and not split.</param>
+/// <param name="Found">The published values, separated by " | ". Empty if there are none.</param>
+/// <param name="Why">A short explanation for the owner of the domain.</param>
 public sealed record PublishedRecord(
     string Name, string Type, string Wanted, string Found, RecordState State, string Why);
 
-/// <summary>Where mail of our domains comes in and goes out.</summary>
-/// <param name="Names">At least one, with A-labels: what MX records name.</param>
-/// <param name="Addresses">From which mail leaves; empty: those that the names have.</param>
+/// <summary>The hosts that receive and send mail for the hosted domains.</summary>
+/// <param name="Names">The names for MX records, with A-labels. There is at least one.</param>
+/// <param name="Addresses">
+/// The source addresses of outbound mail. If empty, the addresses of the names are used.
+/// </param>
 public sealed record MailHosts(ImmutableArray<string> Names, ImmutableArray<IPAddress> Addresses)
 {
-    /// <summary>What is there for mail programs.</summary>
+    /// <summary>The services that mail clients can discover through SRV records.</summary>
     public ImmutableArray<MailService> Services { get; init; } = [];
 }
 
-/// <param name="Name">As DNS has it: "submissions", "imaps" or "pop3s" (RFC 8314 §7).</param>
-/// <param name="Port">The usual one, at which clients connect.</param>
+/// <param name="Name">The SRV service name: "submissions", "imaps" or "pop3s" (RFC 8314 §7).</param>
+/// <param name="Port">The standard port to which clients connect.</param>
 public readonly record struct MailService(string Name, int Port);

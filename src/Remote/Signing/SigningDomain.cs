@@ -6,13 +6,13 @@ using Org.BouncyCastle.Crypto.Parameters;
 
 namespace MailCluster.Remote.Signing;
 
-/// <summary>A domain of ours as its mail is signed.</summary>
-/// <param name="Name">With A-labels, in lower case.</param>
-/// <param name="Keys">That are active; empty: its mail leaves without a signature.</param>
+/// <summary>A hosted domain and its DKIM keys.</summary>
+/// <param name="Name">The domain in lower case, with A-labels.</param>
+/// <param name="Keys">The active keys. If there are none, the domain's mail is sent unsigned.</param>
 internal sealed record SigningDomain(string Name, TenantId Tenant, ImmutableArray<SigningDomain.Key> Keys)
 {
     /// <summary>
-    /// A private key, parsed once. Signs on several threads at once: neither library changes a key by using it.
+    /// A private key that is parsed once. It is thread-safe, because neither library modifies a key when signing.
     /// </summary>
     public abstract class Key
     {
@@ -24,10 +24,10 @@ internal sealed record SigningDomain(string Name, TenantId Tenant, ImmutableArra
 
         public string Selector { get; }
 
-        /// <summary>As a= has it.</summary>
+        /// <summary>The value of the a= tag.</summary>
         public string Algorithm { get; }
 
-        /// <exception cref="CryptographicException">It cannot be read.</exception>
+        /// <exception cref="CryptographicException">The key cannot be parsed.</exception>
         public static Key Of(SigningKey key) =>
             key.Algorithm == SigningKeys.Ed25519 ? new Ed25519(key) : new Rsa(key);
 
@@ -46,7 +46,7 @@ internal sealed record SigningDomain(string Name, TenantId Tenant, ImmutableArra
         {
             private readonly Ed25519PrivateKeyParameters _key = SigningKeys.ReadEd25519(key);
 
-            /// <summary>RFC 8463 §3: the hash is what is signed, and hashed once more by the algorithm.</summary>
+            /// <summary>Ed25519 signs the SHA-256 hash, and hashes it again internally (RFC 8463 §3).</summary>
             public override byte[] Sign(ReadOnlySpan<byte> hash)
             {
                 var signature = new byte[Ed25519PrivateKeyParameters.SignatureSize];

@@ -11,22 +11,22 @@ namespace MailCluster.Remote.Signing;
 
 /// <summary>Finds the domain whose keys sign a message.</summary>
 /// <remarks>
-/// Receivers compare that domain with the one of From:. So From: decides when the domain is the sender's tenant's, else
-/// the reverse-path. Mail that is forwarded may claim to be from one of the tenant's users: it is signed as from
-/// the domain that it claims only when one of them has submitted it.
+/// Receivers compare the signing domain with the From domain. The From domain therefore signs if it belongs to the
+/// sender's tenant; otherwise the envelope sender's domain does. Forwarded mail can have a forged From address of the
+/// tenant, so the From domain signs it only if one of the tenant's users submitted it.
 /// </remarks>
 internal sealed class SigningDomains(
     ISigningKeyStore keys, IDirectoryStore directory, TimeProvider time, ILogger log)
 {
     private const int DomainsMax = 10_000;
 
-    /// <summary>How long a key signs on after it was switched off, and a new one waits.</summary>
+    /// <summary>The cache lifetime. Activating or deactivating a key can take this long to have an effect.</summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
     private readonly BriefCache<string, SigningDomain?> _domains = new(DomainsMax, Lifetime, time);
 
-    /// <summary>Null: it is not signed.</summary>
-    /// <exception cref="StoreUnavailableException">Nobody can tell now.</exception>
+    /// <summary>Returns the signing domain, or null if the message is not to be signed.</summary>
+    /// <exception cref="StoreUnavailableException">The domain or its keys cannot be read now.</exception>
     public async ValueTask<SigningDomain?> FindAsync(
         MessageHeader header, MessageSource source, CancellationToken cancellationToken)
     {
@@ -39,11 +39,11 @@ internal sealed class SigningDomains(
 
         if (!isForwarded && submittedBy is null && WroteItself(header))
         {
-            // A report leaves as a customer's mail, but is from our postmaster.
+            // A bounce is queued under a tenant, but its From address is our postmaster's.
             tenant = default;
         }
 
-        // The login counts, not the reverse-path: any user may write to an alias under any.
+        // Trust the login and not the envelope sender: a user can write to an alias with any sender address.
         var userDomain = DomainOf(submittedBy ?? "");
         var from = DomainOfFrom(header);
         var isOwn = (!isForwarded && tenant.Value == 0)
@@ -60,7 +60,7 @@ internal sealed class SigningDomains(
                 is { Keys.IsEmpty: false } envelope ? envelope : null;
     }
 
-    /// <summary>Null: it is not the tenant's.</summary>
+    /// <summary>Returns the domain, or null if it is unknown or belongs to another tenant.</summary>
     private async ValueTask<SigningDomain?> LookUpAsync(
         string name, TenantId tenant, CancellationToken cancellationToken)
     {
@@ -79,7 +79,7 @@ internal sealed class SigningDomains(
         var active = ImmutableArray.CreateBuilder<SigningDomain.Key>();
         foreach (var key in await keys.ListAsync(name, CancellationToken.None).ConfigureAwait(false))
         {
-            // One of each kind: while one takes over from another, both may be active.
+            // Use one key per algorithm. During a key rotation, two may be active.
             if (key.IsActive && active.All(other => other.Algorithm != key.Algorithm))
             {
                 try
@@ -96,10 +96,10 @@ internal sealed class SigningDomains(
         return new SigningDomain(name, domain.Tenant, active.ToImmutable());
     }
 
-    /// <summary>Whatever comes from a client has our Received: at its top.</summary>
+    /// <summary>Whether this server generated the message. Mail from clients starts with our Received field.</summary>
     private static bool WroteItself(MessageHeader header) => header.Count == 0 || !header.Is(0, "Received"u8);
 
-    /// <summary>Domain of the first address in From:; empty: there is none.</summary>
+    /// <summary>Returns the domain of the first From address, or an empty string if there is none.</summary>
     private static string DomainOfFrom(MessageHeader header)
     {
         var at = header.LastIndexOf("From"u8, header.Count);
@@ -133,8 +133,8 @@ internal sealed class SigningDomains(
     }
 
     /// <summary>
-    /// DMARC accepts a signature of any domain of the same organisation (RFC 9989). Without a list of public suffixes
-    /// the last two labels stand for it: at worst a forwarded message lacks a signature.
+    /// DMARC accepts a signature from any domain of the same organisation (RFC 9989). Without a public suffix list, the
+    /// last two labels approximate it. At worst, a forwarded message is left unsigned.
     /// </summary>
     private static string OrganisationOf(string domain) => string.Join('.', domain.Split('.').TakeLast(2));
 }

@@ -11,22 +11,22 @@ using Org.BouncyCastle.Security;
 
 namespace MailCluster.Remote.Signing;
 
-/// <summary>Makes keys that sign mail, and the records that publish them.</summary>
+/// <summary>Generates DKIM keys and the DNS records that publish them.</summary>
 public static class SigningKeys
 {
     public const string Rsa = "rsa-sha256";
 
-    /// <summary>RFC 8463. Not every host can check it yet: a domain has an RSA key beside it.</summary>
+    /// <summary>Not every receiver can verify Ed25519 (RFC 8463), so a domain also has an RSA key.</summary>
     public const string Ed25519 = "ed25519-sha256";
 
     /// <summary>
-    /// What RFC 8301 §3.2 asks for. Longer ones are slower and need records that some name servers do not take.
+    /// The size that RFC 8301 §3.2 recommends. Longer keys are slower and need records that some name servers reject.
     /// </summary>
     private const int RsaBits = 2048;
 
     /// <summary>
-    /// A new key, not active yet: its record has to be published first. Its selector tells algorithm and day, and two
-    /// keys of the same second have the same one.
+    /// Generates a key. It is inactive, because its record must be published first. The selector consists of the
+    /// algorithm and the time, so two keys of one algorithm created in the same second get the same selector.
     /// </summary>
     /// <param name="algorithm"><see cref="Rsa"/> or <see cref="Ed25519"/>.</param>
     public static SigningKey Make(string domain, string algorithm, DateTimeOffset now)
@@ -49,7 +49,8 @@ public static class SigningKeys
     }
 
     /// <summary>
-    /// The TXT record of the key (RFC 6376 §3.6.1, RFC 8463 §4). For RSA it is longer than one string of it can be.
+    /// Returns the key's TXT record (RFC 6376 §3.6.1, RFC 8463 §4). An RSA record exceeds the 255 bytes of one TXT
+    /// string.
     /// </summary>
     public static string RecordText(SigningKey key)
     {
@@ -57,7 +58,7 @@ public static class SigningKeys
         return $"v=DKIM1; k={(key.Algorithm == Ed25519 ? "ed25519" : "rsa")}; p={PublicKey(key)}";
     }
 
-    /// <summary>In base64, as p= has it.</summary>
+    /// <summary>Returns the public key in base64, for the p= tag.</summary>
     internal static string PublicKey(SigningKey key)
     {
         if (key.Algorithm == Ed25519)
@@ -69,7 +70,7 @@ public static class SigningKeys
         return Convert.ToBase64String(rsa.ExportSubjectPublicKeyInfo());
     }
 
-    /// <exception cref="CryptographicException">It is no such key.</exception>
+    /// <exception cref="CryptographicException">The key is not a valid RSA key.</exception>
     internal static RSA ReadRsa(SigningKey key)
     {
         var rsa = RSA.Create();
@@ -77,7 +78,7 @@ public static class SigningKeys
         return rsa;
     }
 
-    /// <exception cref="CryptographicException">It is no such key.</exception>
+    /// <exception cref="CryptographicException">The key is not a valid Ed25519 key.</exception>
     internal static Ed25519PrivateKeyParameters ReadEd25519(SigningKey key)
     {
         try
@@ -97,7 +98,7 @@ public static class SigningKeys
         return rsa.ExportPkcs8PrivateKey();
     }
 
-    /// <summary>RFC 8410 §7, in the version without the public key that every program reads.</summary>
+    /// <summary>Uses the format without the public key (RFC 8410 §7), which all software can read.</summary>
     private static byte[] MakeEd25519()
     {
         var seed = RandomNumberGenerator.GetBytes(Ed25519PrivateKeyParameters.KeySize);

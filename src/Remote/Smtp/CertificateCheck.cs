@@ -7,8 +7,8 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Remote.Smtp;
 
-/// <summary>Whether a host shows the certificate that is demanded of it.</summary>
-/// <param name="roots">Authorities that are trusted besides the system's.</param>
+/// <summary>Verifies a remote server's certificate against the required TLS level.</summary>
+/// <param name="roots">The CAs that are trusted in addition to the system's.</param>
 internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collection? roots, TimeProvider clock)
 {
     /// <summary>RFC 5280 §4.2.1.12: id-kp-serverAuth.</summary>
@@ -21,16 +21,16 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
     private const byte DaneEe = 3;
 
     /// <summary>
-    /// Errors of a chain that ends at no authority which the system knows: with DANE, DNS says whom to trust.
+    /// The errors of a chain that does not end at a known CA. DANE ignores them, because DNS names the trust anchor.
     /// </summary>
     private const X509ChainStatusFlags UnknownAuthority =
         X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain
         | X509ChainStatusFlags.RevocationStatusUnknown | X509ChainStatusFlags.OfflineRevocation;
 
-    /// <summary>The handshake failed because of it.</summary>
+    /// <summary>The handshake failed because this check rejected the certificate.</summary>
     public bool HasRefused { get; private set; }
 
-    /// <param name="name">For SNI, where DANE has no other (RFC 7672 §8.1).</param>
+    /// <param name="name">The name for SNI, unless DANE supplies its own (RFC 7672 §8.1).</param>
     public SslClientAuthenticationOptions OptionsFor(string name) => new()
     {
         TargetHost = (demand is TlsDemand.Dane { Names: [var first, ..] } ? first : name).Trim('[', ']'),
@@ -43,8 +43,8 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
     };
 
     /// <summary>
-    /// Whether a name of a certificate stands for one that is demanded (RFC 6125 §6.4, RFC 8461 §4.1). On either side
-    /// "*." stands for exactly one label.
+    /// Whether a certificate name matches a required name (RFC 6125 §6.4, RFC 8461 §4.1). In either name, "*." matches
+    /// exactly one label.
     /// </summary>
     public static bool IsNamed(string shown, string demanded)
     {
@@ -58,7 +58,7 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
         return IsWildcardFor(shown, demanded) || IsWildcardFor(demanded, shown);
     }
 
-    /// <summary>At least one record can be checked; otherwise any certificate will do (RFC 7672 §2.2).</summary>
+    /// <summary>Whether any TLSA record is usable. If none is, any certificate is accepted (RFC 7672 §2.2).</summary>
     public static bool IsUsable(TlsDemand.Dane dane) => dane.Records.Any(IsUsable);
 
     private static bool IsWildcardFor(string pattern, string name)
@@ -75,7 +75,7 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
             && ((errors & SslPolicyErrors.RemoteCertificateChainErrors) == 0 || LeadsToRoots(certificate, chain)),
         TlsDemand.Dane dane => certificate is not null && IsDescribed(certificate, chain, dane),
 
-        // RFC 7435 §3: encryption without knowing for whom is more than none.
+        // Unauthenticated encryption is better than none (RFC 7435 §3).
         _ => true,
     };
 
@@ -117,9 +117,9 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
     }
 
     /// <summary>
-    /// RFC 7672 §3.1. Usage 3 describes the host's certificate itself, whose names and time do not matter (§3.1.1);
-    /// usage 2 an authority in the chain (§3.1.2). Others are not usable (§3.1.3); when none is, TLS is demanded, but
-    /// any certificate will do (§2.2).
+    /// Matches the certificate against the TLSA records (RFC 7672 §3.1). Usage 3 matches the server's own certificate,
+    /// whose names and validity period are ignored (§3.1.1). Usage 2 matches a CA in the chain (§3.1.2). Other usages
+    /// are unusable (§3.1.3). If no record is usable, any certificate is accepted (§2.2).
     /// </summary>
     private bool IsDescribed(X509Certificate2 certificate, X509Chain? sent, TlsDemand.Dane dane)
     {
@@ -138,7 +138,7 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
         using var chain = new X509Chain { ChainPolicy = Policy(sent) };
         foreach (var record in authorities.Where(static record => record is { Selector: 0, MatchingType: 0 }))
         {
-            // §3.1.2: an authority that stands in DNS as a whole need not be sent by the host.
+            // The server need not send a CA certificate that is published in full in DNS (§3.1.2).
             TryAdd(chain.ChainPolicy.ExtraStore, record.Association.Span);
         }
 
@@ -184,13 +184,13 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
         }
         catch (CryptographicException)
         {
-            // The record matches nothing then.
+            // A record with a malformed certificate matches nothing.
         }
     }
 
     /// <summary>
-    /// Nothing is fetched: neither missing certificates nor lists of revoked ones, from wherever a stranger's
-    /// certificate says.
+    /// Creates a chain policy that downloads neither missing certificates nor revocation lists, because their URLs come
+    /// from an untrusted certificate.
     /// </summary>
     /// <param name="sent">Holds the other certificates that the host sent.</param>
     private X509ChainPolicy Policy(X509Chain? sent)

@@ -8,18 +8,20 @@ using MailKit.Security;
 namespace MailCluster.Remote.Smtp;
 
 /// <summary>
-/// AUTH as a client (RFC 4954 §4). Says the lines; who calls sends them and brings the replies. Passwords that others
-/// could read or replay leave only under TLS, unless the route turns TLS off.
+/// The client side of SMTP AUTH (RFC 4954 §4). It writes the commands; the caller sends them and passes in the replies.
+/// Plaintext passwords are sent only over TLS, unless the route turns TLS off.
 /// </summary>
 internal sealed class ClientLogin
 {
-    /// <summary>RFC 4954 §4: a first response that makes the line longer than a command may be has to wait.</summary>
+    /// <summary>
+    /// The command length limit. A longer initial response is sent after the first challenge (RFC 4954 §4).
+    /// </summary>
     private const int CommandOctetsMax = 512;
 
-    /// <summary>No mechanism here needs more than four.</summary>
+    /// <summary>No supported mechanism needs more than four challenges.</summary>
     private const int ChallengesMax = 10;
 
-    /// <summary>The best first: those that prove the host as well, those for TLS only, old ones.</summary>
+    /// <summary>The order of preference: mutual authentication, then plaintext mechanisms, then legacy ones.</summary>
     private static readonly string[] InOrder =
         ["SCRAM-SHA-512", "SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN", "LOGIN", "NTLM", "CRAM-MD5"];
 
@@ -38,11 +40,11 @@ internal sealed class ClientLogin
         _mechanism = SaslMechanism.Create(name, Encoding.UTF8, new NetworkCredential(login.User, login.Password))
             ?? throw new UnreachableException();
 
-        // [MS-OXSMTP] 4 shows NTLM's first message behind the host's "334 NTLM supported", never in the command.
+        // In [MS-OXSMTP] 4, NTLM's first message follows the server's "334 NTLM supported" and is not part of AUTH.
         _first = _mechanism.SupportsInitialResponse && name != "NTLM" ? _mechanism.Challenge(null) : null;
     }
 
-    /// <returns>Null: a way was found, and AUTH is written.</returns>
+    /// <returns>Null if a mechanism was chosen and the AUTH command has been written.</returns>
     public static HostFault? Begin(
         RemoteLogin login, HostAbilities host, bool mayShowPassword, IBufferWriter<byte> output,
         out ClientLogin? begun)
@@ -63,13 +65,13 @@ internal sealed class ClientLogin
         return null;
     }
 
-    /// <param name="isOver">True: the host knows us, or there is a fault.</param>
+    /// <param name="isOver">True if authentication has finished, whether it succeeded or failed.</param>
     public HostFault? Take(in ReplyView reply, IBufferWriter<byte> output, out bool isOver)
     {
         isOver = true;
         if (!reply.IsIntermediate)
         {
-            // Who calls itself a host with SCRAM and knows no key is another one (RFC 5802 §3).
+            // With SCRAM, a server that does not prove knowledge of the key is an impostor (RFC 5802 §3).
             var isProven = _mechanism.IsAuthenticated
                 || !_mechanism.MechanismName.StartsWith("SCRAM", StringComparison.Ordinal);
             return !reply.IsPositive ? new HostFault(HostFailure.Login, reply.Keep())
@@ -97,7 +99,7 @@ internal sealed class ClientLogin
 
     private string? Respond(string challenge)
     {
-        // OXSMTP-SASL-04, -05: "334 <mechanism> supported" stands for an empty challenge, but only our mechanism's.
+        // "334 <mechanism> supported" is an empty challenge if it names our mechanism (OXSMTP-SASL-04, -05).
         var isSupported = challenge.EndsWith(" supported", StringComparison.OrdinalIgnoreCase);
         if (isSupported && !challenge.StartsWith($"{_mechanism.MechanismName} ", StringComparison.OrdinalIgnoreCase))
         {

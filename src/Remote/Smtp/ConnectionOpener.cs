@@ -6,24 +6,22 @@ using MailCluster.Shared.Smtp.Client;
 
 namespace MailCluster.Remote.Smtp;
 
-/// <summary>Brings a connection from TCP to the point where MAIL may come: greeting, EHLO, TLS, login.</summary>
+/// <summary>Opens a connection and prepares it for MAIL: TCP connect, greeting, EHLO, TLS and AUTH.</summary>
 internal sealed class ConnectionOpener(
     SmtpClientOptions options, ConnectionPlaces places, RemoteMetrics metrics, TimeProvider clock)
 {
-    /// <summary>Behind it, nothing else of the host is asked for: it is a host that we will not speak to.</summary>
+    /// <summary>Data after the STARTTLS reply may have been injected, so the connection is abandoned.</summary>
     private static readonly HostFault InputBeforeTls = new(
         HostFailure.Protocol, new HostReply(0, "4.7.5", "The host sent extra plaintext after its reply to STARTTLS"));
 
-    /// <summary>Counts as a failure of TLS, so that opportunistic mail is tried again in the clear.</summary>
+    /// <summary>This counts as a TLS failure, so that opportunistic delivery is retried in plaintext.</summary>
     private static readonly HostFault NoAnswerToStartTls = new(
         HostFailure.Tls, new HostReply(0, "4.7.5", "The host sent no valid reply to STARTTLS"));
 
     private readonly HashSet<string> _ownNames =
         new([.. options.OwnNames, options.HostName], StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>
-    /// An opportunistic connection whose TLS fails is made once more in the clear (RFC 7435 §3).
-    /// </summary>
+    /// <summary>Opens a connection. If opportunistic TLS fails, it reconnects in plaintext (RFC 7435 §3).</summary>
     /// <exception cref="OperationCanceledException">The transfer was cancelled.</exception>
     public async ValueTask<(RemoteConnection? Connection, HostFault? Fault)> OpenAsync(
         RemoteHost host, HostKey key, IPAddress address, CancellationToken cancellationToken)
@@ -51,7 +49,7 @@ internal sealed class ConnectionOpener(
         }
         catch (SocketException)
         {
-            // A machine without IPv6, or without a free file descriptor.
+            // The machine has no IPv6, or has run out of file descriptors.
             metrics.Failed(HostFailure.Refused);
             return (null, HostFault.NoNetwork);
         }
@@ -150,7 +148,7 @@ internal sealed class ConnectionOpener(
         return _ownNames.Contains(connection.Abilities.Name) ? HostFault.Loop : null;
     }
 
-    /// <summary>RFC 3207 §4: the host is asked anew what it can, since the first answer came in the clear.</summary>
+    /// <summary>Starts TLS and repeats EHLO, because the plaintext reply cannot be trusted (RFC 3207 §4).</summary>
     private async ValueTask<HostFault?> StartTlsAsync(RemoteConnection connection, RemoteHost host, bool isDemanded)
     {
         if (!connection.Abilities.Offers(HostExtensions.StartTls))
@@ -168,7 +166,7 @@ internal sealed class ConnectionOpener(
         connection.TryRead(out var reply, out _);
         if (!reply.IsPositive)
         {
-            // After 421 the host closes, so mail in the clear needs a new connection.
+            // After 421 the server closes the connection, so plaintext delivery needs a new one.
             connection.IsDowngraded = true;
             return isDemanded || reply.Code == 421 ? new HostFault(HostFailure.Tls, reply.Keep()) : null;
         }
@@ -179,7 +177,8 @@ internal sealed class ConnectionOpener(
     }
 
     /// <summary>
-    /// In TLS 1.3 a client hears only with the first octets behind the handshake that the host did not agree.
+    /// Sends EHLO over TLS. A lost connection here counts as a handshake failure, because a TLS 1.3 client learns of a
+    /// rejected handshake only at its first read.
     /// </summary>
     private async ValueTask<HostFault?> GreetUnderTlsAsync(RemoteConnection connection)
     {
@@ -226,7 +225,7 @@ internal sealed class ConnectionOpener(
         return fault;
     }
 
-    /// <summary>Sends what is written and waits until a whole reply can be read.</summary>
+    /// <summary>Sends the buffered commands and waits for a complete reply.</summary>
     private static async ValueTask<HostFault?> ReadAsync(RemoteConnection connection)
     {
         try

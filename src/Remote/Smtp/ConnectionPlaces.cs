@@ -4,25 +4,26 @@ namespace MailCluster.Remote.Smtp;
 
 internal enum PlaceGrant
 {
-    /// <summary>The connection in it can be used.</summary>
+    /// <summary>The slot holds an open connection that can be reused.</summary>
     Kept,
 
-    /// <summary>A connection may be opened.</summary>
+    /// <summary>The slot is empty, and the caller may open a connection.</summary>
     Empty,
 
-    /// <summary>None became free in time.</summary>
+    /// <summary>No slot became free in time.</summary>
     Busy,
 
-    /// <summary>No new transfers.</summary>
+    /// <summary>The pool is shutting down and accepts no new deliveries.</summary>
     Draining,
 }
 
-/// <param name="Connection">Null unless kept.</param>
+/// <param name="Connection">The connection to reuse. Null unless the grant is Kept.</param>
 internal readonly record struct Place(PlaceGrant Grant, RemoteConnection? Connection);
 
 /// <summary>
-/// How many connections may be open, to one host and of the node, and those that wait for the next message. A transfer
-/// takes a place, with a connection in it or not, and gives it back. Transfers that wait for one get it in their order.
+/// The outbound connection pool. It limits connections per host and per node, and keeps idle ones for reuse. A delivery
+/// takes a slot (a Place), which may hold an open connection, and then returns it. Waiting deliveries are served in
+/// order.
 /// </summary>
 internal sealed class ConnectionPlaces : IAsyncDisposable
 {
@@ -99,7 +100,7 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         return WaitAsync(waiter, cancellationToken);
     }
 
-    /// <summary>The connection stands in the place of its host: the check sees to its time.</summary>
+    /// <summary>Registers a new connection, so that the periodic check enforces its timeouts.</summary>
     public void Watch(RemoteConnection connection)
     {
         _metrics.OpenChanged(1);
@@ -116,7 +117,7 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends a connection, but keeps its place: another may be opened in it.</summary>
+    /// <summary>Closes a connection but keeps its slot, in which the caller may open another.</summary>
     public void Close(RemoteConnection connection)
     {
         connection.Dispose();
@@ -132,7 +133,7 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives a place back with a connection that may be used again.</summary>
+    /// <summary>Returns a slot whose connection can be reused.</summary>
     public void Return(RemoteConnection connection)
     {
         lock (_lock)
@@ -157,7 +158,7 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         _ = GiveUpAsync(connection);
     }
 
-    /// <summary>Says QUIT, and gives the place back when the connection has ended.</summary>
+    /// <summary>Sends QUIT, closes the connection and frees its slot.</summary>
     public async Task GiveUpAsync(RemoteConnection connection)
     {
         await connection.QuitAsync(_options.Times.Quit).ConfigureAwait(false);
@@ -165,7 +166,7 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         Free(connection.Key);
     }
 
-    /// <summary>Gives a place back that has no connection any more.</summary>
+    /// <summary>Frees a slot that no longer has a connection.</summary>
     public void Free(HostKey key)
     {
         lock (_lock)
@@ -186,7 +187,7 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         }
     }
 
-    /// <summary>Nobody gets a place any more; waits for those that are taken, then ends them.</summary>
+    /// <summary>Stops granting slots, waits for running deliveries up to DrainMax, and then aborts the rest.</summary>
     public async ValueTask DisposeAsync()
     {
         List<RemoteConnection> idle = [];
@@ -234,7 +235,7 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         await _check.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>A quarter of the shortest time, so that none is kept much too long; at most a second.</summary>
+    /// <summary>The check runs at a quarter of the shortest timeout, and at least once a second.</summary>
     private static TimeSpan IntervalOf(SmtpClientOptions options)
     {
         var times = options.Times;
@@ -253,7 +254,9 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         return await waiter.Got.Task.ConfigureAwait(false);
     }
 
-    /// <summary>Ends connections whose step is late, closes idle ones, and lets nobody wait for too long.</summary>
+    /// <summary>
+    /// Aborts connections that have timed out, closes idle ones, and fails waiters that have waited too long.
+    /// </summary>
     private void Check()
     {
         List<RemoteConnection>? late = null;
@@ -292,7 +295,7 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         idle?.ForEach(connection => _ = GiveUpAsync(connection));
     }
 
-    /// <summary>The first that still waits; cancelled ones are forgotten.</summary>
+    /// <summary>Returns the host's first waiter, after discarding cancelled ones.</summary>
     private Waiter? NextWaiter(HostPlaces host)
     {
         while (host.Waiters.TryPeek(out var waiter))
@@ -309,7 +312,7 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         return null;
     }
 
-    /// <returns>False: it was cancelled at this moment.</returns>
+    /// <returns>False if the waiter has just been cancelled.</returns>
     private bool Grant(HostPlaces host, Place place)
     {
         _waiting--;
@@ -332,7 +335,10 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
         return false;
     }
 
-    /// <summary>The node was full: whoever waits longest for a host that has room itself.</summary>
+    /// <summary>
+    /// Gives a slot to the oldest waiter whose host is below its own limit. This is needed when the node's limit was
+    /// reached.
+    /// </summary>
     private void GrantOldest()
     {
         var oldest = _hosts.Values
@@ -363,15 +369,15 @@ internal sealed class ConnectionPlaces : IAsyncDisposable
 
     private sealed class HostPlaces
     {
-        /// <summary>Places in use, idle connections included.</summary>
+        /// <summary>The number of slots in use, including idle connections.</summary>
         public int Taken { get; set; }
 
-        /// <summary>The one that waits longest first.</summary>
+        /// <summary>The idle connections, the longest idle first.</summary>
         public List<RemoteConnection> Idle { get; } = [];
 
         public Queue<Waiter> Waiters { get; } = [];
 
-        /// <summary>The one that was used last: it is the least likely to have been closed by the host.</summary>
+        /// <summary>Takes the most recently used connection, which the server is least likely to have closed.</summary>
         public bool TryTakeIdle(HostKey key, [NotNullWhen(true)] out RemoteConnection? connection)
         {
             for (var i = Idle.Count - 1; i >= 0; i--)

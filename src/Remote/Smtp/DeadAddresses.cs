@@ -5,30 +5,32 @@ using MailCluster.Actors.Accounts;
 namespace MailCluster.Remote.Smtp;
 
 /// <summary>
-/// When addresses last refused a connection or were silent, so that the next messages do not wait for them again. It
-/// only changes the order: nothing is left out because of it.
+/// Remembers which addresses recently refused a connection or timed out, so that later messages try them last. It only
+/// changes the order and never excludes an address.
 /// </summary>
 internal sealed class DeadAddresses(TimeProvider clock)
 {
-    /// <summary>Beyond it those are forgotten that were not asked for longest.</summary>
+    /// <summary>The cache size. The least recently used entries are evicted first.</summary>
     private const int AddressesMax = 10_000;
 
-    /// <summary>How long a dead host stands behind the others; short, since those are less preferred.</summary>
+    /// <summary>How long a dead host is tried last. It is short, because the other hosts are less preferred.</summary>
     private static readonly TimeSpan HostPause = TimeSpan.FromMinutes(5);
 
-    // Kept for longer than any pause between attempts: the addresses of one host are equally good.
+    // Entries outlive any retry interval. That is harmless, because the addresses of one host are equally preferred.
     private readonly BoundedCache<(IPAddress Address, int Port), long> _failedAt =
         new(AddressesMax, TimeSpan.FromDays(2), clock);
 
-    /// <summary>Those of which every address has failed lately come last.</summary>
+    /// <summary>Moves hosts whose addresses have all failed recently to the end.</summary>
     public ImmutableArray<RemoteHost> InOrder(ImmutableArray<RemoteHost> hosts) =>
         hosts.Length > 1 && IsDead(hosts[0]) ? [.. hosts.OrderBy(IsDead)] : hosts;
 
-    /// <summary>Those that have not failed, then those that did longest ago.</summary>
+    /// <summary>Returns the addresses that have not failed, and then the others, oldest failure first.</summary>
     public IEnumerable<IPAddress> AddressesOf(RemoteHost host) =>
         host.Addresses.OrderBy(address => _failedAt.TryGet((address, host.Port), out var at) ? at : long.MinValue);
 
-    /// <summary>One message finds out whether a dead address is back; for the others it stays dead meanwhile.</summary>
+    /// <summary>
+    /// Renews a failure's timestamp, so that other messages avoid the address while one message probes it.
+    /// </summary>
     public void Trying(IPAddress address, int port)
     {
         if (_failedAt.TryGet((address, port), out _))
@@ -37,7 +39,7 @@ internal sealed class DeadAddresses(TimeProvider clock)
         }
     }
 
-    /// <param name="fault">Null: the host has answered for the message.</param>
+    /// <param name="fault">Null if the server replied to the message.</param>
     public void Tried(IPAddress address, int port, HostFault? fault)
     {
         if (fault is { Reason: HostFailure.Refused or HostFailure.TimedOut })

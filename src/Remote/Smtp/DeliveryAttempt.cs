@@ -12,10 +12,10 @@ namespace MailCluster.Remote.Smtp;
 /// <param name="addressesMax">Addresses to try over all hosts; after them each further host still gets one try.</param>
 internal sealed class DeliveryAttempt(Transfer transfer, int addressesMax)
 {
-    /// <summary>Sessions that may defer the message. Each of them can cost the upload of the whole message.</summary>
+    /// <summary>The maximum number of sessions that may defer the message. Each can cost a full upload.</summary>
     private const int SessionsMax = 5;
 
-    /// <summary>The same for one host, so that the backup hosts get their turn.</summary>
+    /// <summary>The same limit per host, so that backup hosts are tried too.</summary>
     private const int SessionsPerHostMax = 2;
 
     private readonly (RecipientEnd End, TransferEnd.Answered From)?[] _replies =
@@ -45,12 +45,14 @@ internal sealed class DeliveryAttempt(Transfer transfer, int addressesMax)
     public (string Host, HostFault Fault)? Failure { get; private set; }
 
     /// <summary>
-    /// The last connection settled recipients and ended before the excess was sent, as it does at a server that limits
-    /// the messages of a connection too.
+    /// The last connection gave some recipients a final reply, but closed before the remaining ones were sent. This
+    /// happens at servers that also limit the messages per connection.
     /// </summary>
     public bool MayReconnect => _continuesAt is not null;
 
-    /// <summary>Yields the addresses that may be tried, and one again as long as <see cref="MayReconnect"/>.</summary>
+    /// <summary>
+    /// Yields the addresses that may be tried. An address is repeated while <see cref="MayReconnect"/> is true.
+    /// </summary>
     public IEnumerable<IPAddress> AddressesToTry(RemoteHost host, IEnumerable<IPAddress> addresses)
     {
         using var others = addresses.Where(address => MayTry(host, address)).GetEnumerator();
@@ -102,7 +104,7 @@ internal sealed class DeliveryAttempt(Transfer transfer, int addressesMax)
             }
         }
 
-        // RFC 5321 §4.5.3.1.8: the excess follows in further transactions, as long as each one settles a recipient.
+        // Excess recipients go in further transactions, as long as each makes progress (RFC 5321 §4.5.3.1.8).
         var goesOn = !isInDoubt && (isAnyTaken || ends.Any(static end => end.Fate == RecipientFate.Refused));
         _unsent = goesOn ? [.. excess, .. _unsent.Skip(ends.Length)] : [];
         _batchMax = excess.Count > 0 && isAnyTaken ? ends.Length - excess.Count : _batchMax;
@@ -131,8 +133,8 @@ internal sealed class DeliveryAttempt(Transfer transfer, int addressesMax)
         reply is { End.Fate: not RecipientFate.Deferred };
 
     /// <summary>
-    /// A server's final reply replaces a deferral. Our own objection to a backup host (code 0) does not, because the
-    /// preferred host may take the message later. Of two deferrals the first is kept, unless it tells less.
+    /// A server's final reply replaces a deferral. A local error at a backup host (code 0) does not, because the
+    /// preferred host may accept the message later. Of two deferrals the first is kept, unless it is less informative.
     /// </summary>
     private static bool Replaces(RecipientEnd later, RecipientEnd? earlier) => earlier is null
         || (later.Reply.Code != 0

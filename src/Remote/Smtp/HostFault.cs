@@ -4,10 +4,10 @@ using MailCluster.Shared.Smtp.Client;
 
 namespace MailCluster.Remote.Smtp;
 
-/// <summary>Why a host got no mail over a connection.</summary>
+/// <summary>A connection-level failure that prevented delivery to a host.</summary>
 internal sealed record HostFault(HostFailure Reason, HostReply Reply)
 {
-    /// <summary>RFC 3463 §3.5: 4.4.1 no answer from host, 4.4.2 bad connection.</summary>
+    /// <summary>In RFC 3463 §3.5, 4.4.1 means "no answer from host" and 4.4.2 means "bad connection".</summary>
     public static readonly HostFault TimedOut =
         new(HostFailure.TimedOut, new HostReply(0, "4.4.1", "The host did not answer in time"));
 
@@ -17,7 +17,7 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
     public static readonly HostFault Refused =
         new(HostFailure.Refused, new HostReply(0, "4.4.1", "The host refused the connection"));
 
-    /// <summary>Known at once, as on a machine without IPv6: it says nothing of the host.</summary>
+    /// <summary>An immediate local failure, as on a machine without IPv6. It says nothing about the host.</summary>
     public static readonly HostFault NoNetwork =
         new(HostFailure.Refused, new HostReply(0, "4.4.1", "The host's network is unreachable"));
 
@@ -33,21 +33,23 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
     public static readonly HostFault Loop =
         new(HostFailure.Loop, new HostReply(0, "5.4.6", "Mail for the domain loops back to this server"));
 
-    /// <summary>The same of a backup host: those before it may come back.</summary>
+    /// <summary>A backup MX is this server. This is temporary, because the preferred hosts may recover.</summary>
     public static readonly HostFault BackupLoop = Loop with { Reply = new HostReply(0, "4.4.6", Loop.Reply.Text) };
 
     public static readonly HostFault NoRequireTls =
         new(HostFailure.RequireTls, new HostReply(0, "5.7.30", "REQUIRETLS support required"));
 
-    /// <summary>RFC 8689 §4.2.1: what a message with REQUIRETLS lacks.</summary>
+    /// <summary>The reply for a REQUIRETLS message when no host has verified TLS (RFC 8689 §4.2.1).</summary>
     public static readonly HostReply EncryptionNeeded =
         new(0, "5.7.10", "Encryption needed: no mail server of the domain offers verified TLS");
 
-    /// <summary>REQUIRETLS can never be had from this host as it is: another attempt changes nothing.</summary>
+    /// <summary>The host cannot satisfy REQUIRETLS, and a retry would not help.</summary>
     public bool IsUnmetRequirement =>
         Reason is HostFailure.RequireTls or HostFailure.Certificate || ReferenceEquals(this, NoTls);
 
-    /// <summary>A server's own reply says most about a failure, and a failed connection says least.</summary>
+    /// <summary>
+    /// Ranks how informative the fault is: a server's reply ranks highest and a failed connection lowest.
+    /// </summary>
     private int Detail => Reply.Code != 0 ? 2
         : Reason is HostFailure.Refused or HostFailure.TimedOut or HostFailure.Closed ? 0 : 1;
 

@@ -1,15 +1,15 @@
 namespace MailCluster.Remote.Smtp;
 
 /// <summary>
-/// Transfers with equal ones may use the same connection, whichever domain they are for. Lists are compared by what is
-/// in them, since each answer of DNS brings new ones.
+/// The key of the connection pool. Deliveries with equal keys can share a connection, even for different domains. Lists
+/// are compared by content, because each DNS lookup creates new instances.
 /// </summary>
 internal readonly struct HostKey(RemoteHost host, TlsDemand tls) : IEquatable<HostKey>
 {
     private readonly RemoteLogin? _login = host.Login;
     private readonly bool _isTlsFromStart = host.IsTlsFromStart;
 
-    /// <summary>The places of a host are counted by name and port.</summary>
+    /// <summary>The name and port, by which connections to a host are limited.</summary>
     public (string Name, int Port) Place { get; } = (host.Name, host.Port);
 
     public TlsDemand Tls { get; } = tls;

@@ -10,29 +10,33 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Remote.Smtp;
 
-/// <summary>How an attempt over one connection ended: with one of both.</summary>
-/// <param name="End">Each recipient has its answer.</param>
-/// <param name="Fault">Nothing was taken, and it is not about this message: another host may take it.</param>
+/// <summary>The result of one attempt on one connection. Exactly one of End and Fault is set.</summary>
+/// <param name="End">The reply for each recipient.</param>
+/// <param name="Fault">
+/// A failure of the host and not of the message. Nothing was accepted, so another host may be tried.
+/// </param>
 /// <param name="MayRepeat">
-/// Nothing was taken, and the reason may be that the connection was used before: a new one, or RSET, helps then.
+/// Nothing was accepted, possibly because the connection was reused. RSET or a new connection may help.
 /// </param>
 /// <param name="IsInDoubt">The end of the data was not answered, so the server may have the message.</param>
 internal readonly record struct SendEnd(
     TransferEnd.Answered? End, HostFault? Fault = null, bool MayRepeat = false, bool IsInDoubt = false);
 
-/// <summary>Runs the transaction of one transfer on a connection that is open.</summary>
+/// <summary>Runs one SMTP transaction on an open connection.</summary>
 internal sealed class MessageSender(
     IOutgoingMail mail, SmtpClientOptions options, RemoteMetrics metrics, TimeProvider clock)
 {
     /// <summary>
-    /// Octets of a message in memory at once; on the wire at most twice as many, if each of them is a line feed.
+    /// The chunk size in which a message is read. A chunk of only line feeds doubles in size on the wire.
     /// </summary>
     private const int PieceOctets = 32 * 1024;
 
-    /// <summary>What <see cref="DotStuffer"/> needs behind the last piece.</summary>
+    /// <summary>The extra space that <see cref="DotStuffer"/> needs after the last chunk.</summary>
     private const int EndOctets = 8;
 
-    /// <exception cref="OperationCanceledException">Nothing was taken.</exception>
+    /// <exception cref="OperationCanceledException">
+    /// The delivery was cancelled before anything was accepted.
+    /// </exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<SendEnd> SendAsync(
         RemoteConnection connection, Transfer transfer, CancellationToken cancellationToken)
@@ -69,7 +73,7 @@ internal sealed class MessageSender(
         var octets = ArrayPool<byte>.Shared.Rent(Math.Max(piece, 1));
         try
         {
-            // The store is asked before the host: when it cannot answer, no transaction was begun.
+            // Read the first chunk before MAIL, so that a store failure does not leave a transaction open.
             var count = await ReadAsync(ready.Octets, 0, octets.AsMemory(0, piece), cancellationToken)
                 .ConfigureAwait(false);
             var run = new Run(
@@ -159,7 +163,7 @@ internal sealed class MessageSender(
 
         var mayRepeat = transaction.WantsReset || (transaction.MustClose && transaction.Awaited < ClientWait.DataEnd);
 
-        // 421 or a break before MAIL was answered is about the host, not the message.
+        // A 421 or a lost connection before the reply to MAIL is a failure of the host, not of the message.
         return transaction is { MustClose: true, IsBegun: false }
             ? new SendEnd(
                 null, fault ?? new HostFault(HostFailure.Closed, transaction.Answers[0].Reply), mayRepeat)
@@ -169,8 +173,8 @@ internal sealed class MessageSender(
     }
 
     /// <summary>
-    /// A host that has had enough refuses the message and closes without reading on: writing fails then, but what it
-    /// said is there.
+    /// Reads a rejection after a failed write. A server may reject a message and close the connection without reading
+    /// the rest, but its reply can still be read.
     /// </summary>
     private async ValueTask<bool> HearLastWordAsync(Run run)
     {
@@ -225,8 +229,8 @@ internal sealed class MessageSender(
     }
 
     /// <summary>
-    /// Sends the whole message as DATA, or its next piece by BDAT. Before the last octet leaves, the transfer cannot be
-    /// cancelled any more.
+    /// Sends the whole message after DATA, or its next chunk with BDAT. Cancellation is disabled just before the last
+    /// chunk is sent.
     /// </summary>
     private async ValueTask SendPiecesAsync(
         Run run, CancellationTokenRegistration cancellation, CancellationToken cancellationToken)
@@ -285,7 +289,7 @@ internal sealed class MessageSender(
         }
     }
 
-    /// <summary>Reads until the piece is full or the message ends.</summary>
+    /// <summary>Reads until the buffer is full or the message ends.</summary>
     private static async ValueTask<int> ReadAsync(
         IOctets source, long offset, Memory<byte> piece, CancellationToken cancellationToken)
     {
@@ -293,7 +297,7 @@ internal sealed class MessageSender(
         var count = wanted == 0 ? 0
             : await source.ReadAsync(offset, piece[..wanted], cancellationToken).ConfigureAwait(false);
 
-        // Half a message must never be ended as if it were a whole one.
+        // A truncated message must never be sent as if it were complete.
         return count == wanted ? count : throw new StoreUnavailableException("The message body is truncated.");
     }
 
@@ -320,7 +324,7 @@ internal sealed class MessageSender(
             ready.Octets.Length, ready.Kind, needsUtf8, transfer.RequiresTls, transfer.Return, transfer.EnvelopeId);
     }
 
-    /// <summary>What speaks against sending, known before a word was said.</summary>
+    /// <summary>Returns the reason why the message cannot be sent to this host, or null. It runs before MAIL.</summary>
     private static RemoteReply? Objection(
         Transfer transfer, OutgoingText.Ready ready, HostAbilities host, bool needsUtf8)
     {
@@ -374,7 +378,7 @@ internal sealed class MessageSender(
         var answers = transaction.Answers;
         for (var i = 0; i < ends.Length; i++)
         {
-            // All that RCPT accepted have the same last reply.
+            // All recipients that RCPT accepted share the final reply.
             ends[i] = i > 0 && answers[i] == answers[i - 1] ? ends[i - 1] : new RecipientEnd(
                 answers[i].Fate switch
                 {
@@ -392,8 +396,8 @@ internal sealed class MessageSender(
             connection.Peer.TakesReportWishes);
     }
 
-    /// <summary>How far the message is on its way.</summary>
-    /// <param name="octets">Room for one piece; holds the first one already.</param>
+    /// <summary>The progress of sending one message.</summary>
+    /// <param name="octets">The buffer for one chunk. It already holds the first.</param>
     private sealed class Run(
         RemoteConnection connection, ClientTransaction transaction, IOctets source, Memory<byte> octets, int count)
     {
@@ -405,10 +409,10 @@ internal sealed class MessageSender(
 
         public Memory<byte> Octets => octets;
 
-        /// <summary>Octets in the piece that are not sent yet.</summary>
+        /// <summary>The number of unsent bytes in the buffer.</summary>
         public int Count { get; set; } = count;
 
-        /// <summary>Where the piece begins.</summary>
+        /// <summary>The offset of the buffered chunk in the message.</summary>
         public long Offset { get; set; }
     }
 }

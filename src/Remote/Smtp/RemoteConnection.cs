@@ -7,8 +7,8 @@ using MailCluster.Shared.Smtp.Client;
 namespace MailCluster.Remote.Smtp;
 
 /// <summary>
-/// One connection to a host elsewhere: socket, TLS, buffers and the time that its present step has. Whoever holds it
-/// is its only user; <see cref="End"/> may come from anywhere and makes whatever it waits for fail.
+/// One connection to a remote server: its socket, TLS stream, buffers and current deadline. It has one user at a time,
+/// but any thread may call <see cref="End"/>, which makes pending operations fail.
 /// </summary>
 internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimeProvider clock) : IDisposable
 {
@@ -23,41 +23,41 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
 
     public HostKey Key { get; } = key;
 
-    /// <summary>What the next flight is made of.</summary>
+    /// <summary>The commands that the next flush sends.</summary>
     public ArrayBufferWriter<byte> Output { get; } = new(1024);
 
     /// <summary>Set once the host has answered EHLO.</summary>
     public HostAbilities Abilities { get; set; } = new("", HostExtensions.None, null, []);
 
-    /// <summary>Offered under TLS or in the clear, as <see cref="OutgoingText"/> wants to know it.</summary>
+    /// <summary>The server's extensions, in the form needed to prepare an <see cref="OutgoingText"/>.</summary>
     public PeerAbilities Peer { get; set; }
 
     public bool IsEncrypted => _stream is SslStream;
 
-    /// <summary>Transactions that were begun on it.</summary>
+    /// <summary>The number of transactions started on this connection.</summary>
     public int Messages { get; set; }
 
-    /// <summary>RSET has to come before the next MAIL.</summary>
+    /// <summary>RSET must be sent before the next MAIL.</summary>
     public bool MustReset { get; set; }
 
-    /// <summary>The host wants RSET before each MAIL but the first.</summary>
+    /// <summary>The server needs RSET before every MAIL except the first.</summary>
     public bool WantsResets { get; set; }
 
-    /// <summary>A transaction ended well and the host said nothing since: another may follow.</summary>
+    /// <summary>The connection is in a clean state and can carry another transaction.</summary>
     public bool IsUsable { get; set; }
 
-    /// <summary>Timestamp since when it waits for a message; only the places use it.</summary>
+    /// <summary>The timestamp at which the connection became idle. Only the pool uses it.</summary>
     public long IdleSince { get; set; }
 
     public bool IsCancelled => _isCancelled;
 
-    /// <summary><see cref="End"/> was called: the socket is gone.</summary>
+    /// <summary><see cref="End"/> was called and has closed the socket.</summary>
     public bool HasEnded => _isCancelled || _endedBy is not null;
 
-    /// <summary>Octets came that nobody asked for.</summary>
+    /// <summary>The buffer holds unread input, which is unexpected between commands.</summary>
     public bool HasInput => _end > _start;
 
-    /// <summary>Why it broke, once something on it has failed.</summary>
+    /// <summary>The reason for the failure. It is meaningful only after an operation has failed.</summary>
     public HostFault Fault => WithUnreadRefusal(_endedBy ?? HostFault.Closed);
 
     /// <summary>The server's address, once connected.</summary>
@@ -66,7 +66,7 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
     /// <summary>The server offers STARTTLS, but TLS failed and the connection is in plaintext.</summary>
     public bool IsDowngraded { get; set; }
 
-    /// <summary>Describes input that is no valid reply, and quotes what the server sent.</summary>
+    /// <summary>Describes an invalid reply, and quotes what the server sent.</summary>
     public HostFault FaultOf(ReplyFault wrong)
     {
         const int QuotedOctetsMax = 200;
@@ -82,7 +82,7 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
         _stream = new NetworkStream(_socket, ownsSocket: true);
     }
 
-    /// <summary>Everything from now on goes through TLS.</summary>
+    /// <summary>Performs the TLS handshake. All later I/O is encrypted.</summary>
     public async ValueTask SecureAsync(SslClientAuthenticationOptions options)
     {
         var tls = new SslStream(_stream!, leaveInnerStreamOpen: false);
@@ -90,11 +90,11 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
         await tls.AuthenticateAsClientAsync(options, CancellationToken.None).ConfigureAwait(false);
     }
 
-    /// <summary>The step that begins now has this long; one check a second for all connections sees to it.</summary>
+    /// <summary>Sets the timeout of the next step. The pool's periodic check enforces it.</summary>
     public void Allow(TimeSpan time) =>
         Volatile.Write(ref _deadline, clock.GetTimestamp() + (long)(time.TotalSeconds * clock.TimestampFrequency));
 
-    /// <summary>Nothing is awaited from the host.</summary>
+    /// <summary>Clears the timeout while nothing is expected from the server.</summary>
     public void Rest() => Volatile.Write(ref _deadline, long.MaxValue);
 
     public bool IsLate(long now) => now > Volatile.Read(ref _deadline);
@@ -111,10 +111,10 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
         return true;
     }
 
-    /// <summary>A whole reply is there, or a fault; nothing is taken.</summary>
+    /// <summary>Whether a complete reply or a syntax error is buffered. It consumes nothing.</summary>
     public bool HasReply(out ReplyFault fault) => ReplyReader.TryRead(_input.AsSpan(_start.._end), out _, out fault);
 
-    /// <returns>False: the host has closed the connection.</returns>
+    /// <returns>False if the server has closed the connection.</returns>
     public async ValueTask<bool> FillAsync()
     {
         if (_start > 0)
@@ -129,7 +129,7 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
         return count > 0;
     }
 
-    /// <summary>Sends what was written into <see cref="Output"/>, in one piece.</summary>
+    /// <summary>Sends the content of <see cref="Output"/> in one write.</summary>
     public async ValueTask FlushAsync()
     {
         if (Output.WrittenCount > 0)
@@ -141,7 +141,7 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> octets) => _stream!.WriteAsync(octets);
 
-    /// <param name="why">Null: the transfer was cancelled.</param>
+    /// <param name="why">The fault, or null if the delivery was cancelled.</param>
     public void End(HostFault? why)
     {
         _isCancelled |= why is null;
@@ -149,7 +149,7 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
         _socket.Dispose();
     }
 
-    /// <summary>QUIT, and the reply or the time for it (RFC 5321 §4.1.1.10).</summary>
+    /// <summary>Sends QUIT and waits for the reply or the timeout (RFC 5321 §4.1.1.10).</summary>
     public async ValueTask QuitAsync(TimeSpan time)
     {
         try
@@ -163,7 +163,7 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
         }
         catch (Exception e) when (IsBreak(e))
         {
-            // It ends either way.
+            // The connection is being closed anyway.
         }
     }
 
@@ -176,7 +176,9 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
     private HostFault WithUnreadRefusal(HostFault fault) =>
         ReplyReader.FindRefusal(_input.AsSpan(_start.._end)) is { } refusal ? fault with { Reply = refusal } : fault;
 
-    /// <summary>What sockets and TLS throw when the host or the network fails, or <see cref="End"/> came.</summary>
+    /// <summary>
+    /// Whether the exception comes from a server or network failure, or from a call to <see cref="End"/>.
+    /// </summary>
     public static bool IsBreak(Exception e) =>
         e is IOException or SocketException or ObjectDisposedException
             or System.Security.Authentication.AuthenticationException;

@@ -3,30 +3,30 @@ using MailCluster.Actors;
 
 namespace MailCluster.Remote.Smtp;
 
-/// <summary>Why a connection did not come about, or broke.</summary>
+/// <summary>Why a connection could not be established or was lost.</summary>
 internal enum HostFailure
 {
-    /// <summary>TCP: refused, or no way there.</summary>
+    /// <summary>The TCP connection was refused, or the network is unreachable.</summary>
     Refused,
     TimedOut,
 
-    /// <summary>The host closed it.</summary>
+    /// <summary>The server closed the connection.</summary>
     Closed,
 
-    /// <summary>4yz or 5yz instead of a greeting, or to EHLO and HELO.</summary>
+    /// <summary>The server sent a 4xx or 5xx greeting, or rejected EHLO and HELO.</summary>
     Greeting,
 
-    /// <summary>STARTTLS is not offered or refused although it is demanded, or the handshake failed.</summary>
+    /// <summary>Required STARTTLS was not offered or was refused, or the handshake failed.</summary>
     Tls,
 
-    /// <summary>It is not the one that was demanded.</summary>
+    /// <summary>The certificate failed verification.</summary>
     Certificate,
     Login,
 
-    /// <summary>What came is no reply, or one that cannot come there.</summary>
+    /// <summary>The server sent a malformed or unexpected reply.</summary>
     Protocol,
 
-    /// <summary>The host is ourselves.</summary>
+    /// <summary>The remote host is this server.</summary>
     Loop,
 
     /// <summary>REQUIRETLS is needed and not offered.</summary>

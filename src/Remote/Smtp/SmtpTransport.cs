@@ -7,8 +7,8 @@ using MailCluster.Shared;
 namespace MailCluster.Remote.Smtp;
 
 /// <summary>
-/// Brings messages to hosts elsewhere by SMTP. Hosts and their addresses are tried in order until each recipient is
-/// accepted or rejected; connections are kept for the next one.
+/// Delivers messages to remote servers by SMTP. Hosts and their addresses are tried in order until each recipient is
+/// accepted or rejected. Connections are pooled for reuse.
 /// </summary>
 public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
 {
@@ -53,7 +53,8 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
             _ => throw new UnreachableException(),
         };
 
-        // RFC 8689 §4.2.2: "TLS-Required: No" follows the domain's policies if it can. REQUIRETLS overrules it (§4.1).
+        // "TLS-Required: No" ignores the domain's policies only as a fallback (RFC 8689 §4.2.2). REQUIRETLS overrides
+        // it (§4.1).
         return end is TransferEnd.Unreachable && !transfer.RequiresTls && route.WithoutPolicies is { } unrestricted
             && (await _mail.ReadExemptionsAsync(transfer, cancellationToken).ConfigureAwait(false)).IsTlsOptional
                 ? await TryAsync(unrestricted, transfer, cancellationToken).ConfigureAwait(false)
@@ -62,7 +63,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
 
     public bool HasOwnRoute(QueueKey queue) => _routes.HasOwnRoute(queue);
 
-    /// <summary>Takes no more transfers, waits for those on their way, and ends all connections.</summary>
+    /// <summary>Stops accepting deliveries, waits for those in progress, and closes all connections.</summary>
     public ValueTask DisposeAsync() => _places.DisposeAsync();
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -90,7 +91,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         int? ourselves = null;
         foreach (var host in _dead.InOrder(hosts.InOrder))
         {
-            // RFC 5321 §5.1: hosts behind ourselves are farther from the mailbox.
+            // Skip MX hosts that are less preferred than this server, to avoid a loop (RFC 5321 §5.1).
             if (ourselves is not null && hosts.InOrder.IndexOf(host) > ourselves)
             {
                 continue;
@@ -117,7 +118,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
                 break;
             }
 
-            // Where only this message demands TLS, broken TLS must not make the domain's other mail wait.
+            // If only this message requires TLS, a TLS failure must not defer the domain's other mail.
             isUnmet &= fault.IsUnmetRequirement
                 || (fault.Reason == HostFailure.Tls && host.Tls is TlsDemand.Opportunistic);
             if (fault.Reason == HostFailure.Loop)
@@ -147,12 +148,12 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         if (transfer.Sender.Length == 0
             && (await _mail.ReadExemptionsAsync(transfer, cancellationToken).ConfigureAwait(false)).IsReport)
         {
-            // RFC 8689 §5: a report cannot be returned, so it goes like ordinary mail rather than being lost.
+            // A bounce cannot be bounced, so it is sent without REQUIRETLS instead of being lost (RFC 8689 §5).
             return await TryAsync(hosts, transfer with { RequiresTls = false }, cancellationToken)
                 .ConfigureAwait(false);
         }
 
-        // RFC 8689 §4.2.1: a message that needs what no host has goes back.
+        // No host meets the requirement, so the message is bounced (RFC 8689 §4.2.1).
         return Answer(last.Host, transfer, RecipientFate.Refused, HostFault.ReplyOf(
             last.Fault.Reason == HostFailure.RequireTls ? last.Fault.Reply : HostFault.EncryptionNeeded));
     }
@@ -219,7 +220,9 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         }
     }
 
-    /// <summary>Sends to the open recipients, in as many transactions as the server's recipient limit needs.</summary>
+    /// <summary>
+    /// Sends to the pending recipients, in as many transactions as the server's recipient limit needs.
+    /// </summary>
     /// <returns>How the last transaction ended.</returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<SendEnd> SendAllAsync(
@@ -283,8 +286,8 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// What the host has to show for this message. REQUIRETLS needs a name that was found safely (RFC 8689 §4.2.1)
-    /// and a certificate for that name. Null: it cannot be had here.
+    /// Returns the TLS level for this host and message, or null if the host cannot qualify. REQUIRETLS needs a securely
+    /// obtained host name and a certificate for that name (RFC 8689 §4.2.1).
     /// </summary>
     private static TlsDemand? DemandOf(RemoteHost host, Transfer transfer) => host.Tls switch
     {

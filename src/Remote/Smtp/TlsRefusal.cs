@@ -6,7 +6,9 @@ namespace MailCluster.Remote.Smtp;
 /// <summary>Recognizes a 5yz reply that rejects our plaintext connection and says nothing about the message.</summary>
 internal static class TlsRefusal
 {
-    /// <summary>Many servers have no special code for it, such as Exim's "550 TLS required".</summary>
+    /// <summary>
+    /// Words that identify such a reply. Many servers use a generic code, as in Exim's "550 TLS required".
+    /// </summary>
     private static readonly SearchValues<string> Words = SearchValues.Create(
         ["TLS", "SSL", "encrypt", "secure connection", "plaintext", "plain text", "cleartext", "clear text"],
         StringComparison.OrdinalIgnoreCase);
