@@ -1,12 +1,12 @@
 namespace MailCluster.Shared.Imap;
 
-/// <summary>What a conversation is about: its subject without "Re:", "Fwd:" and lists' names (RFC 5256 §2.1).</summary>
+/// <summary>Extracts the base subject, without "Re:", "Fwd:" and mailing list tags (RFC 5256 §2.1).</summary>
 public static class BaseSubject
 {
-    /// <param name="subject">Decoded and unfolded.</param>
+    /// <param name="subject">The decoded and unfolded subject.</param>
     public static string Of(string subject) => Of(subject, out _);
 
-    /// <param name="isReply">It was marked as a reply or as forwarded.</param>
+    /// <param name="isReply">True if the subject was marked as a reply or a forward.</param>
     public static string Of(string subject, out bool isReply)
     {
         isReply = false;
@@ -40,7 +40,10 @@ public static class BaseSubject
         return text;
     }
 
-    /// <summary>"Re:" and its kind with what stands in brackets before it; then brackets, if text remains.</summary>
+    /// <summary>
+    /// Removes "Re:" and similar prefixes with the bracketed tags before them. Other leading tags are removed only if
+    /// some text remains.
+    /// </summary>
     private static ReadOnlySpan<char> WithoutLeaders(ReadOnlySpan<char> text, scoped ref bool isReply)
     {
         while (true)
@@ -64,14 +67,16 @@ public static class BaseSubject
         }
     }
 
-    /// <summary>Letters of a subj-blob, with the blanks behind it; 0: there is none.</summary>
+    /// <summary>
+    /// Returns the length of a leading subj-blob, including the spaces after it, or 0 if there is none.
+    /// </summary>
     private static int Brackets(ReadOnlySpan<char> text)
     {
         var end = text.StartsWith("[", StringComparison.Ordinal) ? text[1..].IndexOfAny('[', ']') + 1 : 0;
         return end > 0 && text[end] == ']' ? text.Length - text[(end + 1)..].TrimStart().Length : 0;
     }
 
-    /// <summary>Letters of a subj-refwd; 0: there is none.</summary>
+    /// <summary>Returns the length of a leading subj-refwd, or 0 if there is none.</summary>
     private static int Reply(ReadOnlySpan<char> text)
     {
         foreach (var word in (ReadOnlySpan<string>)["re", "fwd", "fw"])

@@ -4,12 +4,15 @@ using System.Text;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// The form in which SEARCH compares texts: a letter and the accent behind it are one character, as keyboards give it.
-/// macOS writes the names of files the other way. The letters are those of <see cref="SortText"/>, kana and Hangul.
+/// Normalizes text for SEARCH by composing a letter and its combining accent into one character. Keyboards produce the
+/// composed form, but macOS file names are decomposed. It covers the letters of <see cref="SortText"/>, kana and
+/// Hangul.
 /// </summary>
 public static class ComposedText
 {
-    /// <summary>As <see cref="SortText.Accents"/>; windows-1258 writes the dot below as the second accent.</summary>
+    /// <summary>
+    /// Additions to <see cref="SortText.Accents"/>. windows-1258 writes the dot below as the second accent.
+    /// </summary>
     private static readonly (char Accent, string Pairs)[] MoreAccents =
     [
         ('\u0323', "ẬÂẶĂỆÊỘÔ"),
@@ -23,7 +26,9 @@ public static class ComposedText
         .SelectMany(static row => row.Pairs.Chunk(2).Select(pair => (Parts: (pair[1], row.Accent), Whole: pair[0])))
         .ToFrozenDictionary(static entry => entry.Parts, static entry => entry.Whole);
 
-    /// <summary>Letters that it joins become capitals. Most texts have none and are not copied.</summary>
+    /// <summary>
+    /// Returns the composed text, with composed letters in upper case. Text without combining marks is not copied.
+    /// </summary>
     public static string Of(string text)
     {
         var letters = text.AsSpan();
@@ -49,7 +54,10 @@ public static class ComposedText
         return new(result, 0, length);
     }
 
-    /// <summary>Null: they stay two. Hangul's syllables are computed (The Unicode Standard, §3.12).</summary>
+    /// <summary>
+    /// Composes two characters, or returns null if they do not combine. Hangul syllables are computed (The Unicode
+    /// Standard, §3.12).
+    /// </summary>
     private static char? Join(char first, char second) => (first, second) switch
     {
         (_, < '\u0300') => null,

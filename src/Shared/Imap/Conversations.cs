@@ -2,18 +2,18 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>What THREAD looks at in a message.</summary>
-/// <param name="Place">In the view.</param>
-/// <param name="Sent">Unix milliseconds (RFC 5256 §2.2).</param>
-/// <param name="Subject">The base subject, as <see cref="SortText"/> has it.</param>
-/// <param name="References">Message-IDs of its ancestors, its parent last.</param>
+/// <summary>The properties of a message that THREAD uses.</summary>
+/// <param name="Place">The message's index in the folder view.</param>
+/// <param name="Sent">The sent date in Unix milliseconds (RFC 5256 §2.2).</param>
+/// <param name="Subject">The base subject, normalized by <see cref="SortText"/>.</param>
+/// <param name="References">The Message-IDs of the message's ancestors, with its parent last.</param>
 public sealed record ThreadedMessage(
     int Place, long Sent, string Subject, bool IsReply, string? Id, ImmutableArray<string> References);
 
 /// <summary>The two algorithms of THREAD; the steps are those of RFC 5256 §3.</summary>
 public static class Conversations
 {
-    /// <summary>A deeper conversation falls into several. This bounds recursion and the search for circles.</summary>
+    /// <summary>The depth limit, at which a thread is split. It bounds recursion and loop detection.</summary>
     public const int LevelsMost = 500;
 
     /// <summary>ORDEREDSUBJECT: the first message with a subject is the parent of all others with it.</summary>
@@ -25,13 +25,13 @@ public static class Conversations
                 places.First(), [.. places.Skip(1).Select(static place => new ThreadNode(place, []))])),
     ];
 
-    /// <param name="messages">In the order of their places.</param>
+    /// <param name="messages">The messages in the order of the folder view.</param>
     public static ImmutableArray<ThreadNode> ByReferences(IEnumerable<ThreadedMessage> messages)
     {
         var nodes = Link(messages);
         foreach (var node in nodes.Where(static node => node.Message is not null))
         {
-            // Step 3: a missing message stays only at the top.
+            // Step 3: placeholders for missing messages are kept only at the root.
             var parent = node.Parent;
             while (parent is { Message: null, Parent: not null })
             {
@@ -46,7 +46,9 @@ public static class Conversations
         return Sorted(JoinSubjects(roots.OrderBy(static node => node.Order)));
     }
 
-    /// <summary>Step 1: a node for each message and each Message-ID that is named, with its parent.</summary>
+    /// <summary>
+    /// Step 1: creates a node for each message and each referenced Message-ID, and links it to its parent.
+    /// </summary>
     private static List<Node> Link(IEnumerable<ThreadedMessage> messages)
     {
         var (named, unnamed) = (new Dictionary<string, Node>(StringComparer.Ordinal), new List<Node>());
@@ -77,7 +79,7 @@ public static class Conversations
         Node Find(string id) => named.TryGetValue(id, out var node) ? node : named[id] = new();
     }
 
-    /// <summary>Step 5: conversations with the same subject become one.</summary>
+    /// <summary>Step 5: merges threads that have the same subject.</summary>
     private static IEnumerable<Node> JoinSubjects(IEnumerable<Node> roots) =>
         roots.GroupBy(static root => root.First.Subject, StringComparer.Ordinal)
             .SelectMany(static same => same.Key.Length == 0 ? same.AsEnumerable() : [Join([.. same])]);
@@ -106,7 +108,7 @@ public static class Conversations
         return top;
     }
 
-    /// <summary>Step 6: siblings by date.</summary>
+    /// <summary>Step 6: sorts siblings by date.</summary>
     private static ImmutableArray<ThreadNode> Sorted(IEnumerable<Node> siblings)
     {
         var sorted = ImmutableArray.CreateBuilder<ThreadNode>();
@@ -120,22 +122,24 @@ public static class Conversations
 
     private sealed class Node
     {
-        /// <summary>The most levels that there have been below it.</summary>
+        /// <summary>The greatest height that this node's subtree has had.</summary>
         private int _height;
 
-        /// <summary>Null: it is named by others, and missing.</summary>
+        /// <summary>Null for a placeholder: a message that is referenced but missing.</summary>
         public ThreadedMessage? Message { get; set; }
 
         public Node? Parent { get; private set; }
 
         public List<Node> Children { get; } = [];
 
-        /// <summary>Its earliest child stands for a missing message.</summary>
+        /// <summary>The node's message. A placeholder is represented by its earliest child.</summary>
         public ThreadedMessage First => Message ?? Children.MinBy(static child => child.Order)!.First;
 
         public (long Sent, int Place) Order => (First.Sent, First.Place);
 
-        /// <summary>It is left without a parent where that would close a circle or be too deep.</summary>
+        /// <summary>
+        /// Sets the parent. The node gets none if the link would create a loop or exceed the depth limit.
+        /// </summary>
         public void PutBelow(Node? parent)
         {
             Parent = null;

@@ -1,12 +1,12 @@
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// Both ends of a line that is too long or lacks its CR: the start has the tag for the BAD, the end may announce a
-/// literal.
+/// Keeps both ends of a line that is too long or lacks its CR. The start has the tag for the BAD reply, and the end may
+/// announce a literal.
 /// </summary>
 internal sealed class FaultyLine
 {
-    /// <summary>Octets kept of each end; more than the longest tag.</summary>
+    /// <summary>The number of bytes kept at each end, which exceeds the longest tag.</summary>
     private const int KeptOctets = 300;
 
     private byte[] _start = [];
@@ -14,7 +14,7 @@ internal sealed class FaultyLine
 
     public ReadOnlySpan<byte> Start => _start;
 
-    /// <summary>Without the line end.</summary>
+    /// <summary>The last bytes, without the line end.</summary>
     public ReadOnlySpan<byte> End => _end.AsSpan().TrimEnd("\r\n"u8);
 
     public void Add(ReadOnlySpan<byte> octets)

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>What FETCH returns of each message, beside sections of its text.</summary>
+/// <summary>The data items that FETCH can return, other than body sections.</summary>
 [Flags]
 public enum FetchItems
 {
@@ -21,13 +21,13 @@ public enum FetchItems
     ThreadId = 512,
     SaveDate = 1024,
 
-    /// <summary>The first words (RFC 8970 §3).</summary>
+    /// <summary>A short excerpt of the message's text (RFC 8970 §3).</summary>
     Preview = 2048,
 
-    /// <summary>What only the text of a message tells.</summary>
+    /// <summary>The items that require reading the stored message.</summary>
     OfText = Envelope | OfBody,
 
-    /// <summary>What its header does not tell.</summary>
+    /// <summary>The items that require reading the body and not only the header.</summary>
     OfBody = Body | BodyStructure | Preview,
 }
 
@@ -42,7 +42,9 @@ public enum SectionText
     Mime,
 }
 
-/// <summary>How BINARY gives a part (RFC 9051 §6.4.5.1): without its transfer encoding.</summary>
+/// <summary>
+/// Whether a section is returned as stored, or decoded for BINARY or BINARY.SIZE (RFC 9051 §6.4.5.1).
+/// </summary>
 public enum SectionForm
 {
     AsItIs,
@@ -50,10 +52,12 @@ public enum SectionForm
     DecodedSize,
 }
 
-/// <summary>One of RFC 9051 §6.4.5.1's sections.</summary>
-/// <param name="Name">As the response has it, without the offset.</param>
-/// <param name="Part">From the outermost part inwards, each from 1; none: the message.</param>
-/// <param name="Length">0 with no <paramref name="Offset"/>: all of it.</param>
+/// <summary>A body section that FETCH requests (RFC 9051 §6.4.5.1).</summary>
+/// <param name="Name">The section's name in the response, without the offset.</param>
+/// <param name="Part">The 1-based part numbers, outermost first. Empty for the whole message.</param>
+/// <param name="Length">
+/// The length of a partial fetch. Without an <paramref name="Offset"/> it is 0 and the whole section is sent.
+/// </param>
 public sealed record BodySection(
     string Name,
     ImmutableArray<int> Part,
@@ -63,15 +67,15 @@ public sealed record BodySection(
     uint Length = 0,
     SectionForm Form = SectionForm.AsItIs);
 
-/// <summary>What one FETCH wants.</summary>
-/// <param name="SetsSeen">It reads text without PEEK (RFC 9051 §6.4.5).</param>
-/// <param name="ChangedSince">Only messages with a higher MODSEQ (RFC 7162 §3.1.4.1).</param>
-/// <param name="WithRemoved">Tells first what was removed since (RFC 7162 §3.2.6).</param>
+/// <summary>The parsed items and modifiers of one FETCH command.</summary>
+/// <param name="SetsSeen">The command reads a section without PEEK, which sets \Seen (RFC 9051 §6.4.5).</param>
+/// <param name="ChangedSince">Limits the result to messages with a higher MODSEQ (RFC 7162 §3.1.4.1).</param>
+/// <param name="WithRemoved">The VANISHED modifier: expunged messages are reported first (RFC 7162 §3.2.6).</param>
 public sealed record FetchPlan(
     FetchItems Items, ImmutableArray<BodySection> Sections, bool SetsSeen, ModSeq? ChangedSince = null,
     bool WithRemoved = false)
 {
-    /// <summary>BODY[] and nothing else of the text, as clients ask when they download a folder.</summary>
+    /// <summary>The only content requested is BODY[], as when a client downloads a folder.</summary>
     public bool IsDownload => (Items & FetchItems.OfText) == 0
         && Sections is [{ Part: [], Text: SectionText.All, Offset: null, Form: SectionForm.AsItIs }];
 }

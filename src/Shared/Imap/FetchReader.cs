@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>Reads what a FETCH wants (RFC 9051 §9, fetch-att).</summary>
+/// <summary>Parses the items and modifiers of FETCH (RFC 9051 §9, fetch-att).</summary>
 internal sealed class FetchReader
 {
-    /// <summary>Lists of header fields are answered from memory all at once, other sections one at a time.</summary>
+    /// <summary>
+    /// The limit for header field lists. Unlike other sections, their responses are all held in memory at once.
+    /// </summary>
     private const int FieldListsMax = 100;
 
     private readonly List<BodySection> _sections = [];
@@ -24,7 +26,7 @@ internal sealed class FetchReader
     {
         if (arguments.TryTake((byte)'('))
         {
-            // Blanks inside the parentheses are none of the grammar's, but people's.
+            // The grammar allows no spaces inside the parentheses, but people type them.
             _ = arguments.TryTakeSpace();
             do
             {
@@ -104,7 +106,7 @@ internal sealed class FetchReader
         _items |= items;
         if (items == FetchItems.Preview)
         {
-            // "PREVIEW (LAZY)": it is made at once all the same.
+            // "PREVIEW (LAZY)" is accepted, but the preview is always generated immediately.
             var rest = arguments;
             if (rest.TryTakeSpace() && rest.TryTake((byte)'(') && rest.TryTakeWord("LAZY"u8) && rest.TryTake((byte)')'))
             {
@@ -160,7 +162,7 @@ internal sealed class FetchReader
         _fieldLists += section is { Part.IsEmpty: true, Fields.IsEmpty: false } ? 1 : 0;
     }
 
-    /// <summary>section-spec: "1.2.HEADER", "HEADER.FIELDS (FROM)", "" and the like.</summary>
+    /// <summary>Parses a section-spec, such as "1.2.HEADER", "HEADER.FIELDS (FROM)" or "".</summary>
     private static BodySection? TryReadPart(ref ImapArguments arguments)
     {
         var part = ImmutableArray.CreateBuilder<int>();
@@ -233,7 +235,7 @@ internal sealed class FetchReader
         return arguments.TryTake((byte)')') ? fields.ToImmutable() : null;
     }
 
-    /// <summary>"&lt;" number "." nz-number "&gt;": so many octets from there on.</summary>
+    /// <summary>Parses the optional offset and length of a partial fetch: "&lt;" number "." nz-number "&gt;".</summary>
     private static bool TryReadRange(ref ImapArguments arguments, ref BodySection section)
     {
         if (!arguments.TryTake((byte)'<'))

@@ -4,24 +4,29 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// Pipelined commands "UID FETCH n (BODY.PEEK[])" for one message each, as mbsync downloads a folder. They are
-/// answered together (RFC 9051 §5.5), so that their messages share reads and sends as those of one command do.
+/// A batch of pipelined "UID FETCH n (BODY.PEEK[])" commands for one message each, which is how mbsync downloads a
+/// folder. They are answered together (RFC 9051 §5.5), so that reads and writes are batched as for a single command.
 /// </summary>
-/// <param name="Tags">One for each of <paramref name="Uids"/>.</param>
-/// <param name="Uids">Ascending.</param>
-/// <param name="FollowingOctets">Octets of the commands behind the first, with their CRLFs.</param>
+/// <param name="Tags">The command tags, one for each of <paramref name="Uids"/>.</param>
+/// <param name="Uids">The UIDs in ascending order.</param>
+/// <param name="FollowingOctets">The total length of the commands after the first, including their CRLFs.</param>
 internal sealed record FetchRun(
     FetchPlan Plan, ImmutableArray<string> Tags, ImmutableArray<Uid> Uids, int FollowingOctets)
 {
     private const int CommandsMost = 64;
 
-    /// <summary>Octets of a run's messages: a client keeps each until its tagged reply comes, after the last.</summary>
+    /// <summary>
+    /// The size limit for a batch's messages. A client buffers each one until its tagged reply, which follows the last
+    /// message.
+    /// </summary>
     private const long OctetsMost = 2 * 1024 * 1024;
 
-    /// <summary>Null: fewer than two such commands stand here, with the same items and for ascending UIDs.</summary>
-    /// <param name="line">Without CRLF.</param>
-    /// <param name="following">Input behind the line; it may end anywhere.</param>
-    /// <param name="lineOctetsMax">Limit of a line with its CRLF.</param>
+    /// <summary>
+    /// Parses a batch. Returns null unless there are at least two such commands with the same items and ascending UIDs.
+    /// </summary>
+    /// <param name="line">The first command, without CRLF.</param>
+    /// <param name="following">The buffered input after the line. It may end in the middle of a command.</param>
+    /// <param name="lineOctetsMax">The maximum line length, including CRLF.</param>
     public static FetchRun? Read(
         ReadOnlySpan<byte> line, ReadOnlySpan<byte> following, FolderView view, int lineOctetsMax)
     {
@@ -69,7 +74,9 @@ internal sealed record FetchRun(
         return place >= 0;
     }
 
-    /// <summary>Null: the items are not of a download, or they change the mailbox or the session.</summary>
+    /// <summary>
+    /// Parses the items. Returns null if they are not a plain download, or would change the mailbox or the session.
+    /// </summary>
     private static FetchPlan? PlanOf(ReadOnlySpan<byte> items)
     {
         var arguments = new ImapArguments(items);

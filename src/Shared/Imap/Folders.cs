@@ -3,12 +3,12 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>Folders by the names that clients say.</summary>
+/// <summary>Helpers that look up folders by name and turn the outcome of a change into a reply.</summary>
 internal static class Folders
 {
-    /// <summary>Goes on with the folder, or answers NO.</summary>
-    /// <param name="name">Null: its encoding is broken.</param>
-    /// <param name="code">Response code of that NO, which says what the client may do (RFC 9051 §7.1).</param>
+    /// <summary>Looks up a folder and continues with it, or replies NO if it does not exist.</summary>
+    /// <param name="name">The folder name, or null if it could not be decoded.</param>
+    /// <param name="code">The response code for the NO reply (RFC 9051 §7.1).</param>
     public static void Find(ImapSession session, string? name, Action<FolderRow> then, string code = "NONEXISTENT") =>
         Find(session, name, (folder, _) => then(folder), code);
 
@@ -30,7 +30,7 @@ internal static class Folders
     public static void NotThere(ImapSession session, string code = "NONEXISTENT") =>
         session.No(code, "There is no such mailbox");
 
-    /// <summary>The change's OK, or why it was not made.</summary>
+    /// <summary>Requests a change, and replies with OK or with the reason for its failure.</summary>
     public static void Change(ImapSession session, MailboxChange change, string text) =>
         session.Ask(new ImapEffect.Change(change), changed =>
         {
@@ -44,7 +44,10 @@ internal static class Folders
             }
         });
 
-    /// <summary>True: answered with NO. One that the mailbox is known to have already can still be set.</summary>
+    /// <summary>
+    /// Replies NO and returns true if a keyword is too long. Keywords that the selected mailbox already has are
+    /// allowed.
+    /// </summary>
     public static bool RefusesLongKeyword(ImapSession session, ImmutableArray<string> keywords)
     {
         foreach (var keyword in keywords)
@@ -74,7 +77,7 @@ internal static class Folders
                 session.No("OVERQUOTA", "The mailbox is full");
                 break;
             case ChangeOutcome.Unknown:
-                // NO says that nothing was changed (RFC 9051 §6.3.12); who gets no answer looks before it tries again.
+                // NO would mean that nothing changed (RFC 9051 §6.3.12). After a disconnect, clients check first.
                 session.End(ConnectionEndReason.ServerFault, "[UNAVAILABLE] The result of the command is unknown");
                 break;
             default:

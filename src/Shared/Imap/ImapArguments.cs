@@ -7,8 +7,8 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// The rest of a command, literals in their places (RFC 9051 §9). Each Try… takes what it names or leaves everything as
-/// it was; what it gives is bounded by the command.
+/// Parses the arguments of a command, with its literals inline (RFC 9051 §9). Each Try method consumes one element and
+/// returns false if it is not there. No result is larger than the command.
 /// </summary>
 internal ref struct ImapArguments(ReadOnlySpan<byte> text)
 {
@@ -23,12 +23,12 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
     /// <summary>Trailing spaces are ignored.</summary>
     public readonly bool IsAtEnd => !_rest.ContainsAnyExcept((byte)' ');
 
-    /// <summary>What has not been taken yet.</summary>
+    /// <summary>The input that has not been consumed yet.</summary>
     public readonly ReadOnlySpan<byte> Rest => _rest;
 
     public readonly bool IsNext(byte octet) => !_rest.IsEmpty && _rest[0] == octet;
 
-    /// <summary>Spaces on the inner side of a parenthesis are taken with it.</summary>
+    /// <summary>Consumes one character. For a parenthesis, spaces on its inner side are consumed too.</summary>
     public bool TryTake(byte octet)
     {
         var rest = octet == ')' ? _rest.TrimStart((byte)' ') : _rest;
@@ -51,7 +51,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return _rest is [not (byte)')', ..] && _text[..^_rest.Length] is [.., (byte)' ' or (byte)')' or (byte)'"'];
     }
 
-    /// <summary>A keyword in either case that ends here.</summary>
+    /// <summary>Consumes a whole keyword, ignoring case.</summary>
     public bool TryTakeWord(ReadOnlySpan<byte> word)
     {
         if (_rest.Length < word.Length || !Ascii.EqualsIgnoreCase(_rest[..word.Length], word)
@@ -66,7 +66,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
 
     public bool TryTakeAtom(out string atom) => TryTakeAll(AtomText, out atom);
 
-    /// <summary>The characters of an atom without "[": names of fetch items are followed by it.</summary>
+    /// <summary>Consumes the name of a FETCH item: an atom up to "[" or "&lt;".</summary>
     public bool TryTakeItem(out string item)
     {
         var end = _rest.IndexOfAnyExcept(AtomText);
@@ -78,7 +78,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return length > 0;
     }
 
-    /// <summary>number (RFC 9051 §9): up to 4,294,967,295.</summary>
+    /// <summary>Consumes a number up to 4,294,967,295 (RFC 9051 §9).</summary>
     public bool TryTakeNumber(out uint number)
     {
         var isNumber = TryTakeNumber64(out var value) && value <= uint.MaxValue;
@@ -86,7 +86,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return isNumber;
     }
 
-    /// <summary>number64 and mod-sequence-value: up to 63 bits.</summary>
+    /// <summary>Consumes a number64 or mod-sequence-value of up to 63 bits.</summary>
     public bool TryTakeNumber64(out long number)
     {
         number = 0;
@@ -100,7 +100,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return true;
     }
 
-    /// <summary>string: quoted or a literal.</summary>
+    /// <summary>Consumes a quoted string or a literal.</summary>
     public bool TryTakeString(out byte[] octets)
     {
         octets = [];
@@ -108,7 +108,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
             : (IsNext((byte)'{') || _rest.StartsWith("~{"u8)) && TryTakeLiteral(ref octets);
     }
 
-    /// <summary>astring: a string, or text that needs no quotes.</summary>
+    /// <summary>Consumes an astring: a string, or text that needs no quotes.</summary>
     public bool TryTakeAString(out byte[] octets)
     {
         if (TryTakeString(out octets))
@@ -130,10 +130,10 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
     }
 
     /// <summary>
-    /// mailbox: in modified UTF-7 (RFC 3501 §5.1.3), or in UTF-8, which stands in quotes only (RFC 9051 §5.1) and is
-    /// taken from everybody.
+    /// Consumes a mailbox name in modified UTF-7 (RFC 3501 §5.1.3) or UTF-8. UTF-8 must be in a string (RFC 9051 §5.1),
+    /// and is accepted from every client.
     /// </summary>
-    /// <param name="name">Null: its encoding is broken.</param>
+    /// <param name="name">Null if the name's encoding is invalid.</param>
     public bool TryTakeFolder(bool isUtf8, out string? name)
     {
         var isTaken = TryTakeAString(out var octets);
@@ -141,7 +141,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return isTaken;
     }
 
-    /// <summary>sequence-set. A trailing comma is ignored, as Dovecot does.</summary>
+    /// <summary>Consumes a sequence-set. As in Dovecot, a trailing comma is ignored.</summary>
     public bool TryTakeSet(out SequenceSet set)
     {
         if (TryTake((byte)'$'))
@@ -176,7 +176,9 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return true;
     }
 
-    /// <summary>flag-list, or flags without parentheses as STORE takes them (RFC 3501 §9, store-att-flags).</summary>
+    /// <summary>
+    /// Consumes a flag-list, or flags without parentheses as STORE allows (RFC 3501 §9, store-att-flags).
+    /// </summary>
     public bool TryTakeFlags(out MessageAttributes flags, out ImmutableArray<string> keywords)
     {
         flags = MessageAttributes.None;
@@ -204,7 +206,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return TryTakeString(out var octets) && ImapDates.TryReadDateTime(ToText(octets), out date);
     }
 
-    /// <summary>date (RFC 9051 §9): "1-Feb-1994", in quotes or not.</summary>
+    /// <summary>Consumes a date such as "1-Feb-1994", with or without quotes (RFC 9051 §9).</summary>
     public bool TryTakeDate(out DateOnly date)
     {
         date = default;
@@ -225,7 +227,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return isUtf8 || !Ascii.IsValid(octets) ? text : ModifiedUtf7.Decode(text);
     }
 
-    /// <summary>%x21 to %x7E less these.</summary>
+    /// <summary>Returns the characters %x21 to %x7E, except the given ones.</summary>
     public static SearchValues<byte> Printable(string without) => SearchValues.Create(
         [.. Enumerable.Range(0x21, 0x5E).Where(octet => !without.Contains((char)octet, StringComparison.Ordinal))
             .Select(static octet => (byte)octet)]);
@@ -258,7 +260,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
             return true;
         }
 
-        // \Recent and what is not known cannot be set (RFC 3501 §2.3.2); clients that copy flags send it all the same.
+        // \Recent and unknown system flags cannot be set (RFC 3501 §2.3.2). Clients send them anyway, so ignore them.
         flags |= ImapFlags.Find(name);
         return true;
     }
@@ -289,7 +291,10 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return false;
     }
 
-    /// <summary>The place of a message that went to the store, and the parenthesis of "UTF8 (…)" behind it.</summary>
+    /// <summary>
+    /// Skips the placeholder of an APPEND message that was streamed to the store, and the closing parenthesis of "UTF8
+    /// (…)".
+    /// </summary>
     public bool TrySkipMessage()
     {
         var end = _rest.IndexOf("\r\n"u8);
@@ -303,7 +308,7 @@ internal ref struct ImapArguments(ReadOnlySpan<byte> text)
         return true;
     }
 
-    /// <summary>As <see cref="ImapCommandText"/> has put it there.</summary>
+    /// <summary>Consumes a literal in the form in which <see cref="ImapCommandText"/> stores it.</summary>
     private bool TryTakeLiteral(ref byte[] octets)
     {
         var before = _rest;

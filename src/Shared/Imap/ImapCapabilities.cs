@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap;
 
-/// <summary>What CAPABILITY says. A name is here when all of it works.</summary>
+/// <summary>Builds the CAPABILITY list. An extension is listed only if it is fully implemented.</summary>
 internal static class ImapCapabilities
 {
     private const string Before = "IMAP4rev1 IMAP4rev2 LITERAL+ SASL-IR ID ENABLE";

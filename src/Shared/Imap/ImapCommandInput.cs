@@ -4,18 +4,20 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// One command until its end has come: lines, and the literals that they announce (RFC 9051 §4.3, RFC 7888). The
-/// message of an APPEND goes to the disk, not in here.
+/// Assembles one command from its lines and literals (RFC 9051 §4.3, RFC 7888). The messages of an APPEND are streamed
+/// to the store and not kept here.
 /// </summary>
 internal sealed class ImapCommandInput(ImapSessionOptions options)
 {
-    /// <summary>Messages of one APPEND (RFC 3502 §3).</summary>
+    /// <summary>The maximum number of messages in one APPEND (RFC 3502 §3).</summary>
     private const int MessagesMost = 1000;
 
-    /// <summary>Octets of all messages of one APPEND together, in messages of the greatest size.</summary>
+    /// <summary>The total size limit of one APPEND, as a multiple of the maximum message size.</summary>
     private const int GreatestMessages = 10;
 
-    /// <summary>From the first message to the beginning of the last: staged texts are swept after an hour.</summary>
+    /// <summary>
+    /// The time limit from the first message to the start of the last. Staged bodies are deleted after an hour.
+    /// </summary>
     private static readonly TimeSpan LongestAppend = TimeSpan.FromMinutes(30);
 
     private ImapCommandText? _text;
@@ -23,10 +25,10 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
     private bool _isRefused;
     private DateTimeOffset _firstMessage;
 
-    /// <summary>The messages of an APPEND, in their order.</summary>
+    /// <summary>The messages of the current APPEND, in order.</summary>
     public ImmutableArray<ArrivedMessage> Arrived { get; private set; } = [];
 
-    /// <summary>Some of a command is here, and its end is not.</summary>
+    /// <summary>An incomplete command has been received.</summary>
     public bool IsBegun => _text is not null;
 
     private void Forget() => (_text, Arrived, _isRefused) = (null, [], false);
@@ -35,7 +37,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
     {
         if (_text is null && line.IsEmpty)
         {
-            // Some clients end a literal with one line end more than there should be.
+            // Some clients send an extra line end after a literal.
             return;
         }
 
@@ -87,7 +89,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         }
     }
 
-    /// <summary>A faulty line ends the command that it belongs to, which may be AUTHENTICATE or IDLE.</summary>
+    /// <summary>Fails the command that a malformed line belongs to, which may be AUTHENTICATE or IDLE.</summary>
     public void TakeFault(ImapSession session, string text)
     {
         if (session.State == ImapStates.Sasl)
@@ -107,7 +109,9 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         _faultyLine = null;
     }
 
-    /// <summary>The command ends in BAD; a literal that is under way is not taken for commands (RFC 7888 §3).</summary>
+    /// <summary>
+    /// Replies BAD, and skips any literal in transit so that it is not read as commands (RFC 7888 §3).
+    /// </summary>
     private void Refuse(ImapSession session, FaultyLine line, string text)
     {
         if (!_isRefused)
@@ -136,7 +140,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
 
         if (octets == 0)
         {
-            // RFC 3502 §3: so the client cancels what it has begun.
+            // An empty literal cancels the APPEND (RFC 3502 §3).
             Refuse(session, octets, isWaiting, "An empty message cannot be appended");
             return;
         }
@@ -154,7 +158,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         session.Ask(new ImapEffect.ReceiveMessage(octets, isBinary), arrived =>
         {
             Arrived = Arrived.Add(arrived);
-            // An empty literal marks its place.
+            // Leave an empty literal as the message's placeholder.
             _text!.Add("\r\n"u8);
         });
     }
@@ -168,8 +172,8 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
     }
 
     /// <summary>
-    /// A literal that is waited for does not come after NO; one that is under way is passed over, up to a bound, beyond
-    /// which the connection ends (RFC 7888 §4).
+    /// Rejects a literal with NO. The client then does not send a synchronizing literal. A non-synchronizing one is
+    /// skipped, or the connection is closed if it is too large (RFC 7888 §4).
     /// </summary>
     private void Refuse(ImapSession session, long octets, bool isWaiting, string text)
     {
@@ -190,13 +194,13 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
                 session.UseTagOf(_text!.Octets);
                 session.No(null, text);
                 Forget();
-                // What follows the literal on its last line is no command.
+                // The rest of the line after the literal must not be read as a command.
                 (_text, _isRefused) = (new(), true);
             });
         }
     }
 
-    /// <summary>A further literal of a command that has had its NO.</summary>
+    /// <summary>Skips a further literal of a command that has already been rejected.</summary>
     private void PassOver(ImapSession session, long octets, bool isWaiting)
     {
         if (isWaiting)

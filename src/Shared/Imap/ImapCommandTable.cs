@@ -4,7 +4,7 @@ using MailCluster.Shared.Imap.Commands;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>THE list of commands. Start reading here.</summary>
+/// <summary>The table of all IMAP commands. It is the best place to start reading.</summary>
 internal static class ImapCommandTable
 {
     public const string UnknownName = "unknown";

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>A command that comes in several lines with literals between them (RFC 9051 §4.3).</summary>
+/// <summary>Buffers a command that consists of several lines and literals (RFC 9051 §4.3).</summary>
 internal sealed class ImapCommandText
 {
     private const int TagLengthMax = 256;
@@ -19,10 +19,12 @@ internal sealed class ImapCommandText
 
     public void Add(ReadOnlySpan<byte> octets) => _octets.Write(octets);
 
-    /// <summary>"{123}" or "{123+}" at the end of a line (RFC 7888 §4); "~" before it allows NUL (RFC 3516 §4.2).
+    /// <summary>
+    /// Finds a literal announcement, "{123}" or "{123+}", at the end of a line (RFC 7888 §4). A preceding "~" allows
+    /// NUL bytes (RFC 3516 §4.2).
     /// </summary>
-    /// <param name="octets">-1: more than any number that is allowed.</param>
-    /// <param name="isWaiting">The client sends nothing before it was told to.</param>
+    /// <param name="octets">The literal's size, or -1 if the number overflows.</param>
+    /// <param name="isWaiting">The literal is synchronizing: the client waits for a continuation request.</param>
     public static bool TryFindLiteral(ReadOnlySpan<byte> line, out long octets, out bool isWaiting)
     {
         (octets, isWaiting) = (0, true);
@@ -47,7 +49,9 @@ internal sealed class ImapCommandText
         return true;
     }
 
-    /// <summary>tag (RFC 9051 §9): any ASTRING-CHAR but "+". "*" stands for what is none.</summary>
+    /// <summary>
+    /// Reads the tag, which consists of any ASTRING-CHAR but "+" (RFC 9051 §9). An invalid tag becomes "*".
+    /// </summary>
     public static bool TryReadTag(ReadOnlySpan<byte> command, out string tag, out ReadOnlySpan<byte> rest)
     {
         var end = command.IndexOf((byte)' ');

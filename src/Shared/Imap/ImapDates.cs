@@ -20,7 +20,7 @@ internal static class ImapDates
     /// Reads "17-Jul-1996 02:44:25 -0700". Migration tools copy these values from Date fields, so a leap second, any
     /// offset, a zone name and a comment are accepted. An unknown zone counts as UTC (RFC 5322 §4.3).
     /// </summary>
-    /// <param name="date">Null: the form is right, but there is no such moment, as on 31 February.</param>
+    /// <param name="date">Null if the syntax is valid but the date does not exist, such as 31 February.</param>
     public static bool TryReadDateTime(string text, out DateTimeOffset? date)
     {
         date = null;
@@ -43,7 +43,7 @@ internal static class ImapDates
         return true;
     }
 
-    /// <param name="date">Null: the calendar has no such day.</param>
+    /// <param name="date">Null if the date does not exist.</param>
     private static bool TryReadDay(string text, out DateOnly? date)
     {
         date = null;
@@ -63,7 +63,7 @@ internal static class ImapDates
     {
         if (zone is ['+' or '-', .. var rest])
         {
-            // "+0130" by the grammar; "+01:30", "+1:30" and "+01" occur too.
+            // The grammar requires "+0130", but "+01:30", "+1:30" and "+01" occur too.
             var digits = string.Concat(rest.Where(static each => each != ':').TakeWhile(char.IsAsciiDigit));
             var number = TryReadNumber(digits, 4, out var read) ? read : 0;
             var minutes = digits.Length <= 2 ? number * 60 : (number / 100 * 60) + (number % 100);

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap;
 
-/// <summary>What the session can take next.</summary>
+/// <summary>The input that the session accepts next.</summary>
 public enum ImapExpects
 {
     /// <summary>Line, LineFault, TimedOut, Drain or Changed.</summary>

@@ -5,7 +5,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>The system flags by their names (RFC 9051 §2.3.2).</summary>
+/// <summary>Parses and writes the names of flags (RFC 9051 §2.3.2).</summary>
 public static class ImapFlags
 {
     private static readonly ImmutableArray<(string Name, MessageAttributes Flag)> Names =
@@ -14,11 +14,11 @@ public static class ImapFlags
         ("Deleted", MessageAttributes.Deleted), ("Seen", MessageAttributes.Seen), ("Draft", MessageAttributes.Draft),
     ];
 
-    /// <summary>None: it is none that can be set.</summary>
+    /// <summary>Returns the system flag with this name, or None if it is unknown or cannot be set.</summary>
     public static MessageAttributes Find(string name) =>
         Names.FirstOrDefault(entry => entry.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Flag;
 
-    /// <summary>"(\Seen $Forwarded)".</summary>
+    /// <summary>Writes a flag list such as "(\Seen $Forwarded)".</summary>
     public static void Write(
         IBufferWriter<byte> output, MessageAttributes flags, long keywords, ImmutableArray<string> names,
         bool isRecent = false) => Write(output, flags, new KeywordSet(keywords, null), names, isRecent);

@@ -5,17 +5,20 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// From LOGIN or AUTHENTICATE to the authenticated state (RFC 9051 §6.2). A failure leaves nothing behind.
+/// Runs LOGIN or AUTHENTICATE up to the authenticated state (RFC 9051 §6.2). After a failure, the client can start
+/// over.
 /// </summary>
 internal sealed class ImapLogin
 {
-    /// <summary>What a user who never had a folder but INBOX gets (RFC 6154 §2).</summary>
+    /// <summary>
+    /// The special-use folders that are created for a user who has only ever had INBOX (RFC 6154 §2).
+    /// </summary>
     private static readonly ImmutableArray<NewFolder> FirstFolders =
         [.. SpecialUses.All.Select(static use => new NewFolder(use[1..], use))];
 
     private ISaslExchange? _exchange;
 
-    /// <summary>Failed logins of this session.</summary>
+    /// <summary>The number of failed logins in this session.</summary>
     public int Failures { get; private set; }
 
     public void Begin(ImapSession session, ISaslExchange exchange, ReadOnlyMemory<byte>? initialResponse)
@@ -24,11 +27,13 @@ internal sealed class ImapLogin
         Take(session, exchange.Begin(initialResponse));
     }
 
-    /// <summary>LOGIN: one question, no exchange.</summary>
+    /// <summary>Checks the password of LOGIN, which needs no SASL exchange.</summary>
     public void AskPassword(ImapSession session, string user, string password) =>
         Ask(session, new SaslStep.CheckPassword(string.Empty, user, password));
 
-    /// <summary>A response, or "*" (RFC 9051 §6.2.2); blanks at its end are no part of it, as in SMTP.</summary>
+    /// <summary>
+    /// Handles a SASL response, or "*" to cancel (RFC 9051 §6.2.2). Trailing spaces are ignored, as in SMTP.
+    /// </summary>
     public void Respond(ImapSession session, ReadOnlySpan<byte> line)
     {
         line = line.TrimEnd(" \t"u8);
@@ -49,7 +54,7 @@ internal sealed class ImapLogin
         }
     }
 
-    /// <summary>An exchange under way ends; nothing else changes.</summary>
+    /// <summary>Aborts the SASL exchange, if one is in progress.</summary>
     public void Cancel(ImapSession session)
     {
         _exchange = null;
@@ -120,7 +125,9 @@ internal sealed class ImapLogin
             session.Ask(new ImapEffect.ListFolders(), folders => Complete(session, folders), () => Say(session));
         });
 
-    /// <summary>Folders that cannot be made now are made at the next login.</summary>
+    /// <summary>
+    /// Creates a new user's folders and completes the login. If creation fails, the next login retries it.
+    /// </summary>
     private static void Complete(ImapSession session, MailboxFolders folders)
     {
         if (!folders.IsNew)

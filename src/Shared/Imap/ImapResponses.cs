@@ -3,10 +3,12 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>Responses that several commands give.</summary>
+/// <summary>Writes responses that several commands share.</summary>
 internal static class ImapResponses
 {
-    /// <summary>FLAGS and PERMANENTFLAGS (RFC 9051 §7.3.5, §7.1); "\*" says that new keywords can be made.</summary>
+    /// <summary>
+    /// Writes FLAGS and PERMANENTFLAGS (RFC 9051 §7.3.5, §7.1). "\*" means that keywords can be created.
+    /// </summary>
     public static void Flags(IBufferWriter<byte> output, ImapSelection selection)
     {
         var view = selection.View;
@@ -31,7 +33,7 @@ internal static class ImapResponses
         output.Say("\r\n");
     }
 
-    /// <summary>What BYE says of a connection that is ended from outside.</summary>
+    /// <summary>Returns the BYE text for a connection that the server closes.</summary>
     public static string Bye(ConnectionEndReason why) => why switch
     {
         ConnectionEndReason.Inactivity => "Logged out for inactivity",
@@ -46,8 +48,10 @@ internal static class ImapResponses
     public static void HighestModSeq(IBufferWriter<byte> output, FolderView view) =>
         output.Say($"* OK [HIGHESTMODSEQ {view.HighestModSeq.Value}] Highest\r\n");
 
-    /// <summary>LIST (RFC 9051 §7.3.1), without its extended data and its end.</summary>
-    /// <param name="isExtended">A name of no folder is \NonExistent, and not \Noselect, which all know.</param>
+    /// <summary>Writes a LIST response (RFC 9051 §7.3.1) without its extended data and line end.</summary>
+    /// <param name="isExtended">
+    /// Marks a name without a folder as \NonExistent, instead of the \Noselect that all clients understand.
+    /// </param>
     public static void List(
         IBufferWriter<byte> output, ListedFolder folder, bool isExtended, bool saysSubscribed, bool isUtf8)
     {
@@ -61,7 +65,8 @@ internal static class ImapResponses
     }
 
     /// <summary>
-    /// A FETCH that nobody asked for: the flags as they are now, and the UID, which spares the client a look.
+    /// Writes an unsolicited FETCH response with the current flags. It includes the UID, which saves the client a
+    /// lookup.
     /// </summary>
     public static void Changed(IBufferWriter<byte> output, ImapSelection selection, int place, bool withModSeq)
     {

@@ -2,22 +2,22 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>The selected folder as the client knows it: sequence numbers are places in this view.</summary>
+/// <summary>The selected folder as the client knows it. Sequence numbers are positions in this view.</summary>
 /// <param name="recentFrom">No message below this UID is \Recent in this session (RFC 3501 §2.3.2).</param>
 internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recentFrom)
 {
-    /// <summary>Places of messages whose new flags are in the view and have not been told; null: none.</summary>
+    /// <summary>The indexes of messages whose flag changes have not been reported yet, or null.</summary>
     private List<int>? _untoldFlags;
 
     public FolderView View { get; private set; } = view;
 
-    /// <summary>The folder as it was last read, without the removed messages that the view still has.</summary>
+    /// <summary>The folder as it was last read. Unlike the view, it does not contain expunged messages.</summary>
     public FolderView Latest { get; private set; } = view;
 
-    /// <summary>The view has messages that are gone, and a HIGHESTMODSEQ from before they went.</summary>
+    /// <summary>The view still contains expunged messages, and its HIGHESTMODSEQ predates their removal.</summary>
     public bool HasUntoldRemovals { get; private set; }
 
-    /// <summary>By EXAMINE.</summary>
+    /// <summary>The folder was opened with EXAMINE.</summary>
     public bool IsReadOnly => isReadOnly;
 
     public RecentUids Recent { get; } = new(recentFrom);
@@ -25,7 +25,7 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     /// <summary>UIDs that the last SEARCH with SAVE found (RFC 5182 §2).</summary>
     public SequenceSet SavedUids { get; set; } = new([]);
 
-    /// <summary>Places of the messages that a command names.</summary>
+    /// <summary>Returns the view indexes of the messages in a sequence set.</summary>
     public int[] Find(SequenceSet set, bool isUid) =>
         set == SequenceSet.Saved ? SavedUids.Find(View, isUid: true) : set.Find(View, isUid);
 
@@ -38,10 +38,10 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     }
 
     /// <summary>
-    /// What has happened since the last view, each change once. Messages whose removal may not be told yet stay in the
-    /// view, so that the client's numbers stay what they are (RFC 2180 §4).
+    /// Reports each change since the last view once. If expunges may not be reported yet, those messages stay in the
+    /// view so that the client's sequence numbers do not change (RFC 2180 §4).
     /// </summary>
-    /// <param name="isKnown">Changes of flags that the client does not have to be told; null: none.</param>
+    /// <param name="isKnown">Selects flag changes that the client already knows. If null, all are reported.</param>
     public void Tell(ImapSession session, FolderView next, ImapNews news, Func<FolderMessage, bool>? isKnown = null)
     {
         Advance(session, next, news, isKnown);
@@ -49,8 +49,8 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     }
 
     /// <summary>
-    /// As <see cref="Tell"/>, but changed flags wait for <see cref="TellFlags"/>: simple clients take the first FETCH
-    /// response for the one that they asked for.
+    /// Like <see cref="Tell"/>, but holds flag changes back until <see cref="TellFlags"/>. Simple clients take the
+    /// first FETCH response for the one that they requested.
     /// </summary>
     public void Advance(ImapSession session, FolderView next, ImapNews news, Func<FolderMessage, bool>? isKnown = null)
     {
@@ -63,7 +63,7 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
         var difference = next.Since(View);
         if (news == ImapNews.All && difference.Removed.Count > 0)
         {
-            // Their places are about to change.
+            // Report pending flag changes first, because the expunges will change their sequence numbers.
             TellFlags(session);
         }
 
@@ -82,7 +82,7 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
 
         for (var i = difference.Removed.Count - 1; i >= 0 && !session.IsQresync; i--)
         {
-            // From the last one, so that each number is right when it is read (RFC 9051 §7.5.1).
+            // Report from last to first, so that no EXPUNGE renumbers the next one (RFC 9051 §7.5.1).
             output.Say($"* {difference.Removed[i] + 1} EXPUNGE\r\n");
         }
 
@@ -99,7 +99,7 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
             ImapResponses.Flags(output, this);
         }
 
-        // One that has changed again is told once, as it is now.
+        // A message that has changed again is reported only once, with its current flags.
         _untoldFlags = _untoldFlags?.Except(difference.Changed).ToList();
         foreach (var place in difference.Changed)
         {

@@ -5,12 +5,12 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// One IMAP server session (RFC 9051, RFC 3501): lines and answers in, effects out, in the order in which they are to
-/// happen. Deterministic; the caller carries out and clears the effects between two inputs.
+/// The deterministic state machine of one IMAP session (RFC 9051, RFC 3501). It turns lines and answers into an ordered
+/// list of effects, which the caller performs and clears before the next input.
 /// </summary>
 public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, ChannelBinding? binding = null)
 {
-    /// <summary>Octets of a SASL response with its CRLF, as for POP3.</summary>
+    /// <summary>The maximum length of a SASL response including CRLF, the same as for POP3.</summary>
     private const int SaslLineOctetsMax = 65_536 + 2;
 
     private readonly ImapCommandInput _input = new(options);
@@ -28,46 +28,45 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         ? ImapExpects.Nothing
         : _then is null ? ImapExpects.Line : ImapExpects.Answer;
 
-    /// <summary>Limit of the next line with its CRLF.</summary>
+    /// <summary>The maximum length of the next line, including CRLF.</summary>
     public int LineOctetsMax => State == ImapStates.Sasl ? SaslLineOctetsMax
         : IsAuthenticated ? options.MaxCommandSize
         : Math.Min(options.MaxCommandSize, ImapSessionOptions.CommandSizeBeforeLogin);
 
-    /// <summary>Exactly one state.</summary>
+    /// <summary>The current state. Exactly one flag is set.</summary>
     public ImapStates State { get; private set; } = ImapStates.NotAuthenticated;
 
     public bool IsTlsActive { get; private set; } = isTlsActive;
 
-    /// <summary>The longer inactivity timer holds.</summary>
+    /// <summary>Whether a user has logged in, in which case the longer inactivity timeout applies.</summary>
     public bool IsAuthenticated => Identity is not null;
 
-    /// <summary>Null: nobody has logged in.</summary>
+    /// <summary>The authenticated user, or null before login.</summary>
     public SaslIdentity? Identity { get; private set; }
 
-    /// <summary>The last line's verb of the command table, or "unknown". A closed set, for metrics.</summary>
+    /// <summary>The name of the last command, or "unknown". It is safe as a metric label.</summary>
     public string CommandName { get; private set; } = ImapCommandTable.UnknownName;
 
-    /// <summary>Commands that were answered BAD so far.</summary>
+    /// <summary>The number of commands that were answered with BAD.</summary>
     public int ProtocolErrors { get; private set; }
 
-    /// <summary>Failed logins so far.</summary>
     public int LogonFailures => Login.Failures;
 
-    /// <summary>Tagged replies since the caller last cleared this, for metrics.</summary>
+    /// <summary>Counts the tagged replies since the caller last reset it, for metrics.</summary>
     public ImapVerdicts Verdicts { get; set; }
 
-    /// <summary>For OLDER, YOUNGER and messages without a date; to be said before a line.</summary>
+    /// <summary>The current time, for OLDER, YOUNGER and APPEND. The caller sets it before each line.</summary>
     public DateTimeOffset Now { get; set; }
 
-    /// <summary>The selected folder may have changed since it was last looked at; to be said before a line.</summary>
+    /// <summary>The selected folder may have changed since its last read. Set this before each line.</summary>
     public bool HasNews { get; set; }
 
-    /// <summary>Some of a command is here, and its end is not.</summary>
+    /// <summary>An incomplete command has been received.</summary>
     public bool IsInCommand => _input.IsBegun;
 
     internal ImapSessionOptions Options => options;
 
-    /// <summary>For the -PLUS mechanisms; null: they are not offered.</summary>
+    /// <summary>The channel binding for the -PLUS mechanisms, or null if they are not offered.</summary>
     internal ChannelBinding? Binding { get; private set; } = binding;
 
     internal SaslChannel Channel =>
@@ -75,36 +74,36 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     internal bool IsDraining { get; private set; }
 
-    /// <summary>The client said UTF8=ACCEPT (RFC 6855 §3).</summary>
+    /// <summary>The client has enabled UTF8=ACCEPT (RFC 6855 §3) or IMAP4rev2.</summary>
     internal bool IsUtf8 { get; set; }
 
-    /// <summary>ENABLE IMAP4rev2 (RFC 9051 §6.3.1): no RECENT, ESEARCH always.</summary>
+    /// <summary>The client has enabled IMAP4rev2 (RFC 9051 §6.3.1), which drops RECENT and uses ESEARCH.</summary>
     internal bool IsRevision2 { get; set; }
 
-    /// <summary>Removals are told by UID (RFC 7162 §3.2.3).</summary>
+    /// <summary>The client has enabled QRESYNC, so expunges are reported by UID (RFC 7162 §3.2.3).</summary>
     internal bool IsQresync { get; set; }
 
-    /// <summary>The client has shown that it knows MODSEQs (RFC 7162 §3.1).</summary>
+    /// <summary>The client has used a command that enables CONDSTORE (RFC 7162 §3.1).</summary>
     internal bool IsCondStore { get; set; }
 
-    /// <summary>By COMPRESS; what TLS does is not known here.</summary>
+    /// <summary>COMPRESS is active. Compression by TLS is not tracked.</summary>
     internal bool IsCompressed { get; set; }
 
     internal ImapLogin Login { get; } = new();
 
-    /// <summary>The tag of the command that runs.</summary>
+    /// <summary>The tag of the current command.</summary>
     internal string Tag { get; set; } = "";
 
-    /// <summary>Null: no folder is selected.</summary>
+    /// <summary>The selected folder, or null if there is none.</summary>
     internal ImapSelection? Selection { get; private set; }
 
-    /// <summary>The messages of an APPEND, in their order.</summary>
+    /// <summary>The messages of the current APPEND, in order.</summary>
     internal ImmutableArray<ArrivedMessage> Arrived => _input.Arrived;
 
-    /// <summary>What is written here goes to the client before the next effect.</summary>
+    /// <summary>The response buffer. It is sent to the client before the next effect.</summary>
     internal IBufferWriter<byte> Output => _output ??= new(256);
 
-    /// <summary>The greeting (RFC 9051 §7.1.1).</summary>
+    /// <summary>Sends the greeting (RFC 9051 §7.1.1).</summary>
     public void Start(List<ImapEffect> effects)
     {
         Begin(effects);
@@ -112,7 +111,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Flush();
     }
 
-    /// <param name="line">Without CRLF, at most <see cref="LineOctetsMax"/> with it.</param>
+    /// <param name="line">The line without its CRLF. With it, it must fit in <see cref="LineOctetsMax"/>.</param>
     public void Line(ReadOnlySpan<byte> line, List<ImapEffect> effects)
     {
         Demand(ImapExpects.Line);
@@ -134,8 +133,8 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Flush();
     }
 
-    /// <summary>Takes the line with those behind it, if they are a <see cref="FetchRun"/>.</summary>
-    /// <returns>Commands taken, and octets of what follows. 0: <see cref="Line"/> has to get the line.</returns>
+    /// <summary>Handles the line together with the following ones, if they form a <see cref="FetchRun"/>.</summary>
+    /// <returns>The commands handled and the following bytes consumed. If 0, call <see cref="Line"/> instead.</returns>
     public (int Commands, int Octets) TakeRun(
         ReadOnlySpan<byte> line, ReadOnlySpan<byte> following, List<ImapEffect> effects)
     {
@@ -153,10 +152,10 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         return (run.Tags.Length, run.FollowingOctets);
     }
 
-    /// <summary>Octets of a line that will end in <see cref="LineFault"/>, in their order.</summary>
+    /// <summary>Receives, in order, the bytes of a line that will be reported by <see cref="LineFault"/>.</summary>
     public void Skipped(in ReadOnlySequence<byte> octets) => _input.Skip(octets);
 
-    /// <summary>The line was skipped to its end, so the session is in sync.</summary>
+    /// <summary>Handles a malformed line. It has been skipped to its end, so the session is still in sync.</summary>
     public void LineFault(Wire.LineFault fault, List<ImapEffect> effects)
     {
         Demand(ImapExpects.Line);
@@ -183,7 +182,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Flush();
     }
 
-    /// <summary>Whoever was asked cannot answer now: the command fails and the session goes on.</summary>
+    /// <summary>Reports that the pending question cannot be answered. The command fails; the session goes on.</summary>
     public void Unavailable(List<ImapEffect> effects)
     {
         Demand(ImapExpects.Answer);
@@ -201,8 +200,8 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Flush();
     }
 
-    /// <summary>The selected folder may have changed while the client waits for that (RFC 2177 §3).</summary>
-    /// <param name="isKeepAlive">It has waited for a while, and hears from us even without news.</param>
+    /// <summary>Notifies an idling session that its selected folder may have changed (RFC 2177 §3).</summary>
+    /// <param name="isKeepAlive">Sends a keep-alive response even if nothing has changed.</param>
     public void Changed(List<ImapEffect> effects, bool isKeepAlive = false)
     {
         Begin(effects);
@@ -210,7 +209,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Flush();
     }
 
-    /// <summary>Ends the session from outside, with a line that says why (RFC 9051 §7.1.5).</summary>
+    /// <summary>Ends the session with a BYE that gives the reason (RFC 9051 §7.1.5).</summary>
     public void TimedOut(ConnectionEndReason why, List<ImapEffect> effects)
     {
         if (State != ImapStates.Closed)
@@ -221,11 +220,11 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         }
     }
 
-    /// <summary>The node drains: who has logged in may finish, nobody else logs in here.</summary>
+    /// <summary>Marks the node as draining. A logged-in user may continue, but new logins are refused.</summary>
     public void Drain() => IsDraining = true;
 
-    /// <summary>The last effect of this step; <paramref name="then"/> goes on with the answer.</summary>
-    /// <param name="otherwise">When there is none; null: the command ends in NO.</param>
+    /// <summary>Emits a question as the step's last effect. <paramref name="then"/> receives the answer.</summary>
+    /// <param name="otherwise">Runs if no answer is available. If null, the command fails with NO.</param>
     internal void Ask<TAnswer>(
         ImapEffect.Question<TAnswer> question, Action<TAnswer> then, Action? otherwise = null)
         where TAnswer : class
@@ -234,16 +233,16 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         (_then, _otherwise) = (answer => then((TAnswer)answer), otherwise);
     }
 
-    /// <summary>After what was written so far.</summary>
+    /// <summary>Emits an effect after the output that has been written so far.</summary>
     internal void Emit(ImapEffect effect)
     {
         Flush();
         _effects.Add(effect);
     }
 
-    /// <summary>OK, after the changes of the selected folder that may be told.</summary>
-    /// <param name="code">In brackets before the text; null: none.</param>
-    /// <param name="withModSeq">The code is the HIGHESTMODSEQ after those changes.</param>
+    /// <summary>Reports the selected folder's changes as far as the command allows, and then replies OK.</summary>
+    /// <param name="code">The response code, or null for none.</param>
+    /// <param name="withModSeq">Uses the resulting HIGHESTMODSEQ as the response code.</param>
     internal void Ok(string text, string? code = null, bool withModSeq = false)
     {
         if (State != ImapStates.Selected || _row is not { News: not ImapNews.None and var news })
@@ -264,13 +263,13 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
             _row.Polls && !_hasReadFolder ? TryLater : () => Tell("OK", code, text));
     }
 
-    /// <summary>The UID command that runs names sequence numbers: it tells no removals (RFC 7162 §3.2.10).</summary>
+    /// <summary>Holds back expunges for a UID command that uses sequence numbers (RFC 7162 §3.2.10).</summary>
     internal void KeepNumbers() => _row = _row! with { News = ImapNews.WithoutRemovals };
 
-    /// <summary>OK without looking at the folder again.</summary>
+    /// <summary>Replies OK without refreshing the selected folder.</summary>
     internal void OkAtOnce(string text, string? code = null) => Tell("OK", code, text);
 
-    /// <summary>The next NO or BAD is for this command, which has not come to its end.</summary>
+    /// <summary>Uses the tag of an incomplete command for the next NO or BAD.</summary>
     internal void UseTagOf(ReadOnlySpan<byte> command) =>
         Tag = ImapCommandText.TryReadTag(command, out var tag, out _) ? tag : "*";
 
@@ -278,7 +277,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     internal void TryLater() => No("UNAVAILABLE", "Try again later");
 
-    /// <summary>A protocol error: counted, and the last one when there were too many in a row.</summary>
+    /// <summary>Replies BAD and counts the error. Too many errors in a row end the session.</summary>
     internal void Bad(string text)
     {
         ProtocolErrors++;
@@ -300,7 +299,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     internal void Open(ImapSelection selection) => (Selection, State) = (selection, ImapStates.Selected);
 
-    /// <summary>Back to the authenticated state.</summary>
+    /// <summary>Deselects the folder and returns to the authenticated state.</summary>
     internal void Leave()
     {
         if (Selection is not null)
@@ -323,7 +322,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         (State, _then) = (ImapStates.Closed, null);
     }
 
-    /// <param name="command">With its literals, as <see cref="ImapArguments"/> reads them.</param>
+    /// <param name="command">The command with its literals inline, as <see cref="ImapArguments"/> expects.</param>
     internal void Run(ReadOnlySpan<byte> command)
     {
         var errors = ProtocolErrors;

@@ -4,13 +4,13 @@ using System.Text;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>Writes what responses are made of (RFC 9051 §9).</summary>
+/// <summary>Writes the syntax elements of IMAP responses (RFC 9051 §9).</summary>
 public static class ImapText
 {
-    /// <summary>Sent for a NUL, which no literal may have (RFC 9051 §9, CHAR8).</summary>
+    /// <summary>The replacement for NUL, which literals must not contain (RFC 9051 §9, CHAR8).</summary>
     public const byte InPlaceOfNul = 0x80;
 
-    /// <summary>A longer text goes as a literal, which no client has to search for its end.</summary>
+    /// <summary>Longer strings are sent as literals, so that clients need not scan for their end.</summary>
     private const int QuotedMost = 1000;
 
     private static readonly SearchValues<byte> NotQuotable = SearchValues.Create(
@@ -33,7 +33,7 @@ public static class ImapText
             output.Advance(written);
         }
 
-        /// <summary>string: quoted where it can be, otherwise a literal.</summary>
+        /// <summary>Writes a quoted string if possible, and otherwise a literal.</summary>
         public void SayString(ReadOnlySpan<byte> octets)
         {
             if (octets.Length > QuotedMost || octets.ContainsAny(NotQuotable))
@@ -60,7 +60,7 @@ public static class ImapText
 
         public void SayString(string text) => output.SayString(Encoding.UTF8.GetBytes(text));
 
-        /// <summary>nstring: NIL for null.</summary>
+        /// <summary>Writes an nstring, which is NIL for null.</summary>
         public void SayNullable(string? text)
         {
             if (text is null)
@@ -73,7 +73,9 @@ public static class ImapText
             }
         }
 
-        /// <summary>No literal may have a NUL (RFC 3501 §4.3): it becomes %x80, as other servers have it.</summary>
+        /// <summary>
+        /// Writes a literal's content. NUL is not allowed (RFC 3501 §4.3) and becomes %x80, as on other servers.
+        /// </summary>
         public void SayWithoutNul(ReadOnlySpan<byte> octets)
         {
             for (var at = octets.IndexOf((byte)0); at >= 0; at = octets.IndexOf((byte)0))
@@ -86,7 +88,7 @@ public static class ImapText
             output.Write(octets);
         }
 
-        /// <summary>mailbox: as the client reads names (<see cref="ModifiedUtf7"/>).</summary>
+        /// <summary>Writes a mailbox name in UTF-8 or <see cref="ModifiedUtf7"/>, whichever the client uses.</summary>
         public void SayFolder(string name, bool isUtf8) =>
             output.SayQuotedUtf8(isUtf8 ? name : ModifiedUtf7.Encode(name));
 

@@ -2,10 +2,12 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>list-mailbox (RFC 9051 §6.3.9): "*" is any text, "%" any without a separator.</summary>
+/// <summary>
+/// Matches LIST patterns (RFC 9051 §6.3.9). "*" matches any text, and "%" any text without a separator.
+/// </summary>
 public static class ListPattern
 {
-    /// <summary>Steps are bounded by the two lengths: each row of the table is filled once.</summary>
+    /// <summary>Uses dynamic programming, so the time is bounded by the product of the two lengths.</summary>
     public static bool Matches(string name, string pattern)
     {
         if (!HasWildcards(pattern))
@@ -13,7 +15,7 @@ public static class ListPattern
             return name == pattern;
         }
 
-        // reached[n]: the pattern so far matches the first n letters.
+        // reached[n] is true if the pattern so far matches the first n characters.
         var reached = new bool[name.Length + 1];
         reached[0] = true;
         foreach (var letter in pattern)

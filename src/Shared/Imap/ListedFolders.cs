@@ -3,13 +3,14 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <param name="Row">Null: there is no such folder, only others below it or a subscription to it.</param>
-/// <param name="HasSubscribedBelow">A folder below it is subscribed to, which RECURSIVEMATCH asks for (RFC 5258
-/// §3.5).</param>
+/// <param name="Row">Null if the name exists only as a parent or a subscription.</param>
+/// <param name="HasSubscribedBelow">A descendant is subscribed. RECURSIVEMATCH needs this (RFC 5258 §3.5).</param>
 internal sealed record ListedFolder(
     string Name, FolderRow? Row, bool HasChildren, bool IsSubscribed, bool HasSubscribedBelow);
 
-/// <summary>What LIST and LSUB choose from: folders, names above them that are none, and subscriptions.</summary>
+/// <summary>
+/// The names that LIST and LSUB can return: folders, parents that are not folders, and subscriptions.
+/// </summary>
 internal sealed class ListedFolders
 {
     private readonly SortedDictionary<string, FolderRow?> _names = new(StringComparer.Ordinal);
@@ -17,7 +18,7 @@ internal sealed class ListedFolders
     private readonly HashSet<string> _parents = new(StringComparer.Ordinal);
     private readonly HashSet<string> _subscribedParents = new(StringComparer.Ordinal);
 
-    /// <param name="withSubscriptions">Names of no folder are listed too.</param>
+    /// <param name="withSubscriptions">Also includes subscribed names that have no folder.</param>
     public ListedFolders(MailboxFolders folders, bool withSubscriptions)
     {
         _subscribed = new(folders.Subscribed.Select(FolderName.Normalize), StringComparer.Ordinal);
@@ -34,7 +35,7 @@ internal sealed class ListedFolders
         }
     }
 
-    /// <summary>By name, INBOX first.</summary>
+    /// <summary>Returns the matching entries sorted by name, with INBOX first.</summary>
     public IEnumerable<ListedFolder> Matching(ImmutableArray<string> patterns) =>
         from entry in _names
         where Matches(entry.Key, patterns)
@@ -43,7 +44,7 @@ internal sealed class ListedFolders
 
     public ListedFolder Of(FolderRow folder) => Of(folder.Name, folder);
 
-    /// <summary>Names above the subscriptions that the patterns miss.</summary>
+    /// <summary>Returns the parents of subscribed names that match no pattern.</summary>
     public HashSet<string> AboveMissed(ImmutableArray<string> patterns) =>
         [.. _subscribed.Where(name => !Matches(name, patterns)).SelectMany(FolderName.Parents)];
 

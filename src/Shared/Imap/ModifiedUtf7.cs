@@ -4,8 +4,8 @@ using System.Text;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// Names of mailboxes in US-ASCII (RFC 3501 §5.1.3): what is not printable US-ASCII stands between "&amp;" and "-" as
-/// UTF-16 in base64, with "," for "/" and without padding; "&amp;" itself is "&amp;-".
+/// The modified UTF-7 encoding of mailbox names (RFC 3501 §5.1.3). Characters other than printable US-ASCII are written
+/// between "&amp;" and "-" as UTF-16 in unpadded base64, with "," instead of "/". "&amp;" itself is "&amp;-".
 /// </summary>
 public static class ModifiedUtf7
 {
@@ -41,7 +41,7 @@ public static class ModifiedUtf7
     }
 
     /// <summary>
-    /// Null: it is none. What is written in another way than <see cref="Encode"/> does is none either.
+    /// Decodes a name. Returns null if it is invalid or not in the canonical form that <see cref="Encode"/> produces.
     /// </summary>
     public static string? Decode(string text)
     {

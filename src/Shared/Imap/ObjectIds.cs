@@ -3,13 +3,13 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// OBJECTID (RFC 8474 §4, §5): names that stay while a folder is renamed and a message is moved or copied.
+/// The identifiers of OBJECTID (RFC 8474 §4, §5). They survive renaming a folder and moving or copying a message.
 /// </summary>
 public static class ObjectIds
 {
-    /// <summary>EMAILID: messages with the same octets share them, and it.</summary>
+    /// <summary>Returns the EMAILID. Messages that share a stored body have the same one.</summary>
     public static string Of(FolderMessage message) => $"M{message.Body.Value}";
 
-    /// <summary>MAILBOXID.</summary>
+    /// <summary>Returns the MAILBOXID.</summary>
     public static string Of(FolderId folder, UidValidity uidValidity) => $"F{uidValidity.Value}-{folder.Value}";
 }

@@ -3,13 +3,13 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>The messages that are \Recent in one session: those that it saw first (RFC 3501 §2.3.2).</summary>
-/// <param name="from">No message below this UID is.</param>
+/// <param name="from">No message below this UID is recent.</param>
 public sealed class RecentUids(Uid from)
 {
-    /// <summary>Beyond it the last range grows: a message is recent where that cannot be decided.</summary>
+    /// <summary>At this limit the last range is extended, so a message counts as recent when in doubt.</summary>
     private const int RangesMost = 256;
 
-    // Ascending: the first UID of a range, the one behind its last, the first of the next range, and so on.
+    // The ascending boundaries of the ranges: an inclusive start and an exclusive end for each.
     private readonly List<uint> _edges = [];
 
     public bool Contains(Uid uid)
@@ -34,7 +34,7 @@ public sealed class RecentUids(Uid from)
         return count;
     }
 
-    /// <param name="end">Behind the last one.</param>
+    /// <param name="end">The UID after the last one in the range.</param>
     public void Add(Uid first, Uid end)
     {
         var start = Math.Max(first.Value, _edges.Count == 0 ? from.Value : _edges[^1]);

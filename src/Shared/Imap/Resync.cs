@@ -2,13 +2,13 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>What a client knows of a folder that it selects again (RFC 7162 §3.2.5).</summary>
-/// <param name="KnownUids">Null: it did not say.</param>
+/// <summary>The QRESYNC parameter of SELECT, which describes the client's cached state (RFC 7162 §3.2.5).</summary>
+/// <param name="KnownUids">Null if the client did not list its UIDs.</param>
 internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet? KnownUids)
 {
     /// <summary>
-    /// "(" CONDSTORE / QRESYNC "(" uidvalidity mod-sequence-value [known-uids] [seq-match-data] ")" ")". What stands
-    /// last only helps servers that forget what was removed.
+    /// Parses "(" CONDSTORE / QRESYNC "(" uidvalidity mod-sequence-value [known-uids] [seq-match-data] ")" ")". The
+    /// seq-match-data is ignored, because it only helps servers that do not remember expunges.
     /// </summary>
     public static bool TryTake(ImapSession session, ref ImapArguments arguments, out Resync? resync)
     {
@@ -59,7 +59,9 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
             && arguments.TryTake((byte)')');
     }
 
-    /// <summary>The client gives a command that takes MODSEQs; after the first it is told the highest (§3.1).</summary>
+    /// <summary>
+    /// Enables CONDSTORE. The first time, it reports the selected folder's HIGHESTMODSEQ (RFC 7162 §3.1).
+    /// </summary>
     public static void UseModSeqs(ImapSession session)
     {
         if (!session.IsCondStore && session.Selection is { } selection)
@@ -70,7 +72,7 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
         session.IsCondStore = true;
     }
 
-    /// <summary>VANISHED (EARLIER) and the flags that have changed since.</summary>
+    /// <summary>Sends VANISHED (EARLIER) and the flags that have changed since the client's MODSEQ.</summary>
     public void Tell(ImapSession session, Action then)
     {
         var selection = session.Selection!;
@@ -104,12 +106,14 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
             });
     }
 
-    /// <summary>VANISHED (EARLIER) (RFC 7162 §3.2.10).</summary>
-    /// <param name="removed">Without UIDs all that are not there are named: more than is needed is allowed.</param>
-    /// <param name="known">UIDs that the client asks about; null: all.</param>
+    /// <summary>Sends VANISHED (EARLIER) (RFC 7162 §3.2.10).</summary>
+    /// <param name="removed">
+    /// If it has no UID list, all missing UIDs are reported. The standard allows a superset.
+    /// </param>
+    /// <param name="known">The UIDs that the client asks about, or null for all.</param>
     public static void TellRemoved(ImapSession session, FolderView view, RemovedUids removed, SequenceSet? known)
     {
-        // What the client still counts vanishes later, without EARLIER.
+        // Messages that are still in the client's view are reported later, without EARLIER.
         var gone = removed.Uids is { } uids
             ? uids.Where(uid => view.IndexOf(uid) < 0).Select(static uid => (uid.Value, uid.Value)).Distinct().Order()
             : Missing(view);
@@ -120,7 +124,9 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
         }
     }
 
-    /// <summary>In ranges: a folder that was moved in has UIDs of ten digits, and few of them.</summary>
+    /// <summary>
+    /// Returns the unused UIDs as ranges, because an imported folder can have a few ten-digit UIDs with huge gaps.
+    /// </summary>
     private static IEnumerable<(uint First, uint Last)> Missing(FolderView view)
     {
         var next = 1u;

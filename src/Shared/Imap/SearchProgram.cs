@@ -5,33 +5,33 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// What a search has to know of a message's text, decoded and as <see cref="ComposedText"/>. Asked for only where a key
-/// needs it.
+/// The searchable text of a message, decoded and normalized by <see cref="ComposedText"/>. It is read only if a search
+/// key needs it.
 /// </summary>
 public interface ISearchedText
 {
-    /// <summary>One entry for each field of that name.</summary>
+    /// <summary>Returns the value of each header field with this name.</summary>
     IEnumerable<string> Field(string name);
 
-    /// <summary>The Date: field, in the zone of its writer; null: there is none that can be read.</summary>
+    /// <summary>The day in the Date field, in the sender's time zone. Null if it is missing or invalid.</summary>
     DateOnly? Sent { get; }
 
-    /// <summary>Null: the body has not been read.</summary>
+    /// <summary>Null if the body has not been read.</summary>
     string? Body { get; }
 
     string Header { get; }
 }
 
-/// <summary>How much of a message a search key looks at.</summary>
+/// <summary>How much of a message a search key needs to read.</summary>
 public enum SearchDepth
 {
-    /// <summary>What the folder's view tells.</summary>
+    /// <summary>Only the metadata in the folder view.</summary>
     View,
     Header,
     Body,
 }
 
-/// <summary>A search key (RFC 9051 §6.4.4), a tree.</summary>
+/// <summary>A node in the tree of search keys (RFC 9051 §6.4.4).</summary>
 public abstract record SearchKey
 {
     private SearchKey()
@@ -40,17 +40,17 @@ public abstract record SearchKey
 
     public virtual SearchDepth Depth => SearchDepth.View;
 
-    /// <param name="place">In the view.</param>
-    /// <param name="text">Read as far as <see cref="Depth"/> says.</param>
+    /// <param name="place">The message's index in the view.</param>
+    /// <param name="text">The message's text, read as far as <see cref="Depth"/> requires.</param>
     public abstract bool Matches(FolderView view, int place, ISearchedText? text);
 
-    /// <summary>No message matches whose texts lack these.</summary>
+    /// <summary>Returns the full-text index terms that every matching message must contain.</summary>
     public virtual TermQuery NeededTerms() => TermQuery.Any;
 
-    /// <summary>True: of a message's text, only these fields of its header are looked at.</summary>
+    /// <summary>Whether the key needs no message text other than the given header fields.</summary>
     public virtual bool LooksOnlyAt(Func<string, bool> fields) => true;
 
-    /// <summary>What the view alone tells.</summary>
+    /// <summary>A key that the folder view alone can decide.</summary>
     public sealed record Of(Func<FolderView, int, FolderMessage, bool> Test) : SearchKey
     {
         public override bool Matches(FolderView view, int place, ISearchedText? text) => Test(view, place, view[place]);
@@ -67,7 +67,7 @@ public abstract record SearchKey
                 _found = found = (view, Set.FindRanges(view, IsUid));
             }
 
-            // The last range that begins at the place or before it.
+            // Find the last range that starts at or before this index.
             var at = ~found.Ranges.BinarySearch((place, int.MaxValue)) - 1;
             return at >= 0 && place < found.Ranges[at].End;
         }
@@ -79,7 +79,7 @@ public abstract record SearchKey
 
         public override bool Matches(FolderView view, int place, ISearchedText? text)
         {
-            // No lambda: this runs for every message of the folder.
+            // A loop avoids allocating a lambda for every message in the folder.
             foreach (var key in Keys)
             {
                 if (!key.Matches(view, place, text))
@@ -123,7 +123,7 @@ public abstract record SearchKey
         public override bool LooksOnlyAt(Func<string, bool> fields) => Key.LooksOnlyAt(fields);
     }
 
-    /// <param name="Text">Empty: the field is there.</param>
+    /// <param name="Text">The text to find. If it is empty, the field only has to exist.</param>
     public sealed record Field(string Name, string Text) : SearchKey
     {
         public string Text { get; } = ComposedText.Of(Text);
@@ -146,7 +146,7 @@ public abstract record SearchKey
             text!.Sent is { } date && Test(date);
     }
 
-    /// <param name="WithHeader">TEXT, and not BODY.</param>
+    /// <param name="WithHeader">True for TEXT, and false for BODY.</param>
     public sealed record Contains(string Text, bool WithHeader) : SearchKey
     {
         public string Text { get; } = ComposedText.Of(Text);

@@ -4,12 +4,14 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>Reads search programs.</summary>
-/// <param name="now">For OLDER and YOUNGER (RFC 5032 §3).</param>
-/// <param name="charset">The encoding of the search strings; null: UTF-8.</param>
+/// <summary>Parses the search keys of SEARCH, SORT and THREAD.</summary>
+/// <param name="now">The current time, for OLDER and YOUNGER (RFC 5032 §3).</param>
+/// <param name="charset">The encoding of the search strings, or null for UTF-8.</param>
 internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection, Encoding? charset)
 {
-    /// <summary>Characters of a text that is looked for: comparing may take its length times a message's.</summary>
+    /// <summary>
+    /// The maximum length of a search string. Matching can take time proportional to its length times the message's.
+    /// </summary>
     private const int TextLengthMost = 2000;
 
     private readonly SearchTree _tree = new();
@@ -17,13 +19,15 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection, 
     /// <summary>The program was refused for its size, not for its syntax.</summary>
     public bool IsTooLarge => _tree.IsTooLarge;
 
-    /// <summary>A MODSEQ was asked for: the response names the highest (RFC 7162 §3.1.5).</summary>
+    /// <summary>The search has a MODSEQ key, so the response includes the highest MODSEQ (RFC 7162 §3.1.5).</summary>
     public bool AsksModSeq { get; private set; }
 
     /// <summary>A key names messages by their sequence numbers.</summary>
     public bool HasNumbers { get; private set; }
 
-    /// <summary>All of them have to match. Null: a syntax error, or too much.</summary>
+    /// <summary>
+    /// Parses all keys and combines them with AND. Returns null on a syntax error or if the search is too large.
+    /// </summary>
     public SearchKey.And? ReadAll(ref ImapArguments arguments)
     {
         while (!_tree.IsTooLarge)
@@ -142,7 +146,7 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection, 
                 return arguments.TryTakeAtom(out var id)
                     ? new SearchKey.Of((_, _, message) => ObjectIds.Of(message) == id) : null;
             case "THREADID":
-                // None is given to any message.
+                // This server assigns no thread ids, so nothing matches.
                 return arguments.TryTakeAtom(out _) ? new SearchKey.Of(static (_, _, _) => false) : null;
             case "HEADER":
                 return arguments.TryTakeText(out var field) && arguments.TryTakeSpace()
@@ -212,7 +216,7 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection, 
         };
     }
 
-    /// <summary>RFC 8514 §4.3.</summary>
+    /// <summary>Creates the key for SAVEDBEFORE, SAVEDON or SAVEDSINCE (RFC 8514 §4.3).</summary>
     private static SearchKey.Of OfSaveDate(string name, DateOnly date)
     {
         var test = TestOf(name["SAVED".Length..], date);

@@ -17,7 +17,7 @@ internal enum SearchOperator
 /// </summary>
 internal sealed class SearchTree
 {
-    /// <summary>Every key is evaluated for every message.</summary>
+    /// <summary>The number of keys is limited because every key is evaluated for every message.</summary>
     private const int KeysMax = 20_000;
 
     /// <summary>An alternative usually comes with an OR and up to two pairs of parentheses.</summary>
@@ -106,7 +106,7 @@ internal sealed class SearchTree
         };
     }
 
-    /// <param name="kind">Null: a single key.</param>
+    /// <param name="kind">The operator, or null for a single key.</param>
     private sealed class Node(SearchOperator? kind)
     {
         public SearchOperator? Kind => kind;

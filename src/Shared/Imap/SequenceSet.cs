@@ -4,20 +4,22 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// sequence-set (RFC 9051 §9): numbers and ranges of sequence numbers or UIDs; 0 stands for "*", the last message.
+/// A sequence-set of sequence numbers or UIDs (RFC 9051 §9). The value 0 represents "*", the last message.
 /// </summary>
 public sealed class SequenceSet(ImmutableArray<(uint First, uint Last)> ranges)
 {
-    /// <summary>"$": what the last search saved (RFC 5182 §2.1).</summary>
+    /// <summary>The marker for "$", the saved result of the last search (RFC 5182 §2.1).</summary>
     public static readonly SequenceSet Saved = new([]);
 
     public ImmutableArray<(uint First, uint Last)> Ranges => ranges;
 
-    /// <summary>Places in the view, ascending, each once; what is not there is passed over.</summary>
+    /// <summary>
+    /// Returns the distinct view indexes of the messages in ascending order. Missing messages are skipped.
+    /// </summary>
     public int[] Find(FolderView view, bool isUid) =>
         [.. FindRanges(view, isUid).SelectMany(static range => Enumerable.Range(range.First, range.End - range.First))];
 
-    /// <summary>The same as ascending ranges that do not overlap; End is the place behind a range.</summary>
+    /// <summary>Returns the view indexes as ascending ranges that do not overlap. End is exclusive.</summary>
     internal List<(int First, int End)> FindRanges(FolderView view, bool isUid)
     {
         var found = new List<(int First, int End)>(ranges.Length);
@@ -45,7 +47,7 @@ public sealed class SequenceSet(ImmutableArray<(uint First, uint Last)> ranges)
         return places;
     }
 
-    /// <summary>The parts of ascending UID ranges that this set names; the UIDs need not be there any more.</summary>
+    /// <summary>Intersects this set with ascending UID ranges. The UIDs do not have to exist any more.</summary>
     public IEnumerable<(uint First, uint Last)> Among(IEnumerable<(uint First, uint Last)> others)
     {
         var named = new List<(uint First, uint Last)>();
@@ -78,15 +80,15 @@ public sealed class SequenceSet(ImmutableArray<(uint First, uint Last)> ranges)
     }
 
     /// <summary>
-    /// False: a number is above that of the last message (RFC 9051 §6.4.8: only UIDs may be of none).
+    /// Whether all sequence numbers exist. Only UIDs may refer to missing messages (RFC 9051 §6.4.8).
     /// </summary>
     public bool IsWithin(FolderView view) => ranges.All(
         range => Math.Max(range.First, range.Last) <= (uint)view.Count && view.Count > 0);
 
-    /// <summary>The shortest text for ascending numbers.</summary>
+    /// <summary>Formats ascending numbers as the shortest sequence set.</summary>
     public static string Of(IEnumerable<uint> numbers) => Of(numbers.Select(static number => (number, number)));
 
-    /// <summary>The same for ascending ranges.</summary>
+    /// <summary>Formats ascending ranges as the shortest sequence set.</summary>
     public static string Of(IEnumerable<(uint First, uint Last)> ranges)
     {
         var text = new System.Text.StringBuilder();
@@ -127,7 +129,9 @@ public sealed class SequenceSet(ImmutableArray<(uint First, uint Last)> ranges)
         return ((int)Math.Clamp(first, 1, int.MaxValue) - 1, (int)Math.Min(last, (uint)view.Count));
     }
 
-    /// <summary>A range to "*" has the last message, whatever its other end is (RFC 9051 §9, seq-range).</summary>
+    /// <summary>
+    /// A range with "*" includes the last message, whatever its other end is (RFC 9051 §9, seq-range).
+    /// </summary>
     private static (int First, int End) FindUids(FolderView view, uint one, uint other)
     {
         if (view.Count == 0)

@@ -2,10 +2,12 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>How a session takes in what has changed in its selected folder.</summary>
+/// <summary>Brings a session up to date with the changes in its selected folder.</summary>
 internal static class SessionNews
 {
-    /// <summary>Tells the client. False: the folder is gone, and the session with it (RFC 2180 §3.3).</summary>
+    /// <summary>
+    /// Reports the changes. If the folder was deleted, ends the session and returns false (RFC 2180 §3.3).
+    /// </summary>
     public static bool TakeNews(this ImapSession session, OpenedFolder opened, ImapNews news)
     {
         var isThere = session.TryAdvance(opened, news);
@@ -17,7 +19,7 @@ internal static class SessionNews
         return isThere;
     }
 
-    /// <summary>The same, but changed flags are told later (<see cref="ImapSelection.Advance"/>).</summary>
+    /// <summary>Like TakeNews, but flag changes are reported later (<see cref="ImapSelection.Advance"/>).</summary>
     public static bool TryAdvance(
         this ImapSession session, OpenedFolder opened, ImapNews news, Func<FolderMessage, bool>? isKnown = null)
     {
@@ -62,7 +64,9 @@ internal static class SessionNews
             });
     }
 
-    /// <summary>The same for pipelined downloads. All of them have arrived, so one read serves them all.</summary>
+    /// <summary>
+    /// Updates the view and then runs pipelined downloads. All have been received, so one read covers them.
+    /// </summary>
     public static void RunAfterNews(this ImapSession session, FetchRun run)
     {
         if (!session.HasNews)

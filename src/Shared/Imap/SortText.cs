@@ -4,12 +4,12 @@ using System.Text;
 namespace MailCluster.Shared.Imap;
 
 /// <summary>
-/// The form in which SORT and THREAD compare texts (RFC 5051 §2): capitals, with accents behind their letters, so that
-/// "Ä" stands with "A". The program runs without ICU, so the common Latin, Greek and Cyrillic letters are listed here.
+/// Normalizes text for SORT and THREAD (RFC 5051 §2). Letters are uppercased and their accents decomposed, so that "Ä"
+/// sorts next to "A". The program runs without ICU, so the common Latin, Greek and Cyrillic letters are listed here.
 /// </summary>
 public static class SortText
 {
-    /// <summary>For each accent, pairs of a letter with it and the same letter without it.</summary>
+    /// <summary>For each accent, pairs of an accented letter and its base letter.</summary>
     internal static readonly (char Accent, string Pairs)[] Accents =
     [
         ('\u0300', "ÀAÈEÌIÒOÙUǛÜǸNЀЕЍИẦÂẰĂỀÊỒÔỜƠỪƯỲY"),

@@ -4,7 +4,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap;
 
-/// <summary>What STATUS tells of a folder that need not be selected (RFC 9051 §6.3.11).</summary>
+/// <summary>The data items that STATUS requests for a folder (RFC 9051 §6.3.11).</summary>
 internal sealed class StatusItems(ImmutableArray<string> names)
 {
     private static readonly ImmutableArray<string> Known =
@@ -12,7 +12,7 @@ internal sealed class StatusItems(ImmutableArray<string> names)
         "MESSAGES", "RECENT", "UIDNEXT", "UIDVALIDITY", "UNSEEN", "DELETED", "SIZE", "HIGHESTMODSEQ", "APPENDLIMIT", "MAILBOXID",
     ];
 
-    /// <summary>"(" status-att *(SP status-att) ")". Null: it is none.</summary>
+    /// <summary>Parses "(" status-att *(SP status-att) ")". Returns null on a syntax error.</summary>
     public static StatusItems? Read(ref ImapArguments arguments)
     {
         var names = ImmutableArray.CreateBuilder<string>();
@@ -36,7 +36,7 @@ internal sealed class StatusItems(ImmutableArray<string> names)
 
     public bool HasModSeq => names.Contains("HIGHESTMODSEQ");
 
-    /// <summary>The folder's messages have to be counted.</summary>
+    /// <summary>At least one item needs the folder's message counts.</summary>
     public bool NeedsCounts =>
         names.Any(static name => name is "MESSAGES" or "RECENT" or "UNSEEN" or "DELETED" or "SIZE");
 

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace MailCluster.Shared.Mailboxes;
 
 /// <summary>
-/// A unique-id that came with a message from another server and is kept to the letter (STANXPOP3-C0009). RFC 1939 §7:
-/// 1 to 70 characters of 0x21 to 0x7E.
+/// A POP3 unique-id that was imported from another server and is preserved exactly (STANXPOP3-C0009). It has 1 to 70
+/// characters from 0x21 to 0x7E (RFC 1939 §7).
 /// </summary>
 public static class ForeignUniqueId
 {
@@ -14,8 +14,8 @@ public static class ForeignUniqueId
         text.Length is > 0 and <= OctetsMax && !text.ContainsAnyExceptInRange('!', '~');
 
     /// <summary>
-    /// The message number that looks the same, if one may ever be given (<see cref="MessageNumber.First"/>): a decimal
-    /// number without leading zeros in 63 bits.
+    /// Returns the message number that would collide with this unique-id, or null. That requires a 63-bit decimal
+    /// number without leading zeros that is at least <see cref="MessageNumber.First"/>.
     /// </summary>
     public static MessageNumber? AsNumber(ReadOnlySpan<char> text) =>
         text.Length > 0 && text[0] is >= '1' and <= '9'

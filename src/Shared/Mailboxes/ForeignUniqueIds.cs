@@ -4,8 +4,8 @@ using System.Text;
 namespace MailCluster.Shared.Mailboxes;
 
 /// <summary>
-/// The foreign unique-ids of a mailbox that has any, ascending by number: 12 octets and the characters for each. Beside
-/// the messages, because most mailboxes have none.
+/// The imported POP3 unique-ids of a mailbox, sorted by message number. Each takes 12 bytes plus its text. They are
+/// kept apart from the message list because most mailboxes have none.
 /// </summary>
 public sealed class ForeignUniqueIds
 {
@@ -22,7 +22,7 @@ public sealed class ForeignUniqueIds
 
     public int Count => _numbers.Length;
 
-    /// <summary>Empty: the message has none, its number is its unique-id.</summary>
+    /// <summary>Returns the imported unique-id. If it is empty, the message's number is its unique-id.</summary>
     public ReadOnlySpan<byte> Of(MessageNumber number)
     {
         var index = _numbers.AsSpan().BinarySearch(number.Value);
@@ -35,7 +35,7 @@ public sealed class ForeignUniqueIds
         return _octets.AsSpan()[start.._ends[index]];
     }
 
-    /// <summary>Numbers ascending.</summary>
+    /// <summary>Collects unique-ids in ascending order of message number.</summary>
     public sealed class Builder
     {
         private readonly ImmutableArray<long>.Builder _numbers = ImmutableArray.CreateBuilder<long>();
@@ -44,8 +44,8 @@ public sealed class ForeignUniqueIds
 
         public void Add(MessageNumber number, string uniqueId) => Add(number, Encoding.ASCII.GetBytes(uniqueId));
 
-        /// <param name="number">Above all before.</param>
-        /// <param name="uniqueId">Empty: it has none.</param>
+        /// <param name="number">Must be higher than all numbers added before.</param>
+        /// <param name="uniqueId">Empty if the message has no imported unique-id.</param>
         public void Add(MessageNumber number, ReadOnlySpan<byte> uniqueId)
         {
             if (uniqueId.IsEmpty)
@@ -58,7 +58,7 @@ public sealed class ForeignUniqueIds
             _ends.Add(_octets.Count);
         }
 
-        /// <summary>Null when there are none. The builder is empty after that.</summary>
+        /// <summary>Returns the collection, or null if it is empty, and resets the builder.</summary>
         public ForeignUniqueIds? Build() => _numbers.Count == 0
             ? null
             : new ForeignUniqueIds(_numbers.DrainToImmutable(), _ends.DrainToImmutable(), _octets.DrainToImmutable());

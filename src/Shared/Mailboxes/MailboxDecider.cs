@@ -4,10 +4,10 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Mailboxes;
 
-/// <summary>The rules of a mailbox. Reads the state, changes nothing.</summary>
+/// <summary>Decides the outcome of a mailbox command. It reads the state but does not modify it.</summary>
 public static class MailboxDecider
 {
-    /// <param name="junk">The mailbox's folder for junk; null: it has none.</param>
+    /// <param name="junk">The mailbox's junk folder, or null if it has none.</param>
     public static MailboxDecision Decide(
         MailboxState state, MailboxCommand command, DateTimeOffset now, FolderPlace? junk = null) =>
         command switch
@@ -20,7 +20,7 @@ public static class MailboxDecider
     private static MailboxDecision Deliver(
         MailboxState state, MailboxCommand.Deliver command, DateTimeOffset now, FolderPlace? junk)
     {
-        // The last value is never given, so that UIDNEXT always fits into 32 bits.
+        // The highest UID is never assigned, so that UIDNEXT always fits into 32 bits.
         var isForJunk = (command.Traits & MessageTraits.Junk) != 0 && junk is { UidNext.Value: < uint.MaxValue };
         var (folder, uid) = isForJunk ? (junk!.Id, junk.UidNext) : (FolderId.Inbox, state.UidNext);
         if (uid.Value == uint.MaxValue)
@@ -50,7 +50,9 @@ public static class MailboxDecider
         return new MailboxDecision(added, MailboxRefusal.None);
     }
 
-    /// <summary>Over those that foreign unique-ids look like: no two messages ever show the same.</summary>
+    /// <summary>
+    /// Returns the next message number. It skips those that equal an imported unique-id, so that no id is duplicated.
+    /// </summary>
     private static MessageNumber NextNumber(MailboxState state, DateTimeOffset now)
     {
         var number = MessageNumber.After(state.LastNumber, now);
@@ -87,7 +89,8 @@ public static class MailboxDecider
     }
 
     /// <summary>
-    /// Strictly ascending: the store counts what it removed, so a number named twice would refuse the commit.
+    /// Sorts the numbers and drops duplicates. The store checks the count of removed rows, so a duplicate would fail
+    /// the commit.
     /// </summary>
     private static ImmutableArray<MessageNumber> InOrder(ImmutableArray<MessageNumber> numbers)
     {

@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Mailboxes;
 
 /// <summary>
-/// What a turn changed. The store writes it as rows of one commit; there is no journal of events. An event counts
-/// twice: its ids are taken at once (<see cref="MailboxState.Apply"/>), what it did is seen only after the commit (<see
-/// cref="MailboxState.Publish"/>).
+/// A change that the mailbox actor has decided on. The store writes it as rows in one commit; there is no event
+/// journal. An event takes effect in two stages: <see cref="MailboxState.Apply"/> reserves its ids at once, and
+/// <see cref="MailboxState.Publish"/> makes it visible after the commit.
 /// </summary>
 public abstract record MailboxEvent
 {
@@ -13,7 +13,7 @@ public abstract record MailboxEvent
     {
     }
 
-    /// <summary>Under which clients hear of it.</summary>
+    /// <summary>The MODSEQ under which clients see the change.</summary>
     public abstract ModSeq ModSeq { get; init; }
 
     public sealed record MessageAdded(
@@ -32,22 +32,25 @@ public abstract record MailboxEvent
         public override ModSeq ModSeq { get; init; } = ModSeq;
     }
 
-    /// <param name="Numbers">At least one, strictly ascending, all present and not being removed by an earlier
-    /// event.</param>
+    /// <param name="Numbers">
+    /// At least one number, strictly ascending. All messages exist, and no earlier event is removing them.
+    /// </param>
     public sealed record MessagesRemoved(
         FolderId Folder, ImmutableArray<MessageNumber> Numbers, ModSeq ModSeq) : MailboxEvent
     {
         public override ModSeq ModSeq { get; init; } = ModSeq;
     }
 
-    /// <summary>What INBOX does not show: another folder changed, or flags did.</summary>
-    /// <param name="LastNumber">The highest that was given.</param>
+    /// <summary>
+    /// A change that does not affect INBOX's message list, such as one to flags or to another folder.
+    /// </summary>
+    /// <param name="LastNumber">The highest message number assigned so far.</param>
     public sealed record Elsewhere(MessageNumber LastNumber, ModSeq ModSeq) : MailboxEvent
     {
         public override ModSeq ModSeq { get; init; } = ModSeq;
     }
 
-    /// <summary>Events of one commit, in this order.</summary>
+    /// <summary>Several events that are committed together, in this order.</summary>
     public sealed record Several(ImmutableArray<MailboxEvent> Events) : MailboxEvent
     {
         public override ModSeq ModSeq { get; init; } = Events[^1].ModSeq;

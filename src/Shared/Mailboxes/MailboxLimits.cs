@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Mailboxes;
 
-/// <summary>Where a limit was set; each level goes before those above it in this list.</summary>
+/// <summary>The level at which a limit is set. Later members override earlier ones.</summary>
 public enum LimitLevel
 {
     /// <summary>The node's configuration, for all tenants.</summary>
@@ -11,11 +11,14 @@ public enum LimitLevel
 }
 
 /// <summary>
-/// What one level says about its mailboxes. Null: as the level above; <see cref="None"/>: none, whatever is above.
+/// The limits that are set at one level. Null inherits from the level above, and <see cref="None"/> means unlimited
+/// regardless of it.
 /// </summary>
-/// <param name="StorageOctets">0 to <see cref="StorageOctetsMax"/>, over all messages as stored.</param>
-/// <param name="WarningPercent">Of the storage, 1 to 100: from there on the mailbox gets a notice.</param>
-/// <param name="RetentionDays">1 to <see cref="RetentionDaysMax"/>: older messages are removed.</param>
+/// <param name="StorageOctets">
+/// The quota for the stored size of all messages, 0 to <see cref="StorageOctetsMax"/>.
+/// </param>
+/// <param name="WarningPercent">The percentage of the quota at which the user is warned, 1 to 100.</param>
+/// <param name="RetentionDays">The age at which messages are removed, 1 to <see cref="RetentionDaysMax"/> days.</param>
 public sealed record MailboxLimits(long? StorageOctets, int? WarningPercent, int? RetentionDays)
 {
     public const int None = -1;
@@ -27,16 +30,16 @@ public sealed record MailboxLimits(long? StorageOctets, int? WarningPercent, int
     public static readonly MailboxLimits Inherited = new(null, null, null);
 }
 
-/// <summary>A limit in force and the level that it comes from.</summary>
-/// <param name="Value">Null: none.</param>
+/// <summary>An effective limit and the level that sets it.</summary>
+/// <param name="Value">Null means unlimited.</param>
 public readonly record struct EffectiveLimit(long? Value, LimitLevel From);
 
 /// <summary>
-/// The limits of one mailbox after inheritance, each on its own: the most particular level that says something counts.
+/// The limits of one mailbox after inheritance. For each limit, the most specific level that sets it wins.
 /// </summary>
 public sealed record EffectiveLimits(EffectiveLimit Storage, EffectiveLimit Warning, EffectiveLimit Retention)
 {
-    /// <summary>The number of octets from which on a notice is due; null: never. At least 1.</summary>
+    /// <summary>The usage in bytes at which a quota warning is due, or null for never. It is at least 1.</summary>
     public long? WarningOctets { get; } = (Storage.Value, Warning.Value) switch
     {
         (> 0 and var storage, { } percent) => (long)(((Int128)storage * percent + 99) / 100),
@@ -53,12 +56,12 @@ public sealed record EffectiveLimits(EffectiveLimit Storage, EffectiveLimit Warn
             MostParticular(levels, static level => level.RetentionDays));
     }
 
-    /// <summary>Is there room for one more message?</summary>
-    /// <param name="octets">As declared (RFC 1870 §4); 0: it was not said, and no message is empty.</param>
+    /// <summary>Whether a message fits within the quota.</summary>
+    /// <param name="octets">The declared size (RFC 1870 §4). 0 means undeclared and counts as one byte.</param>
     public bool HasRoom(long used, long octets) =>
         Storage.Value is not { } storage || used <= storage - Math.Max(octets, 1);
 
-    /// <summary>It would not fit into the empty mailbox either.</summary>
+    /// <summary>Whether the message would exceed the quota even in an empty mailbox.</summary>
     public bool NeverFits(long octets) => !HasRoom(0, octets);
 
     private static EffectiveLimit MostParticular(ReadOnlySpan<MailboxLimits> levels, Func<MailboxLimits, long?> word)

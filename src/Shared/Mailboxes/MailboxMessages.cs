@@ -2,19 +2,17 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Mailboxes;
 
-/// <summary>
-/// What a mailbox can be asked to change. Reading needs no decision: it is <see cref="MailboxState.Snapshot"/>.
-/// </summary>
+/// <summary>A request to change a mailbox. Reads need no command and use <see cref="MailboxState.Snapshot"/>.</summary>
 public abstract record MailboxCommand
 {
     private MailboxCommand()
     {
     }
 
-    /// <summary>Put a message into INBOX, or what is junk into the folder for it.</summary>
-    /// <param name="Octets">As stored.</param>
-    /// <param name="WireOctets">With every line ended by CRLF.</param>
-    /// <param name="Origin">Of an imported message.</param>
+    /// <summary>Delivers a message to INBOX, or to the junk folder if it is marked as junk.</summary>
+    /// <param name="Octets">The stored size in bytes.</param>
+    /// <param name="WireOctets">The size with CRLF line ends.</param>
+    /// <param name="Origin">The metadata of an imported message, or null.</param>
     public sealed record Deliver(
         BodyId Body,
         uint Octets,
@@ -23,24 +21,24 @@ public abstract record MailboxCommand
         MessageOrigin? Origin = null) : MailboxCommand;
 
     /// <summary>
-    /// Remove these messages of INBOX and no other (I5). Those that are gone already count as removed: two sessions may
-    /// have marked the same message (RFC 1939 §6 asks for the removal, not for who did it).
+    /// Removes exactly these messages from INBOX (I5). A message that is already gone counts as removed, because two
+    /// sessions may have marked it. RFC 1939 §6 only requires that it is removed.
     /// </summary>
     public sealed record Remove(ImmutableArray<MessageNumber> Numbers) : MailboxCommand;
 }
 
-/// <summary>Why a command changes nothing.</summary>
+/// <summary>Why a command was rejected.</summary>
 public enum MailboxRefusal
 {
     None,
 
     /// <summary>
-    /// The folder has given its last UID (RFC 9051 §2.3.1.1): a new UIDVALIDITY is needed. Temporary to a sender.
+    /// The folder has run out of UIDs and needs a new UIDVALIDITY (RFC 9051 §2.3.1.1). Senders get a temporary error.
     /// </summary>
     UidsExhausted,
 
     /// <summary>
-    /// The foreign unique-id is a decimal number that a message of ours may have had, or has (STANXPOP3-C0008).
+    /// The imported unique-id is a decimal number that another message has or may have had (STANXPOP3-C0008).
     /// </summary>
     UniqueIdTaken,
 }

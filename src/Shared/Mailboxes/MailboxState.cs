@@ -5,17 +5,19 @@ using System.Runtime.InteropServices;
 namespace MailCluster.Shared.Mailboxes;
 
 /// <summary>
-/// A mailbox in its actor: the ids already given (speculative: a commit that fails leaves a gap, never a repetition,
-/// I4) and the messages of INBOX as committed. Events are applied in the order of turns and published or abandoned in
-/// that same order; one owner, no locks.
+/// The mailbox actor's state: the ids assigned so far, and the committed messages of INBOX. Ids are assigned before the
+/// commit, so a failed commit leaves a gap but never a duplicate (I4). Events are published or abandoned in the order
+/// in which they were applied. Only the actor uses the state, so it needs no locks.
 /// </summary>
 /// <remarks>
-/// The messages lie in the array of the last snapshot (32 octets each), plus what came and went since. A new snapshot
-/// merges the two, at most once per generation; adding a message copies nothing.
+/// The messages are kept as the last snapshot's array (32 bytes each) plus the additions and removals since. A new
+/// snapshot merges them, at most once per generation, so adding a message does not copy the array.
 /// </remarks>
 public sealed class MailboxState
 {
-    /// <summary>From so many on, removed messages that outnumber the present ones are merged away at once.</summary>
+    /// <summary>
+    /// The list is compacted when at least this many messages have been removed and they outnumber the rest.
+    /// </summary>
     private const int GoneKept = 64;
 
     private readonly List<MessageEntry> _arrived = [];
@@ -25,11 +27,13 @@ public sealed class MailboxState
     private HashSet<MessageNumber>? _taken;
     private MaildropSnapshot _snapshot;
 
-    /// <param name="inbox">Ascending by number.</param>
-    /// <param name="lastNumber">Of the mailbox, deleted messages included; the inbox holds no higher one.</param>
-    /// <param name="foreign">The foreign unique-ids of the inbox; null: there are none.</param>
+    /// <param name="inbox">The messages of INBOX in ascending order of number.</param>
+    /// <param name="lastNumber">
+    /// The highest message number that the mailbox has assigned, including deleted messages.
+    /// </param>
+    /// <param name="foreign">The imported unique-ids of INBOX, or null if there are none.</param>
     /// <param name="taken">
-    /// Numbers that foreign unique-ids of the mailbox look like, deleted messages' included.
+    /// The message numbers that would collide with imported unique-ids, including those of deleted messages.
     /// </param>
     public MailboxState(
         MailboxId mailbox,
@@ -54,39 +58,39 @@ public sealed class MailboxState
 
     public MailboxId Mailbox => _snapshot.Mailbox;
 
-    /// <summary>The highest number given, committed or not.</summary>
+    /// <summary>The highest message number assigned, whether committed or not.</summary>
     public MessageNumber LastNumber { get; private set; }
 
-    /// <summary>The highest MODSEQ given, committed or not (RFC 7162 §3.1.1).</summary>
+    /// <summary>The highest MODSEQ assigned, whether committed or not (RFC 7162 §3.1.1).</summary>
     public ModSeq ModSeq { get; private set; }
 
-    /// <summary>INBOX's next UID, committed or not (RFC 9051 §2.3.1.1).</summary>
+    /// <summary>The next UID of INBOX, counting uncommitted messages (RFC 9051 §2.3.1.1).</summary>
     public Uid UidNext { get; private set; }
 
-    /// <summary>The MODSEQ of the last published event: rises over restarts too.</summary>
+    /// <summary>The MODSEQ of the last published event. It keeps increasing across restarts.</summary>
     public long Generation { get; private set; }
 
-    /// <summary>Messages published.</summary>
+    /// <summary>The number of committed messages in INBOX.</summary>
     public int Count => _snapshot.Messages.Length + _arrived.Count - _gone.Count;
 
-    /// <summary>Octets of the messages published, as stored.</summary>
+    /// <summary>The stored size of the committed messages in INBOX, in bytes.</summary>
     public long Octets { get; private set; }
 
     public bool Contains(MessageNumber number) => Find(number) is not null;
 
-    /// <summary>An earlier event that has not ended yet removes it.</summary>
+    /// <summary>Whether an uncommitted event is removing the message.</summary>
     public bool IsLeaving(MessageNumber number) => _leaving.Contains(number);
 
-    /// <summary>A foreign unique-id looks like it, so it is not to be given.</summary>
+    /// <summary>Whether the number equals an imported unique-id and so must not be assigned.</summary>
     public bool IsTaken(MessageNumber number) => _taken?.Contains(number) == true;
 
-    /// <summary>An earlier event that has not ended yet removes something.</summary>
+    /// <summary>Whether any uncommitted event is removing messages.</summary>
     public bool IsAnyLeaving => _leaving.Count > 0;
 
-    /// <summary>Those below are given to nobody any more.</summary>
+    /// <summary>Ensures that no UID below this one is assigned from now on.</summary>
     public void SkipUids(Uid next) => UidNext = new Uid(Math.Max(UidNext.Value, next.Value));
 
-    /// <summary>Takes the event's ids. From here on nobody else gets them.</summary>
+    /// <summary>Reserves the event's ids, so that no later event gets them.</summary>
     public void Apply(MailboxEvent @event)
     {
         switch (@event)
@@ -124,7 +128,9 @@ public sealed class MailboxState
         }
     }
 
-    /// <summary>The event is committed: from here on snapshots show it. In the order of <see cref="Apply"/>.</summary>
+    /// <summary>
+    /// Makes a committed event visible in snapshots. Call it in the same order as <see cref="Apply"/>.
+    /// </summary>
     public void Publish(MailboxEvent @event)
     {
         switch (@event)
@@ -169,7 +175,7 @@ public sealed class MailboxState
     }
 
     /// <summary>
-    /// The event was not committed: its ids stay a gap, and what it would have removed can be removed again.
+    /// Discards an event whose commit failed. Its ids are not reused, and its messages can be removed again.
     /// </summary>
     public void Abandon(MailboxEvent @event)
     {
@@ -186,7 +192,7 @@ public sealed class MailboxState
         }
     }
 
-    /// <summary>One instance per generation.</summary>
+    /// <summary>Returns the current snapshot. There is one instance per generation.</summary>
     public MaildropSnapshot Snapshot()
     {
         if (_snapshot.Generation != Generation)
@@ -265,7 +271,7 @@ public sealed class MailboxState
         }
     }
 
-    /// <summary>What a burst of arrivals or a large removal made room for is not kept by an idle mailbox.</summary>
+    /// <summary>Releases the capacity left by a burst of changes, so that an idle mailbox stays small.</summary>
     private void Shrink()
     {
         _arrived.Capacity = Math.Min(_arrived.Capacity, 16);

@@ -3,14 +3,15 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Mailboxes;
 
 /// <summary>
-/// A snapshot cut into parts on its way to another node; each holds whole messages. A message is five numbers of 7 bits
-/// per octet, least first: its number less the one before, its body less the one before (zigzag), octets, wire octets
-/// less octets (zigzag), and twice its traits, plus one when a foreign unique-id follows as one octet of length and its
-/// characters. Mostly 10 to 20 octets. Frozen: other versions read it.
+/// Serializes a snapshot in parts for another node. Each part holds whole messages, which usually take 10 to 20 bytes.
+/// A message is five varints (7 bits per byte, least significant first): the difference from the previous number, the
+/// difference from the previous body id (zigzag), the stored size, the wire size minus the stored size (zigzag), and
+/// the traits times two. The last has its low bit set if an imported unique-id follows, as a length byte and its
+/// characters. The format is frozen, because other versions read it.
 /// </summary>
 public sealed class MaildropPartWriter(MaildropSnapshot snapshot)
 {
-    /// <summary>No part is smaller, so that each takes a message at least.</summary>
+    /// <summary>The minimum size of a part, which always has room for one message.</summary>
     public const int PartOctetsMin = 128;
 
     private const int EntryOctetsMax = (5 * 10) + 1;
@@ -21,8 +22,8 @@ public sealed class MaildropPartWriter(MaildropSnapshot snapshot)
 
     public bool IsAtEnd => _next == snapshot.Messages.Length;
 
-    /// <summary>As many messages as certainly fit; returns the octets written.</summary>
-    /// <param name="part">At least <see cref="PartOctetsMin"/>.</param>
+    /// <summary>Writes as many messages as are sure to fit, and returns the number of bytes written.</summary>
+    /// <param name="part">A buffer of at least <see cref="PartOctetsMin"/> bytes.</param>
     public int Write(Span<byte> part)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(part.Length, PartOctetsMin);
@@ -70,7 +71,7 @@ public sealed class MaildropPartWriter(MaildropSnapshot snapshot)
     }
 }
 
-/// <summary>Puts together what <see cref="MaildropPartWriter"/> cut, part by part.</summary>
+/// <summary>Reassembles a snapshot from the parts that <see cref="MaildropPartWriter"/> wrote.</summary>
 public sealed class MaildropPartReader
 {
     private readonly ImmutableArray<MessageEntry>.Builder _messages = ImmutableArray.CreateBuilder<MessageEntry>();
@@ -78,13 +79,13 @@ public sealed class MaildropPartReader
     private long _number;
     private long _body;
 
-    /// <summary>Read so far.</summary>
+    /// <summary>The number of messages read so far.</summary>
     public int Count => _messages.Count;
 
-    /// <summary>Before the first part: so many will come. Only a hint for memory.</summary>
+    /// <summary>Preallocates memory for this many messages. It is only a hint; call it before the first part.</summary>
     public void Expect(int messages) => _messages.Capacity = Math.Max(_messages.Count, Math.Min(messages, 1 << 20));
 
-    /// <summary>False: this is no part; what was read is worth nothing.</summary>
+    /// <summary>Reads one part. Returns false if it is malformed, in which case the reader must be discarded.</summary>
     public bool TryRead(ReadOnlySpan<byte> part)
     {
         while (!part.IsEmpty)
@@ -98,7 +99,7 @@ public sealed class MaildropPartReader
         return true;
     }
 
-    /// <summary>Once, after the last part.</summary>
+    /// <summary>Builds the snapshot. Call it once, after the last part.</summary>
     public MaildropSnapshot ToSnapshot(MailboxId mailbox, long generation) =>
         new(mailbox, generation, _messages.DrainToImmutable(), _foreign.Build());
 

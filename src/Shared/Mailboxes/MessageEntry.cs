@@ -1,39 +1,45 @@
 namespace MailCluster.Shared.Mailboxes;
 
 /// <summary>
-/// What has to be known of a message to send it as it is. Stored as a number: values are never given another meaning.
+/// The properties of a message that affect how it is sent. The values are stored, so their meaning must not change.
 /// </summary>
 [Flags]
 public enum MessageTraits
 {
     None = 0,
 
-    /// <summary>Came as BODY=BINARYMIME (RFC 3030 §3): its octets are sent as they are, a lone LF included.</summary>
+    /// <summary>
+    /// The message arrived with BODY=BINARYMIME (RFC 3030 §3). It is sent unchanged, including any bare LF.
+    /// </summary>
     Binary = 1,
 
-    /// <summary>Came with SMTPUTF8 and has UTF-8 in its header (RFC 6532), our trace fields included.</summary>
+    /// <summary>The message arrived with SMTPUTF8 and has UTF-8 in its header or our trace fields (RFC 6532).</summary>
     Utf8Header = 2,
 
     /// <summary>
-    /// Goes into the folder for \Junk (RFC 6154 §2) when its mailbox has one. Not kept with the message: from then on
-    /// its folder says it.
+    /// The message is delivered to the \Junk folder (RFC 6154 §2) if there is one. The flag is not kept after delivery,
+    /// when the folder carries that information.
     /// </summary>
     Junk = 4,
 }
 
-/// <summary>One message as a maildrop lists it: 32 octets, so that 100,000 of them stay small.</summary>
-/// <param name="Number">The unique-id, unless it came with another (<see cref="ForeignUniqueIds"/>).</param>
-/// <param name="Body">Where its octets are.</param>
-/// <param name="Octets">As stored.</param>
+/// <summary>One message in a POP3 maildrop. It takes 32 bytes, so that large mailboxes need little memory.</summary>
+/// <param name="Number">
+/// The message's unique-id, unless it was imported with another (<see cref="ForeignUniqueIds"/>).
+/// </param>
+/// <param name="Body">The id of the stored content.</param>
+/// <param name="Octets">The stored size in bytes.</param>
 /// <param name="WireOctets">
-/// What RETR sends before dot-stuffing, every line ended by CRLF, and so what STAT and LIST show.
+/// The size that RETR sends, with CRLF line ends and before dot-stuffing. STAT and LIST report it.
 /// </param>
 public readonly record struct MessageEntry(
     MessageNumber Number, BodyId Body, uint Octets, uint WireOctets, MessageTraits Traits = MessageTraits.None)
 {
-    /// <summary>A line that ends in a bare LF leaves as CRLF (STANXPOP3-C0011).</summary>
+    /// <summary>Whether a bare LF is converted to CRLF when the message is sent (STANXPOP3-C0011).</summary>
     public bool EndsLinesInCrLf => (Traits & MessageTraits.Binary) == 0;
 
-    /// <summary>Not for a POP3 client that does not speak UTF8 (RFC 6856 §2.1).</summary>
+    /// <summary>
+    /// The header must not be sent as it is to a POP3 client that has not enabled UTF8 (RFC 6856 §2.1).
+    /// </summary>
     public bool HasUtf8Header => (Traits & MessageTraits.Utf8Header) != 0;
 }

@@ -1,8 +1,8 @@
 namespace MailCluster.Shared.Mailboxes;
 
 /// <summary>
-/// The system flags of RFC 9051 §2.3.2 that another server may have kept. Stored as a number: values are never given
-/// another meaning. POP3 shows none.
+/// The IMAP system flags (RFC 9051 §2.3.2), which an imported message can also bring. The values are stored, so their
+/// meaning must not change. POP3 does not show them.
 /// </summary>
 [Flags]
 public enum MessageAttributes
@@ -15,7 +15,9 @@ public enum MessageAttributes
     Draft = 16,
 }
 
-/// <summary>What a message brings along that lay in another server's mailbox before.</summary>
-/// <param name="InternalDate">When it came there.</param>
-/// <param name="UniqueId">Null: its number is its unique-id. <see cref="ForeignUniqueId.IsValid"/>.</param>
+/// <summary>The metadata of a message that is imported from another server.</summary>
+/// <param name="InternalDate">When the message arrived at the old server.</param>
+/// <param name="UniqueId">
+/// A unique-id that satisfies <see cref="ForeignUniqueId.IsValid"/>, or null to use the message's number.
+/// </param>
 public sealed record MessageOrigin(DateTimeOffset InternalDate, MessageAttributes Flags, string? UniqueId);

@@ -2,15 +2,15 @@ using System.Globalization;
 
 namespace MailCluster.Shared.Mailboxes;
 
-/// <summary>How full a mailbox is, as people read it.</summary>
+/// <summary>Formats mailbox usage for people to read.</summary>
 public static class StorageText
 {
     private static readonly string[] Units = ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
 
-    /// <summary>Rounded down: 100 is full.</summary>
+    /// <summary>Returns the percentage used. It is rounded down, so 100 means full.</summary>
     public static long Percent(long used, long storage) => storage == 0 ? 100 : (long)((Int128)used * 100 / storage);
 
-    /// <summary>Powers of 1024, one digit behind the point: "512 octets", "1.5 GiB".</summary>
+    /// <summary>Formats a size in powers of 1024 with at most one decimal: "512 bytes", "1.5 GiB".</summary>
     public static string Size(long octets)
     {
         if (octets < 1024)

@@ -5,16 +5,16 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>
-/// APPEND, with one message or several, of which all are kept or none (RFC 9051 §6.3.12, RFC 3502 §3). "APPEND" SP
-/// mailbox 1*(SP [flag-list SP] [date-time SP] literal); with UTF8=ACCEPT a literal may stand in "UTF8 (…)" (RFC 6855
+/// APPEND stores one or more messages atomically (RFC 9051 §6.3.12, RFC 3502 §3). The syntax is "APPEND" SP mailbox
+/// 1*(SP [flag-list SP] [date-time SP] literal). With UTF8=ACCEPT, a literal may be wrapped in "UTF8 (…)" (RFC 6855
 /// §4).
 /// </summary>
 internal static class Append
 {
     public static readonly ImapCommandSpec Spec = new("APPEND", ImapStates.LoggedIn, ImapNews.All, Execute);
 
-    /// <summary>The literal at the end of this text is the first message.</summary>
-    /// <param name="text">From the tag on.</param>
+    /// <summary>Whether the literal announced at the end of the text is the first message of an APPEND.</summary>
+    /// <param name="text">The command so far, starting with its tag.</param>
     public static bool IsMessageNext(ReadOnlySpan<byte> text, bool isUtf8)
     {
         var arguments = new ImapArguments(text[(text.IndexOf((byte)' ') + 1)..]);
@@ -90,7 +90,7 @@ internal static class Append
     private static string UidsOf(MailboxChanged changed, ImmutableArray<PutMessage> messages) => messages.Length == 1
         ? $"{changed.FirstUid.Value}" : $"{changed.FirstUid.Value}:{changed.FirstUid.Value + messages.Length - 1}";
 
-    /// <summary>As many as have arrived, at least one.</summary>
+    /// <summary>Parses the arguments of each message that was received. There must be at least one.</summary>
     private static bool TryTakeMessages(
         ImapSession session, ref ImapArguments arguments, out ImmutableArray<PutMessage> messages)
     {
@@ -113,7 +113,7 @@ internal static class Append
         return messages.Length > 0 && arguments.IsAtEnd;
     }
 
-    /// <summary>What stands before a message.</summary>
+    /// <summary>Parses the optional flags and date before a message.</summary>
     private static bool TryTakeTerms(ref ImapArguments arguments, out Terms terms)
     {
         terms = new(MessageAttributes.None, [], null);
@@ -140,7 +140,7 @@ internal static class Append
         return !arguments.TryTakeWord("UTF8"u8) || (arguments.TryTakeSpace() && arguments.TryTake((byte)'('));
     }
 
-    /// <param name="Date">INTERNALDATE; null: now.</param>
+    /// <param name="Date">The INTERNALDATE, or null for the current time.</param>
     private readonly record struct Terms(
         MessageAttributes Flags, ImmutableArray<string> Keywords, DateTimeOffset? Date);
 }

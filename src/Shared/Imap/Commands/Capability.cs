@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>CAPABILITY. RFC 9051 §6.1.1.</summary>
+/// <summary>CAPABILITY (RFC 9051 §6.1.1).</summary>
 internal static class Capability
 {
     public static readonly ImapCommandSpec Spec = new("CAPABILITY", ImapStates.Any, ImapNews.None, Execute);

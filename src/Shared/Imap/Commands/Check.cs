@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>CHECK. RFC 3501 §6.4.1: everything is on disk when it is answered, so it is NOOP.</summary>
+/// <summary>CHECK (RFC 3501 §6.4.1) acts like NOOP, because every change is on disk before its reply.</summary>
 internal static class Check
 {
     public static readonly ImapCommandSpec Spec =

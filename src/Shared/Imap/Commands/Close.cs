@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>CLOSE. RFC 9051 §6.4.1: removes what is \Deleted without a word, and leaves the mailbox.</summary>
+/// <summary>CLOSE (RFC 9051 §6.4.1) silently expunges \Deleted messages and deselects the mailbox.</summary>
 internal static class Close
 {
     public static readonly ImapCommandSpec Spec = new("CLOSE", ImapStates.Selected, ImapNews.None, Execute);

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>COMPRESS DEFLATE. RFC 4978 §3: what both sides say behind the OK is compressed.</summary>
+/// <summary>COMPRESS DEFLATE (RFC 4978 §3). After the OK, both directions are compressed.</summary>
 internal static class Compress
 {
     public static readonly ImapCommandSpec Spec = new("COMPRESS", ImapStates.LoggedIn, ImapNews.None, Execute);

@@ -3,7 +3,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>COPY. RFC 9051 §6.4.7: all of them or none; a copy shares the octets of the message.</summary>
+/// <summary>COPY (RFC 9051 §6.4.7) copies all messages or none. A copy shares the original's stored body.</summary>
 internal static class Copy
 {
     public static readonly ImapCommandSpec Spec =
@@ -42,8 +42,8 @@ internal static class Copy
     }
 
     /// <summary>
-    /// With the flags that other sessions have set meanwhile. A message that they removed is still copied (RFC 2180
-    /// §4.4.2), but not moved.
+    /// Returns the messages with their current flags. A message that another session has expunged is still copied
+    /// (RFC 2180 §4.4.2), but not moved.
     /// </summary>
     private static IEnumerable<FolderMessage> Current(ImmutableArray<FolderMessage> named, FolderView view, bool isMove)
     {
@@ -86,7 +86,7 @@ internal static class Copy
             var code = CopyUid(messages, changed.PartsMade(messages.Length));
             if (isMove && code is not null)
             {
-                // Before the messages go (RFC 6851 §4.3), and also if a large MOVE has stopped partway through.
+                // Send COPYUID before the expunges (RFC 6851 §4.3), even if a large MOVE stopped partway.
                 session.Output.Say($"* OK [{code}] Moved\r\n");
             }
 

@@ -3,8 +3,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>
-/// CREATE. RFC 9051 §6.3.4. Names above it are made as well; a separator at its end says nothing. "(USE (\Sent))"
-/// behind it says what it is for (RFC 6154 §3).
+/// CREATE (RFC 9051 §6.3.4). Missing parents are created too, and a trailing separator is ignored. A parameter such as
+/// "(USE (\Sent))" sets the special use (RFC 6154 §3).
 /// </summary>
 internal static class Create
 {
@@ -59,11 +59,13 @@ internal static class Create
         });
     }
 
-    /// <summary>The OK names the new folder's id (RFC 8474 §4.1).</summary>
+    /// <summary>Sends the OK with the new folder's MAILBOXID (RFC 8474 §4.1).</summary>
     private static void Complete(ImapSession session, FolderRow? folder) => session.Ok(
         "CREATE completed", folder is null ? null : $"MAILBOXID ({ObjectIds.Of(folder.Id, folder.UidValidity)})");
 
-    /// <param name="use">Null: the list is empty. Several are joined by blanks, which no folder can be for.</param>
+    /// <param name="use">
+    /// Null for an empty list. Several uses are joined by spaces, which the caller then rejects.
+    /// </param>
     private static bool TryTakeUse(ref ImapArguments arguments, out string? use)
     {
         use = null;

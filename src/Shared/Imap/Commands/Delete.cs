@@ -2,7 +2,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>DELETE. RFC 9051 §6.3.5: the mailbox with its messages; those below it stay.</summary>
+/// <summary>DELETE (RFC 9051 §6.3.5) removes a mailbox and its messages, but keeps its children.</summary>
 internal static class Delete
 {
     public static readonly ImapCommandSpec Spec = new("DELETE", ImapStates.LoggedIn, ImapNews.None, Execute);

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>ENABLE. RFC 9051 §6.3.1. What is not known is passed over.</summary>
+/// <summary>ENABLE (RFC 9051 §6.3.1). Unknown capabilities are ignored.</summary>
 internal static class Enable
 {
     public static readonly ImapCommandSpec Spec = new("ENABLE", ImapStates.LoggedIn, ImapNews.None, Execute);

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>EXAMINE. RFC 9051 §6.3.3: SELECT that changes nothing.</summary>
+/// <summary>EXAMINE (RFC 9051 §6.3.3) is a read-only SELECT.</summary>
 internal static class Examine
 {
     public static readonly ImapCommandSpec Spec = new("EXAMINE", ImapStates.LoggedIn, ImapNews.None, Execute);

@@ -4,8 +4,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>
-/// EXPUNGE. RFC 9051 §6.4.3; UID EXPUNGE removes of the deleted only those that it names (RFC 4315 §2.1).
-/// With QRESYNC the OK names the new HIGHESTMODSEQ (RFC 7162 §3.2.7, §3.2.9).
+/// EXPUNGE (RFC 9051 §6.4.3). UID EXPUNGE removes only the \Deleted messages in its UID set (RFC 4315 §2.1). With
+/// QRESYNC, the OK includes the new HIGHESTMODSEQ (RFC 7162 §3.2.7, §3.2.9).
 /// </summary>
 internal static class Expunge
 {
@@ -13,8 +13,8 @@ internal static class Expunge
         new("EXPUNGE", ImapStates.Selected, ImapNews.All, Execute, ExecuteByUid);
 
     /// <summary>
-    /// Other sessions may remove the same messages at the same time. Each attempt that fails means that one of them got
-    /// further, so it is many sessions' work before a client hears of it.
+    /// The retry limit for conflicts with sessions that remove the same messages. Each conflict means that another
+    /// session made progress, so a client sees an error only under heavy contention.
     /// </summary>
     public const int AttemptsMost = 20;
 
@@ -44,8 +44,8 @@ internal static class Expunge
         }
     }
 
-    /// <summary>What is \Deleted now, whoever marked it.</summary>
-    /// <param name="only">UIDs; null: all.</param>
+    /// <summary>Removes the messages that are marked \Deleted now, by this or any other session.</summary>
+    /// <param name="only">The UIDs to consider, or null for all.</param>
     public static void Remove(ImapSession session, SequenceSet? only, Action then, int attempt = 1) =>
         session.Ask(new ImapEffect.Refresh(default), opened =>
         {

@@ -16,10 +16,13 @@ internal static class Fetch
     /// <summary>Clients ask for the MIME header of every part of a message in one command.</summary>
     private const int SectionsMost = 1000;
 
-    /// <summary>Bytes of the list of items. Each response repeats it, so it is limited apart from the line.</summary>
+    /// <summary>
+    /// The size limit of the item list in bytes. It is lower than the line limit because each response repeats the
+    /// list.
+    /// </summary>
     private const int ItemOctetsMax = 96 * 1024;
 
-    /// <summary>Sends the messages of all commands; then each gets the tagged reply that it would get alone.</summary>
+    /// <summary>Sends the messages of all pipelined commands, and then each command's own tagged reply.</summary>
     public static void Execute(ImapSession session, FetchRun run)
     {
         var view = session.Selection!.View;
@@ -94,7 +97,7 @@ internal static class Fetch
         See(session, plan, places);
     }
 
-    /// <summary>Reading a message sets \Seen unless the client only peeks; its response has the new flags.</summary>
+    /// <summary>Sets \Seen unless the client uses PEEK, and then sends the messages with their new flags.</summary>
     private static void See(ImapSession session, FetchPlan plan, ImmutableArray<int> places)
     {
         var selection = session.Selection!;
@@ -108,7 +111,7 @@ internal static class Fetch
             return;
         }
 
-        // Mail can be read while flags cannot be written.
+        // If the flags cannot be written, the messages are still sent.
         var sendUnchanged = () => Send(session, plan, places);
         var seen = new FlagChange(MessageAttributes.None, MessageAttributes.Seen, false, [], []);
         session.Ask(
@@ -126,7 +129,7 @@ internal static class Fetch
         if (session.TryAdvance(
             opened, ImapNews.WithoutRemovals, message => places.BinarySearch(view.IndexOf(message.Uid)) >= 0))
         {
-            // RFC 7162 §3.1: changed flags come with UID and MODSEQ.
+            // With CONDSTORE, changed flags must be sent with UID and MODSEQ (RFC 7162 §3.1).
             var items = FetchItems.Attributes | (session.IsCondStore ? FetchItems.Uid | FetchItems.ModSeq : 0);
             Send(session, plan with { Items = plan.Items | items }, places);
         }
@@ -138,10 +141,10 @@ internal static class Fetch
     private static ImapEffect.Fetch EffectOf(ImapSession session, FetchPlan plan, ImmutableArray<int> places) => new(
         plan, session.Selection!.View, session.Selection.Recent, places, session.IsUtf8, session.IsRevision2);
 
-    /// <param name="isLast">No other command is in progress, so news of the folder may come first.</param>
+    /// <param name="isLast">No other command is in progress, so untagged updates may precede the reply.</param>
     private static void Reply(ImapSession session, Fetched fetched, bool isLast)
     {
-        // RFC 6858 §3.
+        // Tell the client which messages were downgraded (RFC 6858 §3).
         var code = fetched.Downgraded is { } uids ? $"DOWNGRADED {SequenceSet.Of(uids)}" : null;
         if (fetched.IsAnyUnknown)
         {

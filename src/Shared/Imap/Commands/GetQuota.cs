@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>GETQUOTA. RFC 2087 §4.2: STORAGE counts units of 1024 octets.</summary>
+/// <summary>GETQUOTA (RFC 2087 §4.2). STORAGE is measured in units of 1024 bytes.</summary>
 internal static class GetQuota
 {
     public static readonly ImapCommandSpec Spec = new("GETQUOTA", ImapStates.LoggedIn, ImapNews.None, Execute);

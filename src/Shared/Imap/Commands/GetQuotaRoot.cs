@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>GETQUOTAROOT. RFC 2087 §4.3: all folders of a user stand under one limit.</summary>
+/// <summary>GETQUOTAROOT (RFC 2087 §4.3). All folders of a user share one quota root.</summary>
 internal static class GetQuotaRoot
 {
     public static readonly ImapCommandSpec Spec = new("GETQUOTAROOT", ImapStates.LoggedIn, ImapNews.None, Execute);

@@ -1,9 +1,9 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>ID. RFC 2971 §3.1. What the client says of itself is read and not kept.</summary>
+/// <summary>ID (RFC 2971 §3.1). The client's parameters are parsed and discarded.</summary>
 internal static class Id
 {
-    /// <summary>RFC 2971 §3.3.</summary>
+    /// <summary>The limit for field-value pairs in RFC 2971 §3.3.</summary>
     private const int PairsMost = 30;
 
     public static readonly ImapCommandSpec Spec = new("ID", ImapStates.Any, ImapNews.None, Execute);

@@ -1,12 +1,12 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>IDLE. RFC 2177 §3: changes are told as they happen, until the client says DONE.</summary>
+/// <summary>IDLE (RFC 2177 §3) reports changes as they happen, until the client sends DONE.</summary>
 internal static class Idle
 {
     public static readonly ImapCommandSpec Spec =
         new("IDLE", ImapStates.LoggedIn, ImapNews.All, Execute) { Polls = true };
 
-    /// <summary>A line other than DONE ends it too, with BAD.</summary>
+    /// <summary>Ends IDLE. Any line other than DONE also ends it, but gets BAD.</summary>
     public static void End(ImapSession session, ReadOnlySpan<byte> line)
     {
         session.Emit(new ImapEffect.Watch(IsOn: false));
@@ -21,7 +21,7 @@ internal static class Idle
         }
     }
 
-    /// <summary>Does nothing when IDLE has ended meanwhile.</summary>
+    /// <summary>Reports changes to an idling client. Does nothing if IDLE has already ended.</summary>
     public static void Wake(ImapSession session, bool isKeepAlive)
     {
         if (session is not { State: ImapStates.Idle, Expects: ImapExpects.Line })
@@ -37,7 +37,9 @@ internal static class Idle
         TellNews(session);
     }
 
-    /// <summary>After a failed read, the open folder wakes the session again.</summary>
+    /// <summary>
+    /// Reports the folder's changes. If the read fails, the open folder wakes the session again later.
+    /// </summary>
     private static void TellNews(ImapSession session)
     {
         if (session.Selection is not null)

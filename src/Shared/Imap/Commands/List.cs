@@ -4,8 +4,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>
-/// LIST. RFC 9051 §6.3.9, with the options of RFC 5258 §3, RFC 5819 §2 and RFC 6154 §2. An empty pattern asks for the
-/// separator.
+/// LIST (RFC 9051 §6.3.9), with the options of RFC 5258 §3, RFC 5819 §2 and RFC 6154 §2. An empty pattern requests the
+/// hierarchy separator.
 /// </summary>
 internal static class List
 {
@@ -13,7 +13,9 @@ internal static class List
 
     private const int PatternsMost = 1000;
 
-    /// <summary>Characters of all patterns together. Clients list the folders that they synchronize by name.</summary>
+    /// <summary>
+    /// The limit for the total length of all patterns. Clients list each folder that they synchronize by name.
+    /// </summary>
     private const int PatternLengthMax = 64 * 1024;
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
@@ -45,8 +47,8 @@ internal static class List
     }
 
     /// <summary>
-    /// A reference and one pattern, or several in parentheses. Those with wildcards are together hardly longer than a
-    /// name can be, because each of their characters is compared with each name.
+    /// Parses a reference and either one pattern or a list in parentheses. Patterns with wildcards are limited to about
+    /// one folder name's length in total, because each of their characters is compared with every name.
     /// </summary>
     public static bool TryTakePatterns(
         ImapSession session, ref ImapArguments arguments, out ImmutableArray<string> patterns)
@@ -66,7 +68,7 @@ internal static class List
                 return false;
             }
 
-            // A name that cannot be matches nothing; none at all asks for the separator, whatever the reference is.
+            // An undecodable pattern matches nothing. An empty one requests the separator, whatever the reference.
             patterns = patterns.Add(pattern is "" ? "" : FolderName.Normalize(reference + (pattern ?? "\0")));
             room -= patterns[^1].Length;
             wildcardRoom -= ListPattern.HasWildcards(patterns[^1]) ? patterns[^1].Length : 0;
@@ -125,7 +127,7 @@ internal static class List
                 _ = arguments.TryTakeSpace();
             }
 
-            // RFC 5258 §3.1: it only extends another option.
+            // RECURSIVEMATCH is valid only together with another selection option (RFC 5258 §3.1).
             return arguments.TryTakeSpace() && (!_isRecursive || IsSubscribed);
         }
 
@@ -155,7 +157,7 @@ internal static class List
                         _saysSubscribed = true;
                         break;
                     case "CHILDREN" or "SPECIAL-USE":
-                        // Always told.
+                        // These attributes are always returned.
                         break;
                     case "STATUS" when arguments.TryTakeSpace() && StatusItems.Read(ref arguments) is { } items:
                         Status = items;
@@ -172,7 +174,7 @@ internal static class List
 
         public IEnumerable<ListedFolder> Choose(ListedFolders folders, ImmutableArray<string> patterns)
         {
-            // RFC 5258 §3.5: a parent is named only for children that are not named themselves.
+            // A parent is listed only for subscribed children that do not match themselves (RFC 5258 §3.5).
             var parents = _isRecursive ? folders.AboveMissed(patterns) : null;
             return folders.Matching(patterns).Where(folder =>
                 (!IsSubscribed || folder.IsSubscribed || parents?.Contains(folder.Name) == true)

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>LOGOUT. RFC 9051 §6.1.3: BYE first, then OK.</summary>
+/// <summary>LOGOUT (RFC 9051 §6.1.3) sends BYE and then OK.</summary>
 internal static class Logout
 {
     public static readonly ImapCommandSpec Spec = new("LOGOUT", ImapStates.Any, ImapNews.None, Execute);

@@ -1,7 +1,7 @@
 namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>
-/// LSUB. RFC 3501 §6.3.9: names that are subscribed to; with "%", those above them too, as \Noselect.
+/// LSUB (RFC 3501 §6.3.9) lists subscribed names. With a trailing "%", their parents are listed as \Noselect.
 /// </summary>
 internal static class Lsub
 {

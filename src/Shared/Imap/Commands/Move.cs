@@ -1,6 +1,8 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>MOVE. RFC 9051 §6.4.8: each message moves in one commit, so it is never in both or neither.</summary>
+/// <summary>
+/// MOVE (RFC 9051 §6.4.8). Each message moves in one commit, so it is always in exactly one of the two folders.
+/// </summary>
 internal static class Move
 {
     public static readonly ImapCommandSpec Spec =

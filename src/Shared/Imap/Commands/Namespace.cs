@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>NAMESPACE. RFC 9051 §6.3.10: there are personal mailboxes only.</summary>
+/// <summary>NAMESPACE (RFC 9051 §6.3.10). Only the personal namespace exists.</summary>
 internal static class Namespace
 {
     public static readonly ImapCommandSpec Spec = new("NAMESPACE", ImapStates.LoggedIn, ImapNews.None, Execute);

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>NOOP. RFC 9051 §6.1.2: the way to hear of changes without IDLE.</summary>
+/// <summary>NOOP (RFC 9051 §6.1.2) lets a client poll for changes.</summary>
 internal static class Noop
 {
     public static readonly ImapCommandSpec Spec =

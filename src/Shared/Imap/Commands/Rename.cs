@@ -4,7 +4,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>
-/// RENAME. RFC 9051 §6.3.6, with all that stands below it. INBOX stays, empty, and its messages go to the new name.
+/// RENAME (RFC 9051 §6.3.6) renames a mailbox and its children. Renaming INBOX moves its messages to a new mailbox and
+/// leaves INBOX empty.
 /// </summary>
 internal static class Rename
 {
@@ -33,7 +34,7 @@ internal static class Rename
     {
         ImmutableArray<NewFolder> made = [.. folders.MissingFor(to).Select(static each => new NewFolder(each, null))];
 
-        // The name may be only a level above other folders.
+        // The old name may exist only as the parent of other folders.
         FolderRow[] moved =
             [.. folders.Folders.Where(each => each.Name == from || FolderName.IsBelow(each.Name, from))];
         if (moved.Length == 0)
@@ -98,7 +99,7 @@ internal static class Rename
                 }
                 else if (changed.Outcome == ChangeOutcome.Conflict && attempt < Expunge.AttemptsMost)
                 {
-                    // Another session has removed one of them meanwhile.
+                    // Another session has removed one of the messages, so try again.
                     EmptyInbox(session, to, attempt + 1);
                 }
                 else

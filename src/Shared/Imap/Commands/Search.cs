@@ -4,7 +4,7 @@ using System.Text;
 namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>
-/// SEARCH. RFC 9051 §6.4.4, RFC 3501 §6.4.4: without RETURN the answer is SEARCH, with it ESEARCH (RFC 4731 §3).
+/// SEARCH (RFC 9051 §6.4.4, RFC 3501 §6.4.4). With RETURN or IMAP4rev2, the response is ESEARCH (RFC 4731 §3).
 /// </summary>
 internal static class Search
 {
@@ -25,7 +25,7 @@ internal static class Search
         Save = 16,
     }
 
-    /// <param name="arguments">What follows the command's name.</param>
+    /// <param name="arguments">The text after the command name.</param>
     public static bool SavesResult(ImapArguments arguments) =>
         arguments.TryTakeSpace() && TryTakeResults(ref arguments, out var results) && (results & Results.Save) != 0;
 
@@ -49,7 +49,7 @@ internal static class Search
         var program = TakeProgram(session, ref arguments, hasCharset: arguments.TryTakeWord("CHARSET"u8));
         if ((results & Results.Save) != 0 && errors == session.ProtocolErrors)
         {
-            // A search that ends in NO leaves nothing saved; one that is BAD changes nothing (RFC 5182 §2.1).
+            // A search that ends in NO clears the saved result; a BAD one leaves it unchanged (RFC 5182 §2.1).
             selection.SavedUids = new([]);
         }
 
@@ -84,8 +84,8 @@ internal static class Search
         });
     }
 
-    /// <summary>After CHARSET or in its place, as SORT and THREAD have it. False: it was answered.</summary>
-    /// <param name="encoding">Null: UTF-8, which is also what clients send when they name US-ASCII.</param>
+    /// <summary>Parses the charset name of SEARCH, SORT or THREAD. Returns false if an error reply was sent.</summary>
+    /// <param name="encoding">Null for UTF-8, which clients also send when they specify US-ASCII.</param>
     private static bool TryTakeCharset(ImapSession session, ref ImapArguments arguments, out Encoding? encoding)
     {
         encoding = null;
@@ -112,7 +112,9 @@ internal static class Search
         return encoding is not null;
     }
 
-    /// <summary>The end of SEARCH, SORT and THREAD: [charset SP] search-key. Null: it was answered.</summary>
+    /// <summary>
+    /// Parses "[charset SP] search-key" for SEARCH, SORT and THREAD. Returns null if an error reply was sent.
+    /// </summary>
     public static (SearchKey.And Keys, bool AsksModSeq)? TakeProgram(
         ImapSession session, ref ImapArguments arguments, bool hasCharset = true)
     {
@@ -149,8 +151,8 @@ internal static class Search
     }
 
     /// <summary>
-    /// Messages whose UIDs are saved (RFC 5182 §2.4) and whose highest MODSEQ is told (RFC 4731 §3.2): with MIN or MAX
-    /// alone only those.
+    /// Returns the messages that count for SAVE (RFC 5182 §2.4) and for the highest MODSEQ (RFC 4731 §3.2). If only MIN
+    /// or MAX is requested, only those messages count.
     /// </summary>
     private static ImmutableArray<int> Chosen(Results results, ImmutableArray<int> places) =>
         places.Length < 2 || (results & (Results.All | Results.Count)) != 0 ? places

@@ -63,7 +63,7 @@ internal static class Select
         var uidNext = session.Selection!.View.UidNext;
         if (!isReadOnly && uidNext.Value > folder.RecentFrom.Value)
         {
-            // That it is not kept harms nobody: the same messages are recent once more.
+            // A failure here is harmless: the same messages are reported as \Recent again.
             session.Ask(
                 new ImapEffect.Change(new MailboxChange.SeeRecent(folder.Id, uidNext)),
                 _ => Complete(session, isReadOnly),

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>SETQUOTA. RFC 2087 §4.1: known, and allowed to no user.</summary>
+/// <summary>SETQUOTA (RFC 2087 §4.1) is recognized but always denied.</summary>
 internal static class SetQuota
 {
     public static readonly ImapCommandSpec Spec = new("SETQUOTA", ImapStates.LoggedIn, ImapNews.None, Execute);

@@ -39,7 +39,7 @@ internal static class Sort
                 session.Output.Say($" {(isUid ? view[place].Uid.Value : (uint)place + 1)}");
             }
 
-            // RFC 7162 §3.1.9.
+            // If the search used MODSEQ, the response includes the highest one (RFC 7162 §3.1.9).
             session.Output.Say(asksModSeq && !found.Places.IsEmpty
                 ? $" (MODSEQ {found.Places.Max(place => view[place].ModSeq.Value)})\r\n" : "\r\n");
             session.Ok("SORT completed");
@@ -63,7 +63,7 @@ internal static class Sort
                 return null;
             }
 
-            // A field that is named again decides nothing, and would cost memory for every message.
+            // A repeated key cannot affect the order, and would cost memory for every message.
             if (!order.Any(key => key.Field == field))
             {
                 order.Add(new SortKey(field, isReverse));

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>STARTTLS. RFC 9051 §6.2.1. What was said before counts no more.</summary>
+/// <summary>STARTTLS (RFC 9051 §6.2.1). Input that was pipelined before the handshake is discarded.</summary>
 internal static class StartTls
 {
     public static readonly ImapCommandSpec Spec = new("STARTTLS", ImapStates.NotAuthenticated, ImapNews.None, Execute);

@@ -40,7 +40,7 @@ internal static class Status
     {
         if (folder.Counts is { } counts && session.Selection is { } selection && selection.View.Folder == folder.Id)
         {
-            // What is recent in this session is so for nobody else.
+            // Add the messages that are \Recent in this session, which the stored count no longer includes.
             var recent = Math.Clamp(selection.Recent.CountIn(selection.View), counts.Recent, counts.Messages);
             folder = folder with { Counts = counts with { Recent = recent } };
         }

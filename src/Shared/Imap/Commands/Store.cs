@@ -62,8 +62,10 @@ internal static class Store
         Change(session, store, messages, (now, own) => Tell(session, now, messages, store, own, isSilent, isUid));
     }
 
-    /// <summary>Flags that are certainly as wanted already cost no commit.</summary>
-    /// <param name="then">Gets the folder afterwards, and the MODSEQs of the commits that were made.</param>
+    /// <summary>
+    /// Applies the change. The commit is skipped if an up-to-date view shows that nothing would change.
+    /// </summary>
+    /// <param name="then">Receives the updated folder and the MODSEQs of the commits that were made.</param>
     private static void Change(
         ImapSession session, MailboxChange.SetFlags store, ImmutableArray<FolderMessage> messages,
         Action<OpenedFolder, HashSet<ModSeq>> then)
@@ -131,7 +133,7 @@ internal static class Store
         var selection = session.Selection!;
         var old = selection.View;
         var keywords = store.Flags.KeywordsIn(after.Keywords);
-        // Who asked for silence knows the result, unless somebody else changed the message as well (RFC 9051 §6.4.6).
+        // .SILENT suppresses the response unless another session also changed the message (RFC 9051 §6.4.6).
         selection.Tell(
             session, after, isUid ? ImapNews.All : ImapNews.WithoutRemovals,
             message => asked.TryGetValue(message.Uid, out var known)
@@ -178,7 +180,7 @@ internal static class Store
         return arguments.TryTakeSpace();
     }
 
-    /// <summary>["+" / "-"] "FLAGS" [".SILENT"] SP flags. Null: it is none.</summary>
+    /// <summary>Parses ["+" / "-"] "FLAGS" [".SILENT"] SP flags. Returns null on a syntax error.</summary>
     private static FlagChange? TryTakeChange(ref ImapArguments arguments, out bool isSilent)
     {
         var isAdded = arguments.TryTake((byte)'+');

@@ -2,7 +2,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>SUBSCRIBE. RFC 9051 §6.3.7. The name may be of no mailbox yet.</summary>
+/// <summary>SUBSCRIBE (RFC 9051 §6.3.7). The mailbox does not have to exist.</summary>
 internal static class Subscribe
 {
     public static readonly ImapCommandSpec Spec = new("SUBSCRIBE", ImapStates.LoggedIn, ImapNews.None, Execute);

@@ -9,7 +9,7 @@ internal static class Thread
             ReadsView = true,
         };
 
-    /// <summary>Forks behind each other that are written; deeper ones are left out.</summary>
+    /// <summary>The maximum nesting of branches in a response. Deeper branches are omitted.</summary>
     private const int DepthMost = 1000;
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
@@ -49,8 +49,8 @@ internal static class Thread
     }
 
     /// <summary>
-    /// An only answer stands behind its message, several in parentheses each (RFC 5256 §4). What lies deeper than
-    /// people quarrel is left out.
+    /// Writes a thread. A single reply follows its parent directly, and several replies each get parentheses (RFC 5256
+    /// §4). Branches beyond the depth limit are omitted.
     /// </summary>
     private static void Write(ImapSession session, ThreadNode node, int depth, Func<int, uint> number)
     {

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>UNSELECT. RFC 9051 §6.4.2: CLOSE that removes nothing.</summary>
+/// <summary>UNSELECT (RFC 9051 §6.4.2) is like CLOSE but does not expunge.</summary>
 internal static class Unselect
 {
     public static readonly ImapCommandSpec Spec = new("UNSELECT", ImapStates.Selected, ImapNews.None, Execute);

@@ -3,10 +3,10 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Mailboxes.Folders;
 
 /// <summary>
-/// What STORE does to the flags of a message, said without knowing them: what <paramref name="Removed"/> names goes,
-/// then what <paramref name="Added"/> names comes. So two clients that change different flags both get their way.
+/// A change to a message's flags, expressed as a difference: <paramref name="Removed"/> is cleared and then
+/// <paramref name="Added"/> is set. Two clients that change different flags therefore do not overwrite each other.
 /// </summary>
-/// <param name="RemovesKeywords">All of them, and not only those named.</param>
+/// <param name="RemovesKeywords">Removes all keywords, and not only the listed ones.</param>
 public sealed record FlagChange(
     MessageAttributes Removed,
     MessageAttributes Added,
@@ -19,12 +19,12 @@ public sealed record FlagChange(
 
     public MessageAttributes Of(MessageAttributes flags) => (flags & ~Removed) | Added;
 
-    /// <summary>Returns the keywords that are removed and those that are added, of the mailbox's names.</summary>
+    /// <summary>Resolves the removed and the added keywords against the mailbox's keyword names.</summary>
     internal (KeywordSet Removed, KeywordSet Added) KeywordsIn(ImmutableArray<string> names) => (
         RemovesKeywords ? KeywordSet.All : KeywordSet.Find(names, KeywordsRemoved),
         KeywordSet.Find(names, KeywordsAdded));
 
-    /// <param name="bits">Gives the bit of a keyword; 0: no message has it yet.</param>
+    /// <param name="bits">Returns a keyword's bit, or 0 if no message has the keyword yet.</param>
     public long Of(long keywords, Func<string, long> bits)
     {
         foreach (var name in KeywordsRemoved)

@@ -3,27 +3,31 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Mailboxes.Folders;
 
 /// <summary>
-/// Folders and keywords of a mailbox in its actor: what the next one gets. Numbers that were given for a commit that
-/// failed stay a gap (I4).
+/// The mailbox actor's record of its folders and keywords. It allocates their ids. Ids allocated for a failed commit
+/// are never reused (I4).
 /// </summary>
-/// <param name="nextUidValidity">Above all that were given; the time in seconds where that is higher.</param>
-/// <param name="unusedKeywords">Bits that no message has: they can be given to new keywords.</param>
+/// <param name="nextUidValidity">
+/// Higher than any UIDVALIDITY so far. The Unix time is used instead if it is higher.
+/// </param>
+/// <param name="unusedKeywords">The keyword bits that no message uses, which can be reassigned.</param>
 public sealed class FolderBook(
     ImmutableArray<FolderPlace> folders, ImmutableArray<string> keywords, FolderId nextFolder,
     UidValidity nextUidValidity, long unusedKeywords = 0)
 {
-    /// <summary>Keywords that fit into the bits of a positive number. A mailbox can have more.</summary>
+    /// <summary>The number of keywords that fit into the bits of a positive long. A mailbox can have more.</summary>
     public const int KeywordsMost = 63;
 
-    /// <summary>From this many keywords on, loading a mailbox finds out which of them no message has.</summary>
+    /// <summary>A mailbox with at least this many keywords is scanned for unused ones when it is loaded.</summary>
     public const int KeywordsCheckedFrom = 32;
 
-    /// <summary>Characters of a keyword.</summary>
+    /// <summary>The maximum length of a keyword, in characters.</summary>
     public const int KeywordLengthMax = 100;
 
     public const int FoldersMost = 10_000;
 
-    /// <summary>Characters of all keywords in use together, which bounds the flags in a FETCH response.</summary>
+    /// <summary>
+    /// The limit for the total length of all keywords in use. It bounds the flags in a FETCH response.
+    /// </summary>
     internal const int KeywordCharactersMax = 32 * 1024;
 
     private readonly Dictionary<FolderId, FolderPlace> _folders = folders.ToDictionary(static folder => folder.Id);
@@ -45,14 +49,14 @@ public sealed class FolderBook(
 
     public int Count => _folders.Count;
 
-    /// <summary>Octets in all folders but INBOX.</summary>
+    /// <summary>The total size of all folders except INBOX, in bytes.</summary>
     public long OtherOctets { get; private set; } =
         folders.Where(static folder => folder.Id != FolderId.Inbox).Sum(static folder => folder.Octets);
 
-    /// <summary>Where junk goes: the oldest folder that is for it; null: none is.</summary>
+    /// <summary>The oldest folder with the \Junk attribute, or null if there is none.</summary>
     public FolderPlace? Junk { get; private set; } = FindJunk(folders);
 
-    /// <summary>Null: it is not there.</summary>
+    /// <summary>Returns the folder, or null if it does not exist.</summary>
     public FolderPlace? Find(FolderId folder) => _folders.GetValueOrDefault(folder);
 
     public (FolderId Folder, UidValidity UidValidity) Next(DateTimeOffset now)
@@ -61,7 +65,7 @@ public sealed class FolderBook(
         return (new(_nextFolder++), new(_nextUidValidity++));
     }
 
-    /// <summary>Those of all folders made later are higher.</summary>
+    /// <summary>Ensures that folders created later get a UIDVALIDITY above this one.</summary>
     public void Raise(UidValidity given) =>
         _nextUidValidity = Math.Max(_nextUidValidity, Math.Min(given.Value, uint.MaxValue - 2) + 1);
 
@@ -81,7 +85,7 @@ public sealed class FolderBook(
         }
     }
 
-    /// <summary>By so many octets, or fewer when they are negative.</summary>
+    /// <summary>Adds to the size of a folder. A negative value reduces it.</summary>
     public void Grow(FolderId folder, long octets)
     {
         if (Find(folder) is { } place && folder != FolderId.Inbox)
@@ -94,10 +98,14 @@ public sealed class FolderBook(
     /// <summary>Returns the keyword's bit; 0 if it is not among the first 63.</summary>
     public long Bit(string keyword) => FindKeywords([keyword]).First;
 
-    /// <summary>Messages are to get these bits and so many new keywords. False: there is no room for those.</summary>
+    /// <summary>
+    /// Reserves the known keywords in these bits and room for new ones. Returns false if there is no room.
+    /// </summary>
     public bool TryUse(long bits, int newKeywords) => TryUse(new KeywordSet(bits, null), newKeywords, 0);
 
-    /// <summary>Returns the keyword's index: a new one or, if there is none, that of an unused keyword.</summary>
+    /// <summary>
+    /// Assigns an index to a new keyword. If the list is full, the index of an unused keyword is reused.
+    /// </summary>
     public int Name(string keyword)
     {
         _keywordIndexes = null;
@@ -113,7 +121,7 @@ public sealed class FolderBook(
         return Keywords.Length - 1;
     }
 
-    /// <summary>Back to what the mailbox had before names that were not written after all.</summary>
+    /// <summary>Restores the earlier keyword names after new ones could not be committed.</summary>
     public void Unname(ImmutableArray<string> before) => (Keywords, _keywordIndexes) = (before, null);
 
     /// <summary>Returns those of the keywords that the mailbox has.</summary>
@@ -124,7 +132,7 @@ public sealed class FolderBook(
             return default;
         }
 
-        // A node that knows only the first 63 keywords can name one again, so a name may have two indexes.
+        // A node that knows only the first 63 keywords can add a duplicate, so a name may have two indexes.
         var indexes = _keywordIndexes ??= Keywords.Index().ToLookup(
             static each => each.Item, static each => each.Index, StringComparer.OrdinalIgnoreCase);
         return KeywordSet.Of(names.SelectMany(name => indexes[name]));
@@ -146,8 +154,8 @@ public sealed class FolderBook(
         folders.Where(static folder => folder.IsForJunk).MinBy(static folder => folder.Id.Value);
 }
 
-/// <summary>A folder as its next message finds it.</summary>
-/// <param name="specialUse">As in <see cref="FolderRow"/>.</param>
+/// <summary>The state of a folder that is needed to add a message to it.</summary>
+/// <param name="specialUse">See <see cref="FolderRow"/>.</param>
 public sealed class FolderPlace(
     FolderId id, UidValidity uidValidity, Uid uidNext, long octets, string? specialUse = null)
 {
@@ -157,7 +165,7 @@ public sealed class FolderPlace(
 
     public UidValidity UidValidity { get; set; } = uidValidity;
 
-    /// <summary>Not of INBOX, whose UIDs <see cref="MailboxState"/> gives.</summary>
+    /// <summary>The next UID. It is not used for INBOX, whose UIDs <see cref="MailboxState"/> allocates.</summary>
     public Uid UidNext { get; set; } = uidNext;
 
     public long Octets { get; set; } = octets;

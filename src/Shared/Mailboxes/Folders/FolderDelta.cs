@@ -3,10 +3,13 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Mailboxes.Folders;
 
 /// <summary>
-/// What the store has of a folder since a MODSEQ. A message may be named again, and a removed one too.
+/// A folder's changes since a MODSEQ, as read from the store. It may repeat changes and removals that were already
+/// seen.
 /// </summary>
-/// <param name="HighestModSeq">Read before the rest, so that nothing is missed: later changes may be in it.</param>
-/// <param name="Messages">New or changed, as they are now.</param>
+/// <param name="HighestModSeq">
+/// This is read first, so that no change is missed. The rest may include later changes.
+/// </param>
+/// <param name="Messages">The current state of new and changed messages.</param>
 public sealed record FolderDelta(
     ModSeq HighestModSeq,
     Uid UidNext,

@@ -1,10 +1,10 @@
 namespace MailCluster.Shared.Mailboxes.Folders;
 
-/// <summary>One message of a folder as IMAP shows it: 72 bytes, so that 100,000 of them stay small.</summary>
-/// <param name="ModSeq">MODSEQ of its last change (RFC 7162 §3.1.1).</param>
-/// <param name="Octets">As stored.</param>
-/// <param name="WireOctets">With every line ended by CRLF: what RFC822.SIZE and BODY[] name and send.</param>
-/// <param name="InternalDate">Unix milliseconds.</param>
+/// <summary>The IMAP metadata of one message. It takes 72 bytes, so that large folders need little memory.</summary>
+/// <param name="ModSeq">The MODSEQ of the message's last change (RFC 7162 §3.1.1).</param>
+/// <param name="Octets">The stored size in bytes.</param>
+/// <param name="WireOctets">The size with CRLF line ends, which RFC822.SIZE reports and BODY[] sends.</param>
+/// <param name="InternalDate">The INTERNALDATE in Unix milliseconds.</param>
 /// <param name="Keywords">Bit n stands for <see cref="FolderView.Keywords"/>[n], up to 62.</param>
 public readonly record struct FolderMessage(
     MessageNumber Number,

@@ -79,7 +79,9 @@ internal sealed record FolderPlan(
     private static bool IsFor(FolderRow folder, string use) =>
         string.Equals(folder.SpecialUse, use, StringComparison.OrdinalIgnoreCase);
 
-    /// <param name="completed">Uses that get a folder with the default name if no requested one has them.</param>
+    /// <param name="completed">
+    /// The special uses that get a folder with the default name if no requested folder has them.
+    /// </param>
     private static FolderPlan Create(
         MailboxFolders existing, List<RequestedFolder> wanted, ImmutableArray<string> completed)
     {
@@ -88,7 +90,7 @@ internal sealed record FolderPlan(
         var openUses = SpecialUses.All.Where(use => !existing.Folders.Any(folder => IsFor(folder, use))).ToHashSet();
         var created = new Dictionary<string, (string? Use, bool IsSubscribed)>(StringComparer.Ordinal);
 
-        // A folder with the default name takes its use before another one that is requested for it.
+        // If several folders request the same special use, the one with the default name gets it.
         foreach (var folder in wanted.OrderBy(static folder => folder.SpecialUse != $"\\{folder.Name}"))
         {
             if (names.Add(folder.Name))

@@ -3,21 +3,21 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Mailboxes.Folders;
 
 /// <summary>
-/// The messages of a folder at one MODSEQ, ascending by UID: an immutable value that sessions of a node share. Blocks
-/// that did not change are shared by the views before and after, so a new message costs a block and not the folder.
+/// An immutable list of a folder's messages at one MODSEQ, sorted by UID and shared by the sessions of a node.
+/// Successive views share their unchanged blocks, so a new message copies one block and not the whole folder.
 /// </summary>
 public sealed class FolderView
 {
-    /// <summary>Messages of a block: what a change copies.</summary>
+    /// <summary>The number of messages per block. A change copies only the blocks that it affects.</summary>
     internal const int BlockMost = 256;
 
     private readonly ImmutableArray<FolderMessage[]> _blocks;
 
-    // _ends[n]: messages up to and with block n.
+    // _ends[n] is the number of messages in blocks 0 to n.
     private readonly int[] _ends;
 
-    /// <param name="messages">Ascending by UID.</param>
-    /// <param name="keywords">Names of the mailbox's keywords; their places are their bits.</param>
+    /// <param name="messages">The messages in ascending UID order.</param>
+    /// <param name="keywords">The mailbox's keyword names. A name's index is its bit number.</param>
     public FolderView(
         FolderId folder,
         UidValidity uidValidity,
@@ -58,7 +58,7 @@ public sealed class FolderView
 
     public int Count { get; }
 
-    /// <param name="index">From 0: the sequence number less one (RFC 9051 §2.3.1.2).</param>
+    /// <param name="index">The zero-based index, which is the sequence number minus one (RFC 9051 §2.3.1.2).</param>
     public FolderMessage this[int index]
     {
         get
@@ -70,7 +70,8 @@ public sealed class FolderView
         }
     }
 
-    /// <summary>Where the first message with this UID or a higher one stands; <see cref="Count"/>: there is none.
+    /// <summary>
+    /// Returns the index of the first message with at least this UID, or <see cref="Count"/> if there is none.
     /// </summary>
     public int FirstFrom(Uid uid)
     {
@@ -97,14 +98,14 @@ public sealed class FolderView
         return _ends[low] - block.Length + first;
     }
 
-    /// <summary>-1: no message has it.</summary>
+    /// <summary>Returns the index of the message with this UID, or -1.</summary>
     public int IndexOf(Uid uid)
     {
         var index = FirstFrom(uid);
         return index < Count && this[index].Uid == uid ? index : -1;
     }
 
-    /// <summary>Null: no message has it. Within a folder, numbers rise as UIDs do.</summary>
+    /// <summary>Returns the message with this number, or null. Within a folder, numbers ascend in UID order.</summary>
     public FolderMessage? Find(MessageNumber number)
     {
         var (low, high) = (0, Count);
@@ -117,7 +118,7 @@ public sealed class FolderView
         return low < Count && this[low].Number == number ? this[low] : null;
     }
 
-    /// <summary>Places of the messages with a higher MODSEQ, ascending.</summary>
+    /// <summary>Returns the ascending indexes of the messages with a higher MODSEQ.</summary>
     public List<int> ChangedSince(ModSeq since)
     {
         var (places, place) = (new List<int>(), 0);
@@ -137,8 +138,8 @@ public sealed class FolderView
         return places;
     }
 
-    /// <summary>What STATUS tells.</summary>
-    /// <param name="recentFrom">As <see cref="FolderRow.RecentFrom"/>.</param>
+    /// <summary>Computes the counts that STATUS reports.</summary>
+    /// <param name="recentFrom">See <see cref="FolderRow.RecentFrom"/>.</param>
     public FolderCounts CountAll(Uid recentFrom)
     {
         var (unseen, deleted, octets) = (0, 0, 0L);
@@ -155,14 +156,15 @@ public sealed class FolderView
         return new(Count, unseen, deleted, Count - FirstFrom(recentFrom), octets);
     }
 
-    /// <summary>In the order of UIDs.</summary>
+    /// <summary>Returns the messages in UID order.</summary>
     public IEnumerable<FolderMessage> Messages() => _blocks.SelectMany(static block => block);
 
-    /// <summary>What has happened since. Naming a message twice, or a removal of one that is not there, is no harm.
+    /// <summary>
+    /// Returns a view with the changes applied. Duplicate entries and removals of unknown messages are harmless.
     /// </summary>
     public FolderView With(FolderDelta delta)
     {
-        // By UID: the message as it is now, or null for one that is gone.
+        // Maps each UID to the message's current state, or to null if it was removed.
         var changes = new Dictionary<uint, FolderMessage?>();
         foreach (var message in delta.Messages)
         {
@@ -198,7 +200,7 @@ public sealed class FolderView
             : new(Folder, UidValidity, next, highest, delta.Keywords, all);
     }
 
-    /// <summary>How a client that knows <paramref name="before"/> comes to this view.</summary>
+    /// <summary>Returns the changes from <paramref name="before"/> to this view.</summary>
     public FolderDifference Since(FolderView before)
     {
         var difference = new FolderDifference();
@@ -255,7 +257,7 @@ public sealed class FolderView
         return blocks.DrainToImmutable();
     }
 
-    /// <param name="uids">Ascending: those of the changes that may be in this block.</param>
+    /// <param name="uids">The ascending UIDs of the changes that may affect this block.</param>
     private static FolderMessage[] Change(
         FolderMessage[] block, ReadOnlySpan<uint> uids, Dictionary<uint, FolderMessage?> changes)
     {
@@ -288,7 +290,7 @@ public sealed class FolderView
         blocks.AddRange(Cut(added));
     }
 
-    /// <summary>A walk over a view that can pass over whole blocks.</summary>
+    /// <summary>A cursor over a view that can skip whole blocks.</summary>
     private struct Place(FolderView view)
     {
         private int _block;

@@ -1,35 +1,38 @@
 namespace MailCluster.Shared.Mailboxes.Folders;
 
 /// <summary>
-/// Which UID a message of another server gets. As long as UIDVALIDITY stays what it was there, no UID may stand for
-/// another message than there (RFC 9051 §2.3.1.1), or mail clients show the wrong one.
+/// Chooses the UID for a message imported from another server. While the folder keeps that server's UIDVALIDITY, a UID
+/// must never refer to a different message than it did there (RFC 9051 §2.3.1.1). Otherwise clients show the wrong
+/// cached message.
 /// </summary>
-/// <param name="UidValidity">UIDVALIDITY of the folder from now on; null: it has to get a new one.</param>
+/// <param name="UidValidity">The folder's UIDVALIDITY from now on, or null if it needs a new one.</param>
 public readonly record struct ForeignUid(UidValidity? UidValidity, Uid Uid)
 {
-    /// <summary>Higher ones of other servers are not kept, so that there is room for what comes.</summary>
+    /// <summary>The highest imported UID that is preserved, which leaves room for new mail.</summary>
     public const uint Most = 4_000_000_000;
 
     /// <summary>
-    /// 2026 in Unix seconds. What arrives in a folder after it was moved in has UIDs from the time of the move on, far
-    /// above those of the old server: mail that came late there finds nothing under its UID here.
+    /// The start of 2026 in Unix seconds. After a migration, new mail gets UIDs that start at the time of the
+    /// migration, far above the old server's. Mail that reaches the old server late therefore has no UID conflict here.
     /// </summary>
     public const uint OwnFrom = 1_767_225_600;
 
-    /// <summary>Below it are the numbers that a mailbox's first UIDVALIDITY is counted from.</summary>
+    /// <summary>
+    /// Values from here on are taken to be timestamps. A mailbox's first UIDVALIDITY is a counter below it.
+    /// </summary>
     private const uint TimesFrom = 1_000_000_000;
 
-    /// <summary>UIDNEXT of a folder that the other server gives no more UIDs for.</summary>
+    /// <summary>Returns the UIDNEXT for a folder whose import has finished.</summary>
     public static Uid FirstOwn(Uid next, DateTimeOffset now) => next.Value >= OwnFrom
         ? next : new((uint)Math.Clamp(now.ToUnixTimeSeconds(), OwnFrom, Most));
 
-    /// <param name="own">UIDVALIDITY of the folder here.</param>
-    /// <param name="next">UIDNEXT here; 1: it never had a message.</param>
-    /// <param name="theirs">UIDVALIDITY there; 0: nothing is to be kept.</param>
-    /// <param name="uid">There; 0: it had none yet.</param>
+    /// <param name="own">The folder's UIDVALIDITY on this server.</param>
+    /// <param name="next">The folder's UIDNEXT on this server. It is 1 if the folder never had a message.</param>
+    /// <param name="theirs">The UIDVALIDITY on the old server, or 0 if UIDs are not to be preserved.</param>
+    /// <param name="uid">The UID on the old server, or 0 if the message had none yet.</param>
     public static ForeignUid Choose(UidValidity own, Uid next, UidValidity theirs, Uid uid, DateTimeOffset now)
     {
-        // Others count from 1 or take the time, as this server does for all folders but a mailbox's first.
+        // Other servers use 1 or a timestamp. So does this one, except for a mailbox's first folder.
         var isTakenOver = next.Value == 1 && theirs.Value is 1 or >= TimesFrom;
         if (theirs.Value == 0 || (theirs != own && !isTakenOver))
         {

@@ -42,7 +42,7 @@ internal readonly record struct KeywordSet(long First, string? More)
         return new(first, ToText(more));
     }
 
-    /// <summary>Returns those of the mailbox's keywords that are wanted; case is ignored.</summary>
+    /// <summary>Returns those of the mailbox's keywords that are in the wanted list, ignoring case.</summary>
     public static KeywordSet Find(ImmutableArray<string> names, ImmutableArray<string> wanted)
     {
         if (wanted.IsEmpty)
@@ -62,7 +62,7 @@ internal readonly record struct KeywordSet(long First, string? More)
 
     public KeywordSet Except(KeywordSet other) => Change(other, default);
 
-    /// <summary>Removes first, and then adds.</summary>
+    /// <summary>Removes one set of keywords and then adds another.</summary>
     public KeywordSet Change(KeywordSet removed, KeywordSet added)
     {
         var first = (First & ~removed.First) | added.First;

@@ -2,21 +2,22 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Mailboxes.Folders;
 
-/// <summary>A change that IMAP requests from the owner of a mailbox. Each is made completely or not at all.</summary>
+/// <summary>A change that IMAP requests from the node that owns a mailbox. Each change is atomic.</summary>
 public abstract record MailboxChange
 {
     private MailboxChange()
     {
     }
 
-    /// <param name="UnchangedSince">Messages with a higher MODSEQ stay as they are (RFC 7162 §3.1.3); null: none does.
-    /// </param>
+    /// <param name="UnchangedSince">If set, messages with a higher MODSEQ are left unchanged (RFC 7162 §3.1.3).</param>
     public sealed record SetFlags(
         FolderId Folder, ImmutableArray<MessageNumber> Numbers, FlagChange Flags, ModSeq? UnchangedSince)
         : MailboxChange;
 
-    /// <summary>Exactly these, all or none: when one of them is gone, the asker looks again.</summary>
-    /// <param name="Octets">Sum of their sizes, as stored.</param>
+    /// <summary>
+    /// Removes all of these messages or none. If one is already gone, the caller must refresh and retry.
+    /// </summary>
+    /// <param name="Octets">The total stored size of the messages.</param>
     public sealed record Remove(FolderId Folder, ImmutableArray<MessageNumber> Numbers, long Octets) : MailboxChange
     {
         /// <summary>The size of each message; default if only the sum is known.</summary>
@@ -36,8 +37,10 @@ public abstract record MailboxChange
             : range.End.GetOffset(Numbers.Length) == Numbers.Length ? Octets : 0);
     }
 
-    /// <summary>Adds messages whose bodies are in the store, or come with this change.</summary>
-    /// <param name="From">Where they are removed at the same time (MOVE); null: they stay there.</param>
+    /// <summary>Adds messages whose bodies are already stored, or are committed with this change.</summary>
+    /// <param name="From">
+    /// For MOVE, the folder from which the messages are removed in the same commit. Otherwise null.
+    /// </param>
     public sealed record Put(
         FolderId Folder,
         ImmutableArray<PutMessage> Messages,
@@ -51,37 +54,37 @@ public abstract record MailboxChange
     }
 
     /// <summary>
-    /// Adds a message of another server, once, under the UID that it had there where that can be (<see
-    /// cref="ForeignUid"/>).
+    /// Imports a message from another server exactly once, and preserves its UID if possible
+    /// (<see cref="ForeignUid"/>).
     /// </summary>
-    /// <param name="Key">Names it at its source.</param>
-    /// <param name="UniqueId">POP3 unique-id that it keeps; null: it brings none.</param>
-    /// <param name="UidValidity">UIDVALIDITY of the folder there; 0: its UIDs are not to be kept.</param>
-    /// <param name="Uid">There; 0: it had none yet.</param>
+    /// <param name="Key">Identifies the message at its source.</param>
+    /// <param name="UniqueId">The POP3 unique-id to preserve, or null.</param>
+    /// <param name="UidValidity">The source folder's UIDVALIDITY, or 0 if UIDs are not to be preserved.</param>
+    /// <param name="Uid">The UID at the source, or 0 if the message had none yet.</param>
     public sealed record Import(
         FolderId Folder, PutMessage Message, string Key, string? UniqueId, UidValidity UidValidity, Uid Uid)
         : MailboxChange;
 
-    /// <summary>What arrives from now on gets UIDs that the other server does not give.</summary>
+    /// <summary>Ends an import. New messages then get UIDs above any that the old server would assign.</summary>
     public sealed record EndImport(FolderId Folder) : MailboxChange;
 
-    /// <summary>Those that are there already are no fault.</summary>
+    /// <summary>Creates folders. A folder that already exists is not an error.</summary>
     public sealed record CreateFolders(ImmutableArray<NewFolder> Folders) : MailboxChange;
 
     public sealed record RenameFolders(ImmutableArray<(FolderId Folder, string Name)> Folders) : MailboxChange;
 
-    /// <summary>With its messages.</summary>
+    /// <summary>Deletes a folder and its messages.</summary>
     public sealed record DeleteFolder(FolderId Folder) : MailboxChange;
 
     public sealed record Subscribe(ImmutableArray<string> Names, bool IsSubscribed) : MailboxChange;
 
-    /// <summary>A session has been shown everything below this UID as recent.</summary>
+    /// <summary>Records that a session has seen all messages below this UID as \Recent.</summary>
     public sealed record SeeRecent(FolderId Folder, Uid UidNext) : MailboxChange;
 }
 
 public sealed record NewFolder(string Name, string? SpecialUse);
 
-/// <param name="InternalDate">Unix milliseconds.</param>
+/// <param name="InternalDate">The INTERNALDATE in Unix milliseconds.</param>
 public sealed record PutMessage(
     BodyId Body,
     uint Octets,
@@ -91,43 +94,45 @@ public sealed record PutMessage(
     MessageAttributes Flags,
     ImmutableArray<string> Keywords);
 
-/// <summary>The numbers are sent between nodes.</summary>
+/// <summary>The result of a change. The numeric values are sent between nodes and must not change.</summary>
 public enum ChangeOutcome
 {
     Done = 0,
 
-    /// <summary>Something named is not there any more; nothing was changed.</summary>
+    /// <summary>A message or folder no longer exists. Nothing was changed.</summary>
     Conflict = 1,
 
-    /// <summary>No more folders, keywords or UIDs can be had; nothing was changed.</summary>
+    /// <summary>The limit for folders, keywords or UIDs was reached. Nothing was changed.</summary>
     LimitReached = 2,
 
-    /// <summary>What was to be added does not fit into the quota.</summary>
+    /// <summary>The change would exceed the quota.</summary>
     OverQuota = 3,
 
-    /// <summary>Nothing was changed; later perhaps.</summary>
+    /// <summary>A temporary failure. Nothing was changed.</summary>
     Unavailable = 4,
 
-    /// <summary>Its home was lost in the middle: nobody knows whether it was made.</summary>
+    /// <summary>Contact with the owning node was lost, so the change may or may not have been made.</summary>
     Unknown = 5,
 
     /// <summary>Another message has, or had, the POP3 unique-id of the one that was to be imported.</summary>
     UniqueIdTaken = 6,
 }
 
-/// <param name="ModSeq">MODSEQ that the change has got.</param>
-/// <param name="UidValidity">UIDVALIDITY of the folder that got messages.</param>
-/// <param name="FirstUid">UID of the first message that was put; the others follow it without a gap.</param>
+/// <param name="ModSeq">The MODSEQ assigned to the change.</param>
+/// <param name="UidValidity">The UIDVALIDITY of the folder to which messages were added.</param>
+/// <param name="FirstUid">The UID of the first added message. The others have consecutive UIDs.</param>
 public sealed record MailboxChanged(
     ChangeOutcome Outcome, ModSeq ModSeq = default, UidValidity UidValidity = default, Uid FirstUid = default)
 {
     /// <summary>
-    /// If the change was split, the parts that were made, in order; the other members then describe the last part that
-    /// was tried. Empty if it was not split.
+    /// The committed parts of a change that was split, in order; the other members then describe the last part that was
+    /// tried. Empty if the change was not split.
     /// </summary>
     internal ImmutableArray<ChangePart> Parts { get; init; } = [];
 
-    /// <summary>The parts that were made of a change of this many messages, whether it was split or not.</summary>
+    /// <summary>
+    /// Returns the committed parts. A change that was not split counts as one part with this many messages.
+    /// </summary>
     internal ImmutableArray<ChangePart> PartsMade(int messages) =>
         Parts.IsEmpty && Outcome == ChangeOutcome.Done ? [new(messages, this)] : Parts;
 }

@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Mailboxes.Folders;
 
 /// <summary>A folder as LIST and STATUS show it.</summary>
-/// <param name="Name">Its levels are separated by "/" (<see cref="FolderName"/>).</param>
-/// <param name="SpecialUse">An attribute of RFC 6154 §2 such as "\Sent"; null: none.</param>
-/// <param name="RecentFrom">Messages from this UID on have been shown to no session (RFC 3501 §2.3.2).</param>
+/// <param name="Name">The full name, with levels separated by "/" (<see cref="FolderName"/>).</param>
+/// <param name="SpecialUse">A special-use attribute such as "\Sent" (RFC 6154 §2), or null.</param>
+/// <param name="RecentFrom">The first UID that no session has seen yet (RFC 3501 §2.3.2).</param>
 public sealed record FolderRow(
     FolderId Id,
     string Name,
@@ -15,20 +15,22 @@ public sealed record FolderRow(
     string? SpecialUse = null,
     Uid RecentFrom = default)
 {
-    /// <summary>Null: it was not asked for.</summary>
+    /// <summary>The message counts, or null if they were not requested.</summary>
     public FolderCounts? Counts { get; init; }
 }
 
-/// <param name="Octets">As they are sent.</param>
+/// <param name="Octets">The total size of the messages as they are sent to clients.</param>
 public sealed record FolderCounts(int Messages, int Unseen, int Deleted, int Recent, long Octets);
 
 /// <summary>All folders of a mailbox.</summary>
-/// <param name="Subscribed">Names, which may be of no folder any more (RFC 3501 §6.3.6).</param>
-/// <param name="IsNew">It never had another folder than INBOX.</param>
+/// <param name="Subscribed">The subscribed names. Their folders may no longer exist (RFC 3501 §6.3.6).</param>
+/// <param name="IsNew">The mailbox has never had a folder other than INBOX.</param>
 public sealed record MailboxFolders(
     ImmutableArray<FolderRow> Folders, ImmutableArray<string> Subscribed, bool IsNew)
 {
-    /// <summary>What has to be made for a folder of this name, from the top: those above it and itself.</summary>
+    /// <summary>
+    /// Returns the folders that must be created for this name: its missing ancestors from the top, then itself.
+    /// </summary>
     public IEnumerable<string> MissingFor(string name) =>
         FolderName.Parents(name).Append(name).Where(each => Find(each) is null);
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Mailboxes.Folders;
 
-/// <summary>What a folder can be for (RFC 6154 §2), as far as mailboxes have it.</summary>
+/// <summary>The supported special-use attributes of folders (RFC 6154 §2).</summary>
 public static class SpecialUses
 {
     public const string Junk = "\\Junk";
