@@ -11,7 +11,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace MailCluster.ActorKit.Tests;
 
-/// <summary>Akka's TestKit on an actor system as a node makes it, with a clock that tests move.</summary>
+/// <summary>Akka's TestKit on an actor system configured like a node's, with a clock that the test controls.</summary>
 public abstract class ActorKit : TestKit
 {
     private readonly Surroundings _around;
@@ -26,10 +26,10 @@ public abstract class ActorKit : TestKit
 
     protected FakeTimeProvider Time => _around.Time;
 
-    /// <summary>What was logged, as "Level: text".</summary>
+    /// <summary>The log messages, formatted as "Level: text".</summary>
     protected IReadOnlyCollection<string> LogLines => _around.Lines;
 
-    /// <summary>What an instrument of actors adds up to, with its tag: "dead_letters failed".</summary>
+    /// <summary>Returns the sum of an actor metric, given by name and tag, such as "dead_letters failed".</summary>
     protected long Count(string instrument) => _around.Sums.GetValueOrDefault("mailcluster.actors." + instrument);
 
     protected override void AfterAll()

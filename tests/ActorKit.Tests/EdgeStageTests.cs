@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.ActorKit.Tests;
 
-/// <summary>The stages of the edge's graph: what accepts, and what asks whether a connection may pass.</summary>
+/// <summary>Tests the stream stages that accept connections and decide whether to admit them.</summary>
 public sealed class EdgeStageTests : ActorKit
 {
     private readonly List<int> _dropped = [];
@@ -37,7 +37,7 @@ public sealed class EdgeStageTests : ActorKit
         _verdicts[3].SetResult(true);
         sessions.ExpectNext(3);
 
-        // The listener has ended: who waits still gets a verdict.
+        // The listener has stopped, but waiting connections still get a verdict.
         clients.SendComplete();
         _verdicts[0].SetResult(true);
         sessions.ExpectNext(0);
@@ -94,7 +94,7 @@ public sealed class EdgeStageTests : ActorKit
         clients.SendNext(1);
         Assert.True(isBusy.Wait(TimeSpan.FromSeconds(10)));
 
-        // The end is in the stage's mailbox first, the verdict behind it: its continuation runs here.
+        // The stage receives the cancellation first and the verdict second. The continuation runs on this thread.
         sessions.Cancel();
         _verdicts[0].SetResult(true);
         goOn.Set();
@@ -115,7 +115,7 @@ public sealed class EdgeStageTests : ActorKit
         first.Request(1);
         AwaitAssert(() => Assert.Equal(2, listener.Accepted));
 
-        // Its accept is under way: who comes now belongs to the next graph.
+        // An accept is still pending. The next connection must go to the next graph.
         first.Cancel();
         var second = RunAccepts(accepts);
         second.Request(1);

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace MailCluster.ActorKit.Tests;
 
-/// <summary>What a link does when Akka.Remote loses a message. The test actor plays the other node.</summary>
+/// <summary>Tests what a link does when Akka.Remote loses a message. The test actor plays the other node.</summary>
 public sealed class PeerLinkTests : ActorKit, ILinkListener
 {
     private const ulong PeerSession = 70;

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace MailCluster.ActorKit.Tests;
 
-/// <summary>What every actor system of a node has: its dispatchers, mailboxes, timers, log and questions.</summary>
+/// <summary>
+/// Tests the setup common to a node's actor systems: dispatchers, mailboxes, timers, logging and Ask.
+/// </summary>
 public sealed class RuntimeTests : ActorKit
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

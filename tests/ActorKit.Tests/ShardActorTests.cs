@@ -11,7 +11,7 @@ using Xunit;
 
 namespace MailCluster.ActorKit.Tests;
 
-/// <summary>How a shard starts, passivates and replaces its mailboxes, on real threads.</summary>
+/// <summary>Tests how a shard starts, passivates and replaces its mailbox actors, on real threads.</summary>
 public sealed class ShardActorTests : ActorKit
 {
     private static readonly TimeSpan Long = TimeSpan.FromHours(1);
@@ -96,7 +96,7 @@ public sealed class ShardActorTests : ActorKit
         new MailboxMetrics(_services.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>()),
         NullLoggerFactory.Instance);
 
-    /// <summary>It has no mailbox, and says so when its gate is open.</summary>
+    /// <summary>A store without mailboxes. Each load waits for the gate and then finds nothing.</summary>
     private sealed class SlowStore : IMailboxStore
     {
         public TaskCompletionSource? Gate { get; set; }

@@ -1,16 +1,16 @@
 namespace MailCluster.Simulation;
 
-/// <summary>SplitMix64: the same draws in every process and version of the runtime.</summary>
+/// <summary>A SplitMix64 generator, which gives the same numbers in every process and runtime version.</summary>
 internal sealed class Chance(ulong seed)
 {
     private ulong _state = seed;
 
-    /// <summary>0 to <paramref name="below"/> - 1.</summary>
+    /// <summary>Returns a number from 0 to <paramref name="below"/> - 1.</summary>
     public int Below(int below) => (int)(Next() % (ulong)below);
 
     public int Between(int least, int most) => least + Below(most - least + 1);
 
-    /// <summary>Once in so many times.</summary>
+    /// <summary>Returns true with a probability of 1 in the given number.</summary>
     public bool OneIn(int times) => Below(times) == 0;
 
     public TimeSpan Milliseconds(int least, int most) =>
@@ -19,7 +19,9 @@ internal sealed class Chance(ulong seed)
 
     public T Of<T>(IReadOnlyList<T> all) => all[Below(all.Count)];
 
-    /// <summary>A generator of its own: what one part of the run draws does not shift what the others do.</summary>
+    /// <summary>
+    /// Creates an independent generator, so that one part of the run does not affect the random numbers of another.
+    /// </summary>
     public Chance Split() => new(Next());
 
     private ulong Next()

@@ -13,14 +13,14 @@ using MailCluster.Testing.Cluster;
 namespace MailCluster.Simulation;
 
 /// <summary>
-/// Clients as they come through a load balancer: each connection to any node that takes some, with a permit of its
-/// source, and a session of one or several transactions. What they were told goes into the ledgers.
+/// Simulates clients behind a load balancer. Each connection goes to any node that accepts clients, counts against its
+/// IP address's limit, and runs one or more transactions. The replies are recorded in the ledgers.
 /// </summary>
 internal sealed class Clients(World world)
 {
     private const string Binding = "gateway";
 
-    /// <summary>All connections of a source come from one address.</summary>
+    /// <summary>The client IP addresses.</summary>
     private static readonly ImmutableArray<SourceKey> Sources =
     [
         .. Enumerable.Range(0, 65_536).Select(number => SourceKey.Of([10, 0, (byte)(number >> 8), (byte)number]))
@@ -64,7 +64,7 @@ internal sealed class Clients(World world)
         }
     }
 
-    /// <summary>Connects, says nothing for a while and goes.</summary>
+    /// <summary>Repeatedly connects, stays idle for a while and disconnects.</summary>
     public async Task CallAsync(Chance chance)
     {
         while (!world.IsOver)
@@ -102,7 +102,7 @@ internal sealed class Clients(World world)
         }
         catch (ProcessEndedException)
         {
-            // The connection is reset.
+            // The connection was reset.
         }
 
         return null;
@@ -122,7 +122,10 @@ internal sealed class Clients(World world)
         });
     }
 
-    /// <summary>At the end, when nobody is connected: every source may have what its limit says, and no more.</summary>
+    /// <summary>
+    /// Checks at the end, with no client connected, that each IP address can open exactly as many connections as its
+    /// limit allows.
+    /// </summary>
     public async Task CheckPermitsAsync(Chance chance)
     {
         for (var source = 0; source < Sources.Length; source++)
@@ -159,7 +162,7 @@ internal sealed class Clients(World world)
         }
         catch (ProcessEndedException)
         {
-            // It may be accepted or not.
+            // The message may or may not have been accepted.
         }
 
         world.Mail.Answered(body, verdict);
@@ -184,7 +187,7 @@ internal sealed class Clients(World world)
         }
         catch (ProcessEndedException)
         {
-            // The connection is reset: nothing is removed, or a client that hears nothing cannot know.
+            // The connection was reset. The client cannot know whether anything was removed.
         }
     }
 
@@ -221,6 +224,6 @@ internal sealed class Clients(World world)
         ],
         1_000_000);
 
-    /// <param name="Process">The start of the node that it is a connection to.</param>
+    /// <param name="Process">The incarnation of the node that the client is connected to.</param>
     internal sealed record Connection(Node Node, SimulatedProcess Process, NodeParts Parts, int Source, long Number);
 }

@@ -4,7 +4,7 @@ using MailCluster.Testing;
 namespace MailCluster.Simulation;
 
 /// <summary>
-/// What happened, in order: into a fingerprint always, kept as text when somebody wants to read it.
+/// Records the events of a run in order. They are always hashed, and also written as text if a writer is given.
 /// </summary>
 internal sealed class Events(SeededScheduler scheduler, TextWriter? to)
 {
@@ -14,10 +14,12 @@ internal sealed class Events(SeededScheduler scheduler, TextWriter? to)
 
     public long Count { get; private set; }
 
-    /// <summary>Of all events and of every choice of the scheduler.</summary>
+    /// <summary>A hash of all events and all scheduling choices.</summary>
     public ulong Trace => (_hash ^ scheduler.Trace) * Prime;
 
-    /// <summary>The text is of the event alone, so that equal runs have equal ones.</summary>
+    /// <summary>
+    /// Records an event. The text must depend only on the event, so that identical runs give identical text.
+    /// </summary>
     public void Add(FormattableString text)
     {
         var line = FormattableString.Invariant(text);

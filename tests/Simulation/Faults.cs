@@ -1,7 +1,7 @@
 namespace MailCluster.Simulation;
 
 /// <summary>
-/// What goes wrong in a run, as its plan has drawn it: kinds overlap, and each ends by itself or with
+/// Injects the faults that the run's plan has chosen. Faults can overlap. Each ends on its own or with
 /// <see cref="HealAsync"/>.
 /// </summary>
 internal sealed class Faults(World world)
@@ -33,7 +33,7 @@ internal sealed class Faults(World world)
         }
     }
 
-    /// <summary>What lasts comes to its end; then nothing is wrong any more.</summary>
+    /// <summary>Ends all faults that are still active.</summary>
     public async Task HealAsync()
     {
         await Task.WhenAll(_lasting);

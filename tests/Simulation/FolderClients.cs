@@ -10,8 +10,8 @@ using MailCluster.Testing.Cluster;
 namespace MailCluster.Simulation;
 
 /// <summary>
-/// IMAP clients that keep an inbox selected at any node. Each command must see everything that was committed before it
-/// began, which includes everything that was acknowledged (I11), and an idling client must not stay behind.
+/// Simulates IMAP clients that keep INBOX selected on any node. Each command must see everything that was committed
+/// before it began, which includes everything that was acknowledged (I11). An idling client must not fall behind.
 /// </summary>
 internal sealed class FolderClients(World world)
 {
@@ -140,7 +140,7 @@ internal sealed class FolderClients(World world)
         }
         catch (ProcessEndedException)
         {
-            // The connection is reset.
+            // The connection was reset.
         }
     }
 
@@ -166,7 +166,7 @@ internal sealed class FolderClients(World world)
     private sealed record Session(
         SimulatedProcess Process, OpenFolders Folders, MailboxId Mailbox, SelectedFolder Folder)
     {
-        /// <summary>The highest MODSEQ that an idling client has been told.</summary>
+        /// <summary>The highest MODSEQ that an idling client has received.</summary>
         public ModSeq Seen { get; set; }
     }
 }

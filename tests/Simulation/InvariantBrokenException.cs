@@ -1,7 +1,7 @@
 namespace MailCluster.Simulation;
 
-/// <summary>The run has shown that a promise does not hold.</summary>
-/// <param name="invariant">I1 to I6, or what was promised else.</param>
+/// <summary>Thrown when a run violates an invariant.</summary>
+/// <param name="invariant">The invariant's number, such as I1, or the name of another guarantee.</param>
 internal sealed class InvariantBrokenException(string invariant, string what) : Exception($"{invariant}: {what}")
 {
     public string Invariant => invariant;

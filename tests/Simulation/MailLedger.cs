@@ -8,8 +8,9 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Simulation;
 
 /// <summary>
-/// What senders and readers were told and what the database took, compared at every commit and every answer: I1 (kept),
-/// I2 (once), I3 (one writer), I4 (numbers), I5 (nothing unmarked), I9 (nobody else's), I11 for POP3.
+/// Compares the replies that clients received with what the database committed, at every commit and every reply. It
+/// checks I1 (no loss), I2 (exactly once), I3 (one writer), I4 (increasing numbers), I5 (only marked messages are
+/// removed), I9 (tenant isolation), and I11 for POP3.
 /// </summary>
 internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
 {
@@ -28,14 +29,14 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
 
     public int Opened { get; private set; }
 
-    /// <summary>Of everything that was ever committed to the spool, what is still there.</summary>
+    /// <summary>The number of committed rows that are still in the spool.</summary>
     public int Waiting => _spool.Count;
 
     public void Add(MailboxId mailbox) => _boxes.Add(mailbox.Value, new Box());
 
     public void Sending(BodyId body, ImmutableArray<MailboxId> to) => _messages.Add(body.Value, new Message(to));
 
-    /// <param name="verdict">Null: the connection broke before an answer came.</param>
+    /// <param name="verdict">The reply, or null if the connection broke before it arrived.</param>
     public void Answered(BodyId body, AcceptVerdict? verdict)
     {
         var message = _messages[body.Value];
@@ -50,11 +51,13 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         CheckAnswer(body.Value, message);
     }
 
-    /// <summary>What QUIT is about to remove.</summary>
+    /// <summary>Records the messages that QUIT is about to remove.</summary>
     public void Marking(MailboxId mailbox, ImmutableArray<MessageNumber> numbers) =>
         _boxes[mailbox.Value].Marked.UnionWith(numbers.Select(number => number.Value));
 
-    /// <param name="isRemoved">As the client was told; nothing is to be said when it was told nothing.</param>
+    /// <param name="isRemoved">
+    /// Whether the client was told that the messages were removed. If not, nothing is checked.
+    /// </param>
     public void QuitAnswered(MailboxId mailbox, ImmutableArray<MessageNumber> numbers, bool isRemoved)
     {
         events.Add($"answer quit {mailbox.Value} {isRemoved}");
@@ -123,7 +126,7 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         }
     }
 
-    /// <summary>One transaction's unit, at the instant of its commit.</summary>
+    /// <summary>Records a commit unit at the instant it is committed.</summary>
     public void Committed(NodePeer writer, CommitUnit unit)
     {
         foreach (var operation in unit.Operations)
@@ -153,7 +156,7 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         events.Add($"commit node {writer.Id.Value}/{writer.Incarnation.Value} {unit.Operations.Count}");
     }
 
-    /// <summary>After everything was healed and had time to settle.</summary>
+    /// <summary>Runs the final checks, after all faults have ended and the cluster has settled.</summary>
     public void CheckEnd()
     {
         foreach (var (body, message) in _messages)
@@ -301,7 +304,7 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
     {
         public ImmutableArray<MailboxId> To => to;
 
-        /// <summary>Mailboxes, and its number there; those it was removed from too.</summary>
+        /// <summary>The message's number in each mailbox, including mailboxes that it was removed from.</summary>
         public SortedDictionary<long, long> In { get; } = [];
 
         public AcceptVerdict? Verdict { get; set; }
@@ -333,7 +336,7 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
     {
         public long Body => body;
 
-        /// <summary>A client knows that it is there.</summary>
+        /// <summary>Whether a client knows that the message exists.</summary>
         public bool IsKnown { get; set; }
     }
 }

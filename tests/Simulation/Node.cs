@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Simulation;
 
-/// <summary>A place in the cluster over all starts of its process.</summary>
+/// <summary>A cluster node across all restarts of its process.</summary>
 internal sealed class Node
 {
     private static readonly TimeSpan StartPause = TimeSpan.FromMilliseconds(300);
@@ -37,7 +37,7 @@ internal sealed class Node
 
     public SimulatedProcess Process { get; private set; }
 
-    /// <summary>Null until it has joined.</summary>
+    /// <summary>Null until the node has joined the cluster.</summary>
     public NodeParts? Parts { get; private set; }
 
     public NodeId Id => Parts?.Member.Homes.Self.Id ?? default;
@@ -102,7 +102,7 @@ internal sealed class Node
         }
     }
 
-    /// <summary>As after SIGTERM: to the end of its process.</summary>
+    /// <summary>Drains the node as SIGTERM does, and completes when its process has exited.</summary>
     public async Task LeaveAsync()
     {
         _world.Events.Add($"drain {Name}");
@@ -114,13 +114,13 @@ internal sealed class Node
         }
         catch (ProcessEndedException)
         {
-            // It was killed on its way.
+            // The process was killed while it was draining.
         }
 
         Kill();
     }
 
-    /// <summary>Started as a service is: again when the database cannot be reached.</summary>
+    /// <summary>Runs the node like a system service, which is restarted if the database is unreachable.</summary>
     private async Task LiveAsync(SimulatedProcess process)
     {
         while (true)
@@ -142,10 +142,10 @@ internal sealed class Node
     }
 }
 
-/// <summary>What of the program runs in one process, put together as the program does.</summary>
+/// <summary>The server components that run in one process, wired together as in the real program.</summary>
 internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
 {
-    /// <summary>Backed off by no more than a run can wait for.</summary>
+    /// <summary>Limits the backoff to a time that a run can wait for.</summary>
     private static readonly SpoolOptions SpoolPaces = new() { MaxBackoff = TimeSpan.FromSeconds(5) };
 
     private static readonly TimeSpan DrainPatience = TimeSpan.FromSeconds(20);
@@ -172,7 +172,7 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
 
     public ClusterMember Member { get; }
 
-    /// <summary>Akka's part of the links is to know whom it does not hear.</summary>
+    /// <summary>The unreachable nodes. In the real program, Akka detects them.</summary>
     public ImmutableArray<NodePeer> Silent => _links!.Silent;
 
     public NodeStore Store { get; private set; } = null!;
@@ -191,7 +191,7 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
     {
         var peer = await Member.JoinAsync(CancellationToken.None);
 
-        // Before shards come: a home that does not know which nodes there are waits for no report of their permits.
+        // Read the table before shards arrive, or their owner will not wait for the other nodes' connection counts.
         _ = await Member.ReadFirstAsync(CancellationToken.None);
         var (meters, log, time) = (_world.Meters, _log, _process.Time);
         Store = new NodeStore(_world.Database, _process, peer, _chance) { IsCutOff = _isCutOff };
@@ -213,7 +213,7 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
         IsStarted = true;
     }
 
-    /// <summary>The node has joined anew.</summary>
+    /// <summary>Called when the node has rejoined under a new incarnation.</summary>
     public Task TakeAsync(NodePeer peer)
     {
         Store.Self = peer;
@@ -249,9 +249,9 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
         return isDrained;
     }
 
-    /// <summary>What else there is of the node ends with its process.</summary>
+    /// <summary>Disposes only the member. The other components end with the simulated process.</summary>
     public ValueTask DisposeAsync() => Member.DisposeAsync();
 
-    /// <summary>The process has ended: seen from outside.</summary>
+    /// <summary>Makes the exit of the process visible to the other nodes.</summary>
     public void Ended() => _links?.Crash();
 }

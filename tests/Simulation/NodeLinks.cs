@@ -7,8 +7,8 @@ using MailCluster.Testing.Cluster;
 namespace MailCluster.Simulation;
 
 /// <summary>
-/// A process's links: what comes over them waits in the socket while the process stands; under a new incarnation all of
-/// them are made anew.
+/// The cluster links of one process. Incoming frames are buffered while the process is paused. All links are recreated
+/// when the node gets a new incarnation.
 /// </summary>
 internal sealed class NodeLinks : INodeLinks
 {
@@ -28,7 +28,7 @@ internal sealed class NodeLinks : INodeLinks
         _inner = network.Start(self);
     }
 
-    /// <summary>Those without a link for as long as it takes to be sure.</summary>
+    /// <summary>The nodes whose link has been down long enough to consider them unreachable.</summary>
     public ImmutableArray<NodePeer> Silent =>
     [
         .. _unheard.Values.Where(other => _process.Time.GetElapsedTime(other.Since) > Patience)
@@ -65,7 +65,7 @@ internal sealed class NodeLinks : INodeLinks
     {
         if (self != _inner.Self)
         {
-            // Those that it had are closed, and their ends heard of here too.
+            // Close the previous links, and notify this node of their closing too.
             var before = _inner;
             foreach (var peer in _expected.Select(row => row.Peer).Where(before.IsUp))
             {

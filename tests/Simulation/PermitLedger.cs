@@ -3,7 +3,7 @@ using MailCluster.Testing.Cluster;
 
 namespace MailCluster.Simulation;
 
-/// <summary>Which connections were admitted and are open, as their clients know: I6.</summary>
+/// <summary>Tracks the admitted, open connections from the clients' point of view, to check I6.</summary>
 internal sealed class PermitLedger(Events events)
 {
     private readonly SortedDictionary<int, List<(SimulatedProcess At, string Node, long Connection)>> _open = [];
@@ -14,12 +14,12 @@ internal sealed class PermitLedger(Events events)
 
     public int Unreachable { get; private set; }
 
-    /// <summary>The most that one source has had at once.</summary>
+    /// <summary>The highest number of simultaneous connections from one IP address.</summary>
     public int Most { get; private set; }
 
     public int OpenOf(int source) => _open.TryGetValue(source, out var open) ? open.Count : 0;
 
-    /// <param name="most">That may be open at this moment, this one included.</param>
+    /// <param name="most">The number of connections that may be open now, including this one.</param>
     public void Admit(int source, Node node, long connection, int most)
     {
         if (!_open.TryGetValue(source, out var open))
@@ -55,7 +55,7 @@ internal sealed class PermitLedger(Events events)
         }
     }
 
-    /// <summary>Until no connection is open at this process.</summary>
+    /// <summary>Completes when the process has no open connections.</summary>
     public async Task ClosedAsync(SimulatedProcess process, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested
@@ -65,7 +65,7 @@ internal sealed class PermitLedger(Events events)
         }
     }
 
-    /// <summary>Its connections have ended with it.</summary>
+    /// <summary>Records that all connections of the process ended when it died.</summary>
     public void Died(SimulatedProcess process)
     {
         foreach (var open in _open.Values)

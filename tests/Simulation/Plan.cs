@@ -2,53 +2,57 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Simulation;
 
-/// <summary>What goes wrong.</summary>
+/// <summary>The kinds of fault that a run can inject.</summary>
 internal enum Fault
 {
-    /// <summary>kill -9, and a new start under a new incarnation a while later.</summary>
+    /// <summary>A node is killed with kill -9 and restarts later under a new incarnation.</summary>
     Crash,
 
-    /// <summary>SIGSTOP, and SIGCONT a while later: often longer than a lease.</summary>
+    /// <summary>A node gets SIGSTOP and later SIGCONT. The pause often outlasts its lease.</summary>
     Pause,
 
-    /// <summary>Two nodes do not reach each other.</summary>
+    /// <summary>Two nodes cannot reach each other.</summary>
     PartitionOfNodes,
 
-    /// <summary>A node does not reach the database.</summary>
+    /// <summary>A node cannot reach the database.</summary>
     PartitionFromDatabase,
 
-    /// <summary>A link breaks and comes back: what was on its way is lost.</summary>
+    /// <summary>A link breaks and reconnects. Frames in flight are lost.</summary>
     CutOfLink,
 
-    /// <summary>Links become slow, each frame differently.</summary>
+    /// <summary>Links become slow, with a different delay for each frame.</summary>
     SlowLinks,
 
-    /// <summary>The database dies and it or its standby comes back: connections and what is open break.</summary>
+    /// <summary>
+    /// The database crashes, and it or its standby comes back. Connections and open transactions are aborted.
+    /// </summary>
     DatabaseOutage,
 
-    /// <summary>Commits and statements take long.</summary>
+    /// <summary>Commits and statements are slow.</summary>
     SlowCommits,
 
-    /// <summary>Calls of membership take long, and some answers are lost.</summary>
+    /// <summary>Membership calls are slow, and some replies are lost.</summary>
     SlowMembership,
 
-    /// <summary>Shards are placed at two nodes at once, late or nowhere, and living nodes are taken for dead.</summary>
+    /// <summary>
+    /// Shards are assigned to two nodes at once, late or not at all, and live nodes are treated as dead.
+    /// </summary>
     WrongPlacement,
 
     /// <summary>A node's wall clock jumps.</summary>
     ClockJump,
 
-    /// <summary>A node drains, ends and comes back.</summary>
+    /// <summary>A node drains, exits and restarts.</summary>
     Restart,
 
-    /// <summary>All of them, one after the other.</summary>
+    /// <summary>All nodes restart, one after another.</summary>
     RollingRestart,
 
     /// <summary>One more node joins.</summary>
     Join,
 }
 
-/// <summary>What one seed has drawn for its run.</summary>
+/// <summary>The parameters of a run, derived from its seed.</summary>
 internal sealed record Plan
 {
     public required int Nodes { get; init; }
@@ -59,24 +63,26 @@ internal sealed record Plan
 
     public required int Readers { get; init; }
 
-    /// <summary>Of short connections that do nothing but hold a permit.</summary>
+    /// <summary>The number of clients that only open short, idle connections.</summary>
     public required int Callers { get; init; }
 
-    /// <summary>Connections that a source may have.</summary>
+    /// <summary>The connection limit per client IP address.</summary>
     public required int Limit { get; init; }
 
-    /// <summary>Until everything is healed.</summary>
+    /// <summary>The time until all faults are ended.</summary>
     public required TimeSpan Duration { get; init; }
 
-    /// <summary>Only some kinds in each run: what one hides another shows.</summary>
+    /// <summary>
+    /// The fault kinds of this run. Each run uses only some, because one kind can mask bugs that another exposes.
+    /// </summary>
     public required ImmutableArray<Fault> Faults { get; init; }
 
-    /// <summary>Between two faults at most; several may last at once.</summary>
+    /// <summary>The maximum time between two faults. Several faults can be active at once.</summary>
     public required int FaultPauseMilliseconds { get; init; }
 
     public required TimeSpan AcknowledgementDelay { get; init; }
 
-    /// <summary>Nobody loses a shard or a link that did not give it away.</summary>
+    /// <summary>Whether no fault in the plan can make a node lose a shard or link unexpectedly.</summary>
     public bool IsStable => Faults.All(fault =>
         fault is Fault.Restart or Fault.RollingRestart or Fault.Join or Fault.ClockJump or Fault.SlowCommits);
 

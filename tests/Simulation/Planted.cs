@@ -1,20 +1,22 @@
 namespace MailCluster.Simulation;
 
-/// <summary>A defect that is put in on purpose: what the simulation is for is shown by its finding them.</summary>
+/// <summary>Bugs that are injected on purpose, to prove that the simulation detects them.</summary>
 internal enum Planted
 {
     None,
 
-    /// <summary>The database does not check who writes.</summary>
+    /// <summary>The database does not check whether the writer owns the shard.</summary>
     NoFence,
 
-    /// <summary>A connection that ends while the home of its source moves keeps its permit.</summary>
+    /// <summary>A connection stays counted if it closes while the shard of its IP address is moving.</summary>
     LeakedPermit,
 
-    /// <summary>Now and then a row of the spool is delivered and stays, so that it is delivered again.</summary>
+    /// <summary>Some spool rows are not deleted after delivery, so they are delivered again.</summary>
     SpoolClaimedTwice,
 
-    /// <summary>The store takes a body twice: that of a message whose home did not answer, and the spool's.</summary>
+    /// <summary>
+    /// The store accepts a body twice: once from an owner that did not reply, and once from the spool.
+    /// </summary>
     BodyTakenTwice,
 
     /// <summary>An IMAP command relies on the owner's notifications instead of asking the store.</summary>

@@ -2,16 +2,16 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Simulation;
 
-/// <param name="Failure">Null: everything held.</param>
-/// <param name="Trace">Equal for equal runs.</param>
-/// <param name="Counts">What happened, by name.</param>
+/// <param name="Failure">The failure, or null if all invariants held.</param>
+/// <param name="Trace">A hash that is the same for identical runs.</param>
+/// <param name="Counts">Event counts by name.</param>
 internal sealed record RunResult(
     ulong Seed, Exception? Failure, ulong Trace, Plan Plan, ImmutableSortedDictionary<string, long> Counts)
 {
-    /// <summary>The invariant that broke; null: none did, or the run failed otherwise.</summary>
+    /// <summary>The invariant that was violated, or null if the run passed or failed for another reason.</summary>
     public string? Invariant => (Failure as InvariantBrokenException)?.Invariant;
 
-    /// <summary>Not run, as nobody needs to know any more.</summary>
+    /// <summary>The result for a seed that was skipped because its outcome is no longer needed.</summary>
     public static RunResult None(ulong seed) =>
         new(seed, null, 0, Plan.Draw(new Chance(seed)), ImmutableSortedDictionary<string, long>.Empty);
 

@@ -3,8 +3,10 @@ using System.Globalization;
 
 namespace MailCluster.Simulation;
 
-/// <param name="Failures">In the order of their seeds; at most <see cref="SeedRunner.FailuresMax"/>.</param>
-/// <param name="Totals">What happened in all runs, by name.</param>
+/// <param name="Failures">
+/// The failed runs, ordered by seed. There are at most <see cref="SeedRunner.FailuresMax"/>.
+/// </param>
+/// <param name="Totals">Event counts by name, summed over all runs.</param>
 internal sealed record SeedSummary(
     long Seeds, ImmutableArray<RunResult> Failures, ImmutableSortedDictionary<string, long> Totals, TimeSpan Took)
 {
@@ -14,10 +16,10 @@ internal sealed record SeedSummary(
         + $"{string.Join(", ", Totals.Select(total => $"{total.Value} {total.Key}"))}");
 }
 
-/// <summary>Seeds in parallel, each run on one thread.</summary>
+/// <summary>Runs seeds in parallel, each on a single thread.</summary>
 internal static class SeedRunner
 {
-    /// <summary>After so many there is nothing more to be learned from further seeds.</summary>
+    /// <summary>The remaining seeds are skipped after this many failures.</summary>
     public const int FailuresMax = 10;
 
     public static SeedSummary Run(ulong from, long count, Func<ulong, RunResult> run)

@@ -1,11 +1,13 @@
 namespace MailCluster.Simulation;
 
-/// <summary>One seed: a cluster, its clients, what goes wrong, and in the end all is healed and looked at.</summary>
+/// <summary>
+/// Runs one seed: starts a cluster and its clients, injects faults, ends them, and checks the final state.
+/// </summary>
 internal static class SimulationRun
 {
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(20);
 
-    /// <summary>In virtual time: whoever has no answer by then gets none.</summary>
+    /// <summary>The virtual time after which an unanswered request is considered stuck.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     public static RunResult Of(ulong seed, TextWriter? trace = null, Planted planted = Planted.None)
@@ -18,7 +20,7 @@ internal static class SimulationRun
         }
         catch (Exception thrown)
         {
-            // Whatever it is: it belongs to this seed, and the others go on.
+            // Any exception fails only this seed. The other seeds continue.
             failure = thrown;
         }
 

@@ -5,8 +5,8 @@ using Xunit;
 namespace MailCluster.Simulation;
 
 /// <summary>
-/// A whole cluster, again and again, each time with other faults. A failing seed is printed with how to run it again;
-/// MAILCLUSTER_SEEDS is how many are run.
+/// Simulates a whole cluster many times, each time with different faults. A failure prints the seed and how to rerun
+/// it. MAILCLUSTER_SEEDS sets the number of runs.
 /// </summary>
 public sealed class SimulationTests
 {
@@ -22,7 +22,7 @@ public sealed class SimulationTests
         Assert.True(summary.Failures.IsEmpty, string.Join('\n', summary.Failures));
         Assert.Equal(seeds, summary.Seeds);
 
-        // What never happens in so many runs is not tried by them.
+        // Every kind of fault must occur often enough, or the runs do not test it.
         foreach (var kind in Enum.GetNames<Fault>())
         {
             Assert.True(seeds < 200 || summary.Totals[$"fault {kind}"] > seeds / 20, $"Hardly any {kind}.");
@@ -60,7 +60,7 @@ public sealed class SimulationTests
 
             var result = SimulationRun.Of(seed, null, planted);
 
-            // By the planted bug, so without it everything holds.
+            // The failure must come from the planted bug, so the same seed must pass without it.
             if (result.Invariant == invariant && SimulationRun.Of(seed).Failure is null)
             {
                 Interlocked.CompareExchange(ref found, (long)seed, 0);

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Simulation;
 
-/// <summary>What a node's program logs, for who reads a trace.</summary>
+/// <summary>Writes a node's log messages to the trace of the run.</summary>
 internal sealed class TraceLog(SeededScheduler scheduler, string node, TextWriter to) : ILoggerFactory, ILogger
 {
     public ILogger CreateLogger(string categoryName) => this;

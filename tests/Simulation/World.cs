@@ -11,11 +11,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Simulation;
 
-/// <summary>Everything of one run: nodes, clients, network, database, and what is known of them from outside.</summary>
+/// <summary>The whole state of one run: nodes, clients, network, database and the ledgers that observe them.</summary>
 internal sealed class World
 {
     /// <summary>
-    /// Those below are there, and only what lies in them is used: a node's work for its table is most of a run.
+    /// The number of shards. It is kept small because processing the shard table takes most of a run's time.
     /// </summary>
     public const int Shards = 48;
 
@@ -95,12 +95,12 @@ internal sealed class World
 
     public List<Node> Nodes { get; } = [];
 
-    /// <summary>No client begins anything any more.</summary>
+    /// <summary>Whether clients should stop starting new work.</summary>
     public bool IsOver => Scheduler.Time.Now >= Plan.Duration;
 
     /// <summary>
-    /// What I6 allows: the limit while membership is stable, planned moves included; with failovers as many more as
-    /// there are nodes that a new home may not have heard of yet.
+    /// The number of connections that I6 allows. It is the limit while membership is stable, including planned moves.
+    /// With failovers, the limit applies once per node, because a new owner may not have all nodes' counts yet.
     /// </summary>
     public int MostPermits => Plan.IsStable ? Plan.Limit : Plan.Limit * Nodes.Count;
 
@@ -117,7 +117,7 @@ internal sealed class World
             new("unreachable", Permits.Unreachable),
         ]);
 
-    /// <summary>Ends with the first promise that does not hold, wherever that is seen.</summary>
+    /// <summary>Completes when the first invariant is violated anywhere in the run.</summary>
     public Task Broken => _broken.Task;
 
     public void AddNode() => Nodes.Add(new Node(this, Nodes.Count + 1));
@@ -127,7 +127,7 @@ internal sealed class World
 
     public Task WaitAsync(TimeSpan time) => Task.Delay(time, Scheduler.Time);
 
-    /// <summary>A part of the run that goes on beside others; what it throws ends the run.</summary>
+    /// <summary>Watches a concurrent part of the run. An exception from it ends the run.</summary>
     public async Task WatchAsync(Task part)
     {
         try
@@ -136,7 +136,7 @@ internal sealed class World
         }
         catch (Exception failure)
         {
-            // Whatever it is: the run ends with it.
+            // Any exception ends the run.
             Break(failure);
         }
     }
@@ -145,7 +145,7 @@ internal sealed class World
 
     public void Count(string name, long by = 1) => _counts[name] = _counts.GetValueOrDefault(name) + by;
 
-    /// <summary>As a load balancer chooses; null: none takes clients.</summary>
+    /// <summary>Picks a node as a load balancer would. Returns null if no node accepts clients.</summary>
     public Node? AnyNode(Chance chance)
     {
         var taking = Nodes.FindAll(node => node.TakesClients);
@@ -166,7 +166,10 @@ internal sealed class World
 
     private void Break(Exception why) => _broken.TrySetException(why);
 
-    /// <summary>The runtime knows every meter until its end, and by its gauges all of the world.</summary>
+    /// <summary>
+    /// Disposes a run's meters. The runtime keeps a meter alive until it is disposed, and its gauges reference the
+    /// whole run.
+    /// </summary>
     private sealed class SilentMeters : IMeterFactory
     {
         private readonly List<Meter> _meters = [];

@@ -5,9 +5,8 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Testing;
 
 /// <summary>
-/// Mechanisms of every shape a session can meet: PLAIN (client first), LOGIN (server first), NTLM (client first, then
-/// two
-/// challenges, no password).
+/// Fakes every kind of SASL exchange that a session must handle: PLAIN (client first), LOGIN (server first) and NTLM
+/// (client first, then two challenges, no password).
 /// </summary>
 public sealed class FakeSaslExchange(string mechanism) : ISaslExchange
 {

@@ -2,19 +2,19 @@ using System.Buffers;
 
 namespace MailCluster.Testing;
 
-/// <summary>A session with an edge around it that needs no network: what a transcript is played against.</summary>
+/// <summary>A protocol session with a fake network layer around it. Transcripts are played against it.</summary>
 public interface ITranscriptPeer
 {
-    /// <param name="settings">Of the transcript's "options:" line.</param>
+    /// <param name="settings">The settings from the transcript's "options:" line.</param>
     void Start(IReadOnlyDictionary<string, string> settings);
 
-    /// <summary>Takes what it can.</summary>
-    /// <returns>Up to where the input is done with.</returns>
+    /// <summary>Consumes as much of the input as possible.</summary>
+    /// <returns>The position up to which the input was consumed.</returns>
     SequencePosition Feed(in ReadOnlySequence<byte> input);
 
-    /// <summary>What is no octet: a time-out, a drain (lines that begin with "!: ").</summary>
+    /// <summary>Applies an event such as a timeout or a drain (transcript lines that begin with "!: ").</summary>
     void Happen(string what);
 
-    /// <summary>Lines "S: …" and "E: …" since the last call.</summary>
+    /// <summary>Returns the "S: …" and "E: …" lines produced since the last call.</summary>
     IReadOnlyList<string> TakeOutput();
 }

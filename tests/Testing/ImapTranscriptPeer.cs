@@ -11,9 +11,9 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Testing;
 
 /// <summary>
-/// An IMAP session with a framer before it, as the edge has it, and with answers that follow from the question: the
-/// password is "secret", "away" finds no store, "silent" gets no answer. Options: messages=n login select
-/// tls=offer|active type=… auth=mechanism,… enable=extension subscribed=n exact hears gone slow, and limits by
+/// An IMAP session behind a framer, as in the real server, with canned answers to its requests. The password is
+/// "secret". For the user "away" the store is unavailable, and "silent" gets no answer. Options: messages=n login
+/// select tls=offer|active type=… auth=mechanism,… enable=extension subscribed=n exact hears gone slow, and limits by
 /// name.
 /// </summary>
 public sealed class ImapTranscriptPeer : ITranscriptPeer
@@ -37,7 +37,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
 
     public ImapSession Session => _session ?? throw new InvalidOperationException("Not started.");
 
-    /// <summary>Sees every step's effects before they are carried out.</summary>
+    /// <summary>Called with the effects of each step before they are executed.</summary>
     public Action<IReadOnlyList<ImapEffect>>? Inspect { get; init; }
 
     public static ImapSessionOptions Options(IReadOnlyDictionary<string, string> settings) => new()
@@ -391,7 +391,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
         }
     }
 
-    /// <summary>Each message has its place as subject.</summary>
+    /// <summary>A searchable message whose subject is its position in the folder.</summary>
     private sealed class Text(int place) : ISearchedText
     {
         public DateOnly? Sent => new DateOnly(2001, 9, 9);

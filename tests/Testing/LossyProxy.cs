@@ -4,18 +4,18 @@ using System.Net.Sockets;
 
 namespace MailCluster.Testing;
 
-/// <summary>What a <see cref="LossyProxy"/> does when a client sends the mark.</summary>
+/// <summary>What a <see cref="LossyProxy"/> drops when a client sends the marker bytes.</summary>
 public enum ProxyLoss
 {
-    /// <summary>The server gets what was sent; of its answer nothing arrives, the connection breaks.</summary>
+    /// <summary>The server receives the request, but the connection breaks before any of the reply arrives.</summary>
     Answer,
 
-    /// <summary>The server does not get the end of it; the connection breaks.</summary>
+    /// <summary>The connection breaks before the server receives the end of the request.</summary>
     Request,
 }
 
 /// <summary>
-/// Stands between a client and a server on this machine and breaks, once, the one connection on which a mark is sent.
+/// A local TCP proxy that breaks one connection: the first on which the client sends the marker bytes.
 /// </summary>
 public sealed class LossyProxy : IDisposable
 {
@@ -36,11 +36,11 @@ public sealed class LossyProxy : IDisposable
 
     public int Port { get; }
 
-    /// <summary>How often it has broken a connection.</summary>
+    /// <summary>The number of connections that the proxy has broken.</summary>
     public int Losses { get; private set; }
 
-    /// <summary>For the next connection that sends these octets, in one piece.</summary>
-    /// <param name="then">Called in the place of the answer.</param>
+    /// <summary>Breaks the next connection that sends these bytes in one piece.</summary>
+    /// <param name="then">Called instead of forwarding the reply.</param>
     public void Lose(byte[] mark, ProxyLoss loss, Action? then = null)
     {
         _loss = loss;
@@ -70,7 +70,7 @@ public sealed class LossyProxy : IDisposable
         }
         catch (Exception thrown) when (thrown is SocketException or ObjectDisposedException)
         {
-            // Disposed.
+            // The proxy was disposed.
         }
     }
 
@@ -87,7 +87,7 @@ public sealed class LossyProxy : IDisposable
         }
         catch (Exception thrown) when (thrown is SocketException or ObjectDisposedException)
         {
-            // One of the two has gone.
+            // The client or the server has disconnected.
         }
         finally
         {

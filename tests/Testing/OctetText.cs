@@ -3,7 +3,7 @@ using System.Text;
 
 namespace MailCluster.Testing;
 
-/// <summary>Octets as text with escapes \r \n \t \\ \xNN; other characters are UTF-8.</summary>
+/// <summary>Converts between bytes and text with the escapes \r \n \t \\ \xNN. Other characters are UTF-8.</summary>
 public static class OctetText
 {
     public static byte[] Parse(string text)

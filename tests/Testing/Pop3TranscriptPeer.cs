@@ -11,10 +11,10 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Testing;
 
 /// <summary>
-/// A POP3 session with a framer before it, as the edge has it, and with answers that follow from the question: the
-/// password is "secret", "away" finds no store; the users "busy" and "homeless" have a maildrop that does not open,
-/// "silent" gets no answer at all. Options: maildrop=number:octets[/wire octets],… login tls=offer|active type=…
-/// auth=mechanism,… gone=number unreadable=number utf8=number update=failed|unavailable, and the limits by their names.
+/// A POP3 session behind a framer, as in the real server, with canned answers to its requests. The password is
+/// "secret". For the user "away" the store is unavailable. The maildrops of "busy" and "homeless" fail to open, and
+/// "silent" gets no answer. Options: maildrop=number:octets[/wire octets],… login tls=offer|active type=…
+/// auth=mechanism,… gone=number unreadable=number utf8=number update=failed|unavailable, and limits by name.
 /// </summary>
 public sealed class Pop3TranscriptPeer : ITranscriptPeer
 {
@@ -30,7 +30,7 @@ public sealed class Pop3TranscriptPeer : ITranscriptPeer
 
     public Pop3Session Session => _session ?? throw new InvalidOperationException("Not started.");
 
-    /// <summary>Sees every step's effects before they are carried out.</summary>
+    /// <summary>Called with the effects of each step before they are executed.</summary>
     public Action<IReadOnlyList<Pop3Effect>>? Inspect { get; init; }
 
     public static Pop3SessionOptions Options(IReadOnlyDictionary<string, string> settings) => new()
@@ -131,7 +131,9 @@ public sealed class Pop3TranscriptPeer : ITranscriptPeer
             new MessageNumber(parts[0]), new BodyId(parts[0]), (uint)parts[1], (uint)parts[^1], traits);
     }
 
-    /// <summary>Answers are given in place, so this calls itself at most once per question of a command.</summary>
+    /// <summary>
+    /// Executes the effects. Requests are answered inline, so this recurses at most once per request of a command.
+    /// </summary>
     private void CarryOut()
     {
         Pop3Effect[] effects = [.. _effects];
@@ -200,8 +202,9 @@ public sealed class Pop3TranscriptPeer : ITranscriptPeer
     };
 
     /// <summary>
-    /// A security context by its token's last letter: 'c' goes on, 's' stands with a token for the client, 'e' without
-    /// one, 'u' has no keytab, any other is refused. Wrapping changes nothing.
+    /// Fakes a security context. The token's last letter selects the result: 'c' continues, 's' succeeds with a token
+    /// for the client, 'e' succeeds without one, 'u' has no keytab, and anything else is rejected. Wrapping leaves the
+    /// data unchanged.
     /// </summary>
     private SaslAnswer Check(SaslStep.Question question)
     {

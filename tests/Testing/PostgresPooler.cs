@@ -4,7 +4,9 @@ using Npgsql;
 
 namespace MailCluster.Testing;
 
-/// <summary>PgBouncer before one database of a <see cref="PostgresServer"/>; it ends with this process.</summary>
+/// <summary>
+/// Runs PgBouncer in front of one database of a <see cref="PostgresServer"/>. It exits with the test process.
+/// </summary>
 public sealed class PostgresPooler : IDisposable
 {
     private const string Program = "/usr/sbin/pgbouncer";
@@ -12,7 +14,7 @@ public sealed class PostgresPooler : IDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("mailcluster-pooler-");
     private readonly Process _shell;
 
-    /// <param name="database">Its connection string.</param>
+    /// <param name="database">The connection string of the database.</param>
     /// <param name="mode">"session", "transaction" or "statement".</param>
     public PostgresPooler(string database, string mode)
     {
@@ -40,7 +42,7 @@ public sealed class PostgresPooler : IDisposable
             _ = ServerProcess.Run("chown", "-R", "postgres:", _directory.FullName);
         }
 
-        // It refuses to run as root. The end of this process closes the shell's input.
+        // PgBouncer refuses to run as root. The shell's input closes when the test process exits.
         string[] user = Environment.IsPrivilegedProcess
             ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
             : [];
@@ -51,12 +53,12 @@ public sealed class PostgresPooler : IDisposable
         })!;
     }
 
-    /// <summary>Null: there is one. Otherwise the command that helps.</summary>
+    /// <summary>How to install PgBouncer, or null if it is installed.</summary>
     public static string? Missing => File.Exists(Program)
         ? null
         : "PgBouncer is not installed: sudo apt-get install -y --no-install-recommends pgbouncer";
 
-    /// <summary>To the database, through the pooler.</summary>
+    /// <summary>The connection string for reaching the database through the pooler.</summary>
     public string ConnectionString { get; }
 
     public void Dispose()

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 
 namespace MailCluster.Testing;
 
-/// <summary>A milter on loopback that hears packets and answers as its script says.</summary>
+/// <summary>A milter on loopback that records the packets it receives and replies according to a script.</summary>
 public sealed class ScriptedFilter : IAsyncDisposable
 {
     private readonly Socket _listener;
@@ -13,8 +13,8 @@ public sealed class ScriptedFilter : IAsyncDisposable
     private readonly Func<FilterSide, Task> _play;
     private readonly Task _accepting;
 
-    /// <param name="play">Once for each connection, which ends with it.</param>
-    /// <param name="path">Of a Unix socket; null: a TCP port that the system chooses.</param>
+    /// <param name="play">The script. It runs once per connection, and the connection closes when it returns.</param>
+    /// <param name="path">The path of a Unix socket, or null to listen on a free TCP port.</param>
     public ScriptedFilter(Func<FilterSide, Task> play, string? path = null)
     {
         _play = play;
@@ -27,8 +27,10 @@ public sealed class ScriptedFilter : IAsyncDisposable
         _accepting = AcceptAsync();
     }
 
-    /// <summary>Answers every command with "go on" unless the script has something else for its letter.</summary>
-    /// <param name="version">Of the protocol, and the steps that it does not want or answer.</param>
+    /// <summary>
+    /// Returns a script that replies "continue" to every command whose letter has no entry in the answers.
+    /// </summary>
+    /// <param name="version">The milter protocol version to negotiate.</param>
     public static Func<FilterSide, Task> Answering(
         IReadOnlyDictionary<char, string[]>? answers = null, uint version = 6, uint steps = 0) =>
         async side =>
@@ -47,7 +49,9 @@ public sealed class ScriptedFilter : IAsyncDisposable
             }
         };
 
-    /// <summary>The filter's part of the negotiation; it may change what we offer.</summary>
+    /// <summary>
+    /// Builds the filter's negotiation reply. The steps are those that the filter skips or does not reply to.
+    /// </summary>
     public static string Options(uint version, uint steps) => "O" + Number(version) + Number(0x39) + Number(steps);
 
     private static string Number(uint number) =>
@@ -55,10 +59,10 @@ public sealed class ScriptedFilter : IAsyncDisposable
 
     public int Connections { get; private set; }
 
-    /// <summary>All packets of all connections, as <see cref="OctetText"/>.</summary>
+    /// <summary>The packets received on all connections, as <see cref="OctetText"/>.</summary>
     public ConcurrentQueue<string> Heard { get; } = new();
 
-    /// <summary>As a configuration names it.</summary>
+    /// <summary>The filter's address in the format of the configuration file.</summary>
     public string Address { get; }
 
     public async ValueTask DisposeAsync()
@@ -97,7 +101,7 @@ public sealed class ScriptedFilter : IAsyncDisposable
             }
             catch (Exception e) when (e is OperationCanceledException or SocketException)
             {
-                // The client has gone, or the test is over.
+                // The client has disconnected, or the test is over.
             }
         }
     }
@@ -106,7 +110,9 @@ public sealed class ScriptedFilter : IAsyncDisposable
 /// <summary>The filter's end of one connection.</summary>
 public sealed class FilterSide(Socket socket, ConcurrentQueue<string> heard, CancellationToken stop)
 {
-    /// <summary>Letter and content of the next packet; null: the client has closed.</summary>
+    /// <summary>
+    /// Returns the command letter and content of the next packet, or null if the client has disconnected.
+    /// </summary>
     public async Task<string?> ReadAsync()
     {
         var length = new byte[4];
@@ -126,7 +132,7 @@ public sealed class FilterSide(Socket socket, ConcurrentQueue<string> heard, Can
         return text;
     }
 
-    /// <summary>Packets, all in one write.</summary>
+    /// <summary>Sends the packets in a single write.</summary>
     public Task SayAsync(params string[] packets) => WriteAsync([.. packets.SelectMany(packet =>
     {
         var octets = OctetText.Parse(packet);
@@ -137,7 +143,7 @@ public sealed class FilterSide(Socket socket, ConcurrentQueue<string> heard, Can
 
     public async Task WriteAsync(byte[] octets) => await socket.SendAsync(octets, stop);
 
-    /// <summary>Until the client closes.</summary>
+    /// <summary>Reads packets until the client disconnects.</summary>
     public async Task ListenAsync()
     {
         while (await ReadAsync() is not null)
@@ -145,7 +151,7 @@ public sealed class FilterSide(Socket socket, ConcurrentQueue<string> heard, Can
         }
     }
 
-    /// <summary>SMFIP_NR_* of the command.</summary>
+    /// <summary>Whether the steps include the no-reply flag (SMFIP_NR_*) for the command.</summary>
     public static bool IsSilentAt(char command, uint steps) => (steps & command switch
     {
         'L' => 0x80u,

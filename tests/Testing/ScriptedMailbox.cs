@@ -5,7 +5,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Testing;
 
-/// <summary>Folders in memory that do at once what they are asked for: what an IMAP session stands before.</summary>
+/// <summary>In-memory folders that execute an IMAP session's requests immediately.</summary>
 public sealed class ScriptedMailbox
 {
     private readonly List<Folder> _folders = [];
@@ -15,7 +15,9 @@ public sealed class ScriptedMailbox
     private long _modSeq = 1;
     private long _number = 100;
 
-    /// <param name="messages">In INBOX; each of 100 octets and more, the second one seen.</param>
+    /// <param name="messages">
+    /// The number of messages in INBOX. Each has at least 100 bytes, and the second is marked as seen.
+    /// </param>
     public ScriptedMailbox(int messages)
     {
         _folders.Add(new Folder(FolderId.Inbox, FolderName.Inbox, null));
@@ -27,7 +29,7 @@ public sealed class ScriptedMailbox
 
     public ImmutableArray<Uid> RemovedElsewhere { get; private set; } = [];
 
-    /// <summary>Another session "reads" or "removes" a message of INBOX.</summary>
+    /// <summary>Simulates another session that "reads" or "removes" a message in INBOX.</summary>
     public void ChangeElsewhere(string does, Uid uid)
     {
         var message = _folders[0].Messages.Single(each => each.Uid == uid);
@@ -41,7 +43,7 @@ public sealed class ScriptedMailbox
         });
     }
 
-    /// <summary>A message arrives.</summary>
+    /// <summary>Simulates the arrival of a message.</summary>
     public void Add(MessageAttributes flags = MessageAttributes.None)
     {
         _modSeq++;
@@ -62,7 +64,9 @@ public sealed class ScriptedMailbox
         })],
         [.. _subscribed], IsNew: false);
 
-    /// <summary>Null: there is no such folder. The same one until something changes.</summary>
+    /// <summary>
+    /// Returns the folder's view, or null if there is no such folder. The instance is reused until something changes.
+    /// </summary>
     public FolderView? View(FolderId id)
     {
         if (_folders.Find(folder => folder.Id == id) is not { } folder)

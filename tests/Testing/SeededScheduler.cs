@@ -3,9 +3,9 @@ using System.Collections.Concurrent;
 namespace MailCluster.Testing;
 
 /// <summary>
-/// Runs everything on the calling thread in virtual time. What runs next among all that could is drawn by a seeded
-/// generator, so one seed gives one run, bit for bit, and many seeds give many interleavings. Time stands still until
-/// <see cref="Advance"/>.
+/// Runs everything on the calling thread in virtual time. A seeded generator picks the next piece of work among those
+/// that are ready. The same seed always gives the same run, and different seeds give different interleavings. Time does
+/// not pass until <see cref="Advance"/> is called.
 /// </summary>
 public sealed class SeededScheduler
 {
@@ -23,22 +23,26 @@ public sealed class SeededScheduler
         Time = new VirtualTime();
     }
 
-    /// <summary>For the actor system and everything else in the run. Starts at 2026-01-01T00:00:00Z.</summary>
+    /// <summary>
+    /// The clock for the actor system and everything else in the run. It starts at 2026-01-01T00:00:00Z.
+    /// </summary>
     public VirtualTime Time { get; }
 
-    /// <summary>Of all choices so far and the times they were made at: equal for equal runs.</summary>
+    /// <summary>A hash of all scheduling choices so far and their times. Identical runs have the same hash.</summary>
     public ulong Trace => _trace;
 
-    /// <summary>Work that a single run may do; default 10 million. More means that it does not end.</summary>
+    /// <summary>The maximum number of steps in one run. A run that exceeds it is assumed to be endless.</summary>
     public long StepsMax { get; init; } = 10_000_000;
 
     /// <summary>
-    /// Real threads complete a part of the work, such as a password's derivation: it is taken in between turns, and the
-    /// run does not repeat.
+    /// Allows real threads to complete some work, such as password hashing. Their results are picked up between steps,
+    /// so the run is no longer reproducible.
     /// </summary>
     public bool TakesForeignWork { get; init; }
 
-    /// <summary>Runs the action among the actors' turns: how a simulated store completes what it was asked.</summary>
+    /// <summary>
+    /// Schedules an action among the actors' messages. Simulated stores use this to complete requests.
+    /// </summary>
     public void Post(Action action)
     {
         if (TakesForeignWork && _runningOn != Environment.CurrentManagedThreadId)
@@ -56,13 +60,13 @@ public sealed class SeededScheduler
         _ready.Add(action);
     }
 
-    /// <summary>The same, after a time.</summary>
+    /// <summary>Schedules an action after a delay.</summary>
     public void PostAfter(TimeSpan due, Action action) => Time.At(due, () => Post(action));
 
-    /// <summary>Until nothing can run without time going on.</summary>
+    /// <summary>Runs until all remaining work is waiting for time to pass.</summary>
     public void RunUntilIdle() => Loop(static () => false);
 
-    /// <summary>Runs all that falls due on the way, each at its own time.</summary>
+    /// <summary>Advances the clock and runs each piece of work at the time it becomes due.</summary>
     public void Advance(TimeSpan time)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
@@ -78,9 +82,10 @@ public sealed class SeededScheduler
     }
 
     /// <summary>
-    /// Runs asynchronous code, its continuations drawn like everything else, and lets time go on as far as it needs.
+    /// Runs asynchronous code to completion and advances the clock as needed. Its continuations are scheduled like all
+    /// other work.
     /// </summary>
-    /// <exception cref="InvalidOperationException">It waits for something that can no longer happen.</exception>
+    /// <exception cref="InvalidOperationException">The code waits for something that can no longer happen.</exception>
     public void Run(Func<Task> body)
     {
         var task = Begin(body);
@@ -134,13 +139,13 @@ public sealed class SeededScheduler
             _ready[choice] = _ready[^1];
             _ready.RemoveAt(_ready.Count - 1);
 
-            // What ran before may have left another one, and then awaits would not come back into the run.
+            // Earlier work may have replaced the context, and awaits would then resume outside the scheduler.
             SynchronizationContext.SetSynchronizationContext(_context);
             work();
         }
     });
 
-    /// <returns>What is ready.</returns>
+    /// <returns>The number of actions that are ready to run.</returns>
     private int TakeForeign()
     {
         while (_foreign.TryDequeue(out var action))
@@ -175,7 +180,7 @@ public sealed class SeededScheduler
     /// <summary>FNV-1a, a word at a time.</summary>
     private void Note(ulong value) => _trace = (_trace ^ value) * 1099511628211;
 
-    /// <summary>SplitMix64: the same numbers in every process and version.</summary>
+    /// <summary>SplitMix64, which gives the same numbers in every process and runtime version.</summary>
     private ulong Next()
     {
         var z = _random += 0x9E3779B97F4A7C15;
@@ -184,7 +189,7 @@ public sealed class SeededScheduler
         return z ^ (z >> 31);
     }
 
-    /// <summary>Awaits within a run come back into the run.</summary>
+    /// <summary>Makes awaits inside a run resume on the scheduler.</summary>
     private sealed class Context(SeededScheduler scheduler) : SynchronizationContext
     {
         public override void Post(SendOrPostCallback d, object? state) => scheduler.Post(() => d(state));

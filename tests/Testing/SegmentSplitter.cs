@@ -2,10 +2,10 @@ using System.Buffers;
 
 namespace MailCluster.Testing;
 
-/// <summary>The same octets in other segments: what a reader gives must not depend on how they came.</summary>
+/// <summary>Splits bytes into segments, to test that a reader's result does not depend on segment boundaries.</summary>
 public static class SegmentSplitter
 {
-    /// <summary>Every octet in a segment of its own.</summary>
+    /// <summary>Puts every byte in its own segment.</summary>
     public static ReadOnlySequence<byte> BytePerSegment(ReadOnlySpan<byte> octets)
     {
         var sizes = new int[octets.Length];
@@ -13,7 +13,9 @@ public static class SegmentSplitter
         return Split(octets, sizes);
     }
 
-    /// <param name="sizes">Octets of each segment, which may be 0; what is left makes one more.</param>
+    /// <param name="sizes">
+    /// The size of each segment in bytes, which may be 0. Any remainder forms a final segment.
+    /// </param>
     public static ReadOnlySequence<byte> Split(ReadOnlySpan<byte> octets, ReadOnlySpan<int> sizes)
     {
         var first = new Segment(ReadOnlyMemory<byte>.Empty, 0);
@@ -32,7 +34,7 @@ public static class SegmentSplitter
         return new(first, 0, last, last.Memory.Length);
     }
 
-    /// <summary>Segments of 1..max octets.</summary>
+    /// <summary>Splits the input into segments of 1 to max bytes.</summary>
     public static ReadOnlySequence<byte> SplitAtRandom(ReadOnlySpan<byte> octets, Random random, int max)
     {
         var sizes = new List<int>();

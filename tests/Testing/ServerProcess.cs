@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace MailCluster.Testing;
 
-/// <summary>A program of several processes that is sent signals as one: a parent and its children.</summary>
+/// <summary>Runs and signals server programs that consist of a parent process and its children.</summary>
 internal static partial class ServerProcess
 {
     public const int SignalHangUp = 1;
@@ -15,7 +15,10 @@ internal static partial class ServerProcess
 
     public static void Signal(int process, int signal) => _ = Kill(process, signal);
 
-    /// <summary>The parent first, so that it neither replaces nor mourns a child.</summary>
+    /// <summary>
+    /// Signals the parent and its children. Except for SIGCONT, the parent is stopped first, so that it cannot react to
+    /// a child's exit.
+    /// </summary>
     public static void SignalAll(int parent, int signal)
     {
         if (signal != SignalContinue)
@@ -49,7 +52,7 @@ internal static partial class ServerProcess
         return children;
     }
 
-    /// <summary>Runs to its end. Throws with what it printed when it fails.</summary>
+    /// <summary>Runs a program to completion. If it fails, throws an exception that includes its output.</summary>
     public static string Run(string program, params IEnumerable<string> arguments)
     {
         var start = new ProcessStartInfo(program, arguments)
@@ -69,7 +72,9 @@ internal static partial class ServerProcess
 
     private static char? State(int process) => Stat(process) is [{ Length: 1 } state, ..] ? state[0] : null;
 
-    /// <summary>From the state on: what stands before it, the name in parentheses, may hold anything.</summary>
+    /// <summary>
+    /// Returns the fields of /proc/PID/stat from the state onwards. The name before them can contain any character.
+    /// </summary>
     private static string[]? Stat(int process)
     {
         try

@@ -1,8 +1,8 @@
 namespace MailCluster.Testing;
 
 /// <summary>
-/// The managed heap once nothing more can be collected: what tests before left to finalizers and timers would otherwise
-/// go between two readings and be counted as what the code under test gave back.
+/// Measures the managed heap once nothing more can be collected. Otherwise, objects that earlier tests left to
+/// finalizers and timers could be freed between two readings and distort the result.
 /// </summary>
 public static class SettledMemory
 {

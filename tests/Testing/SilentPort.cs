@@ -4,8 +4,7 @@ using System.Net.Sockets;
 namespace MailCluster.Testing;
 
 /// <summary>
-/// A port of this machine that behaves like a host without power or behind a broken cable: it refuses nothing and
-/// answers nothing.
+/// A local port that behaves like a host that has lost power or network: it neither refuses connections nor replies.
 /// </summary>
 public sealed class SilentPort : IDisposable
 {
@@ -13,8 +12,8 @@ public sealed class SilentPort : IDisposable
     private readonly List<Socket> _clients = [];
 
     /// <param name="connects">
-    /// True: connections come about, as with a process that stands still. False: the queue of those that nobody accepts
-    /// is full, so that not even a SYN is answered.
+    /// If true, connections are established but never served, as with a paused process. If false, the accept queue is
+    /// full, so not even a SYN is answered.
     /// </param>
     public SilentPort(bool connects)
     {
@@ -23,7 +22,7 @@ public sealed class SilentPort : IDisposable
         Port = ((IPEndPoint)_listener.LocalEndPoint!).Port;
         if (!connects)
         {
-            // A queue of length 0 holds one.
+            // A backlog of 0 still holds one connection.
             var first = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             _clients.Add(first);
             first.Connect(IPAddress.Loopback, Port);

@@ -10,9 +10,9 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Testing;
 
 /// <summary>
-/// Actor systems as a node makes them, whose turns are drawn by a <see cref="SeededScheduler"/>: one seed, one run.
-/// Nothing of them may go to the thread pool, so code that is simulated awaits with its context
-/// (<c>PipeTo(…, useConfigureAwait: true)</c>), and nobody waits for their end: a simulated process is killed.
+/// Creates actor systems configured like a node's but driven by a <see cref="SeededScheduler"/>, so a seed determines
+/// the run. No work may reach the thread pool, so simulated code must await with its context (<c>PipeTo(…,
+/// useConfigureAwait: true)</c>). These systems are killed instead of being shut down gracefully.
 /// </summary>
 public static class SimulatedActors
 {
@@ -26,8 +26,8 @@ public static class SimulatedActors
         {{NodeActors.InlineDispatcher}}.type = "{{typeof(SeededDispatcherConfigurator).AssemblyQualifiedName}}"
         """);
 
-    /// <param name="post">Of a scheduler or a simulated process: runs each turn among all others.</param>
-    /// <param name="meters">Null: a meter of the same name outside of any factory.</param>
+    /// <param name="post">The Post method of a scheduler or simulated process. It runs each actor message.</param>
+    /// <param name="meters">The meter factory, or null to use a standalone meter of the same name.</param>
     public static ActorSystem Start(
         Action<Action> post, TimeProvider time, ILoggerFactory log, IMeterFactory? meters = null)
     {
@@ -40,12 +40,12 @@ public static class SimulatedActors
         }
         finally
         {
-            // Akka takes it away while a system starts.
+            // Akka clears the synchronization context while a system starts.
             SynchronizationContext.SetSynchronizationContext(context);
         }
     }
 
-    /// <summary>Its process was killed: no timer of it fires any more.</summary>
+    /// <summary>Stops all timers of the system, as if its process had been killed.</summary>
     public static void Kill(ActorSystem? system) => (system?.Scheduler as IDisposable)?.Dispose();
 
     internal sealed class Turns(Action<Action> post) : Setup
@@ -54,7 +54,7 @@ public static class SimulatedActors
     }
 }
 
-/// <summary>Named in HOCON as the type of every dispatcher of a simulated system.</summary>
+/// <summary>The HOCON configuration names this type for every dispatcher of a simulated system.</summary>
 public sealed class SeededDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly SeededDispatcher _instance;
@@ -66,7 +66,7 @@ public sealed class SeededDispatcherConfigurator : MessageDispatcherConfigurator
     public override MessageDispatcher Dispatcher() => _instance;
 }
 
-/// <summary>Hands each turn of an actor to the scheduler, which draws what runs next.</summary>
+/// <summary>Passes each actor message to the scheduler, which picks what runs next.</summary>
 public sealed class SeededDispatcher : MessageDispatcher
 {
     private readonly Action<Action> _post;
@@ -77,7 +77,7 @@ public sealed class SeededDispatcher : MessageDispatcher
         _post = post;
         Id = "seeded";
 
-        // One message a turn. A throughput of 1 alone would be two; a deadline that is over ends the batch after one.
+        // Run one message at a time. A throughput of 1 alone runs two; an expired deadline stops after one.
         Throughput = 1;
         ThroughputDeadlineTime = 0;
     }

@@ -11,10 +11,9 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Testing;
 
 /// <summary>
-/// An SMTP session with framer, unstuffer and header scanner around it, as the edge has them, and with answers that
-/// follow
-/// from the question: users of example.test exist but for unknown*, "disabled" and "away", mail for "moved" goes to
-/// another host, and nobody may send to others.test under his address; the password is "secret".
+/// An SMTP session with a framer, dot-unstuffer and header scanner, as in the real server, and with canned answers to
+/// its requests. All users of example.test exist except unknown*, "disabled" and "away". Mail for "moved" is forwarded
+/// to a remote server, and no user may send from an address at others.test. The password is "secret".
 /// </summary>
 public sealed class SmtpTranscriptPeer : ITranscriptPeer
 {
@@ -39,7 +38,7 @@ public sealed class SmtpTranscriptPeer : ITranscriptPeer
 
     public SmtpSession Session => _session ?? throw new InvalidOperationException("Not started.");
 
-    /// <summary>Sees every step's effects before they are carried out.</summary>
+    /// <summary>Called with the effects of each step before they are executed.</summary>
     public Action<IReadOnlyList<SmtpEffect>>? Inspect { get; init; }
 
     public static SmtpSessionOptions Options(IReadOnlyDictionary<string, string> settings)
@@ -245,7 +244,9 @@ public sealed class SmtpTranscriptPeer : ITranscriptPeer
         CarryOut();
     }
 
-    /// <summary>Answers are given in place, so this calls itself at most once per question of a command.</summary>
+    /// <summary>
+    /// Executes the effects. Requests are answered inline, so this recurses at most once per request of a command.
+    /// </summary>
     private void CarryOut()
     {
         SmtpEffect[] effects = [.. _effects];
@@ -321,7 +322,7 @@ public sealed class SmtpTranscriptPeer : ITranscriptPeer
         }
     }
 
-    /// <summary>-1: the count cannot be asked.</summary>
+    /// <summary>Counts a message against the rate limit. A negative count simulates an unavailable counter.</summary>
     private MessageRate TakeMessage() => _messagesLeft switch
     {
         < 0 => MessageRate.Unknown,

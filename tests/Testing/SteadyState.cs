@@ -1,12 +1,13 @@
 namespace MailCluster.Testing;
 
-/// <summary>What code allocates once it is warm.</summary>
+/// <summary>Measures how much code allocates after it has warmed up.</summary>
 public static class SteadyState
 {
     private const int Rounds = 3;
 
     /// <summary>
-    /// Octets that this thread allocates in the least of three rounds: a compilation or a collection may fall into one.
+    /// Returns the fewest bytes that this thread allocates in any of three rounds, because JIT compilation or a garbage
+    /// collection can distort a single round.
     /// </summary>
     public static long AllocatedBy(Action round)
     {

@@ -3,16 +3,16 @@ using System.Text;
 
 namespace MailCluster.Testing;
 
-/// <summary>How the octets of a transcript reach the peer.</summary>
+/// <summary>How the bytes of a transcript are fed to the peer.</summary>
 public enum TranscriptPlay
 {
     /// <summary>One line at a time, each in one segment.</summary>
     Lines,
 
-    /// <summary>One line at a time, every octet in a segment of its own.</summary>
+    /// <summary>One line at a time, with every byte in its own segment.</summary>
     BytePerSegment,
 
-    /// <summary>One octet at a time.</summary>
+    /// <summary>One byte at a time.</summary>
     Dribble,
 
     /// <summary>Everything at once: the output must be the same, in the same order (RFC 2920 §3.2).</summary>
@@ -20,8 +20,8 @@ public enum TranscriptPlay
 }
 
 /// <summary>
-/// Plays a transcript and writes it down again with what the peer said. Lines: "# " comment, "options: key=value …",
-/// "C: " from the client (CRLF is added), "R: " raw octets with escapes, "!: " an event, "S: " a reply line, "E: " an
+/// Plays a transcript and regenerates it with the peer's actual output. Line prefixes: "# " comment, "options:
+/// key=value …", "C: " client line (CRLF is added), "R: " raw bytes with escapes, "!: " event, "S: " reply line, "E: "
 /// effect.
 /// </summary>
 public static class TranscriptRunner
@@ -33,8 +33,8 @@ public static class TranscriptRunner
         && !transcript.Contains(" STARTTLS\n", StringComparison.OrdinalIgnoreCase);
 
     /// <returns>
-    /// The transcript as it really went; for <see cref="TranscriptPlay.Pipelined"/> only its output lines (see <see
-    /// cref="Outputs"/>).
+    /// The actual transcript. For <see cref="TranscriptPlay.Pipelined"/>, only its output lines (see
+    /// <see cref="Outputs"/>).
     /// </returns>
     public static string Play(string transcript, ITranscriptPeer peer, TranscriptPlay play)
     {
@@ -96,7 +96,7 @@ public static class TranscriptRunner
         return play == TranscriptPlay.Pipelined ? Outputs(text) : text;
     }
 
-    /// <summary>Only what the peer said.</summary>
+    /// <summary>Returns only the peer's output lines.</summary>
     public static string Outputs(string transcript) =>
         string.Join('\n', transcript.Split('\n').Where(IsOutput)) + "\n";
 
@@ -118,7 +118,7 @@ public static class TranscriptRunner
             .Select(x => x.Split('=', 2))
             .ToDictionary(x => x[0], x => x.Length > 1 ? x[1] : string.Empty);
 
-    /// <summary>Keeps what the peer has left, as a pipe would.</summary>
+    /// <summary>Feeds the peer and keeps unconsumed input for the next call, as a pipe does.</summary>
     private sealed class Feeder(ITranscriptPeer peer, TranscriptPlay play)
     {
         private byte[] _left = [];

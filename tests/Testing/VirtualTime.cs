@@ -1,6 +1,6 @@
 namespace MailCluster.Testing;
 
-/// <summary>Time that stands still until its scheduler moves it. One unit of its timestamps is 100 ns.</summary>
+/// <summary>A clock that advances only when its scheduler moves it. Timestamps are in units of 100 ns.</summary>
 public sealed class VirtualTime : TimeProvider
 {
     private static readonly DateTimeOffset Beginning = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -12,7 +12,7 @@ public sealed class VirtualTime : TimeProvider
     {
     }
 
-    /// <summary>Since the beginning of the run.</summary>
+    /// <summary>The time since the start of the run.</summary>
     public TimeSpan Now { get; internal set; }
 
     public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
@@ -50,7 +50,9 @@ public sealed class VirtualTime : TimeProvider
 
     internal void At(TimeSpan due, Action action) => new Timer(this, action).Change(due, Timeout.InfiniteTimeSpan);
 
-    /// <summary>The earliest timer; of several at one time, the one that was set first.</summary>
+    /// <summary>
+    /// Fires the earliest timer. Timers that are due at the same time fire in the order they were set.
+    /// </summary>
     internal void FireNext()
     {
         if (NextDue is not null)
@@ -64,7 +66,7 @@ public sealed class VirtualTime : TimeProvider
         private TimeSpan _period = Timeout.InfiniteTimeSpan;
         private bool _isDisposed;
 
-        /// <summary>Counts the changes: what was queued under an older one is void.</summary>
+        /// <summary>Incremented on every change. Queue entries with an older version are ignored.</summary>
         public long Version { get; private set; }
 
         public bool Change(TimeSpan dueTime, TimeSpan period)

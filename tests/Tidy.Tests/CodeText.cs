@@ -4,8 +4,9 @@ using System.Text.RegularExpressions;
 namespace MailCluster.Tidy.Tests;
 
 /// <summary>
-/// C# text without its comments and literals, character for character as long as before, so that rules can be looked
-/// for with a pattern. It knows line and block comments, the four string forms and interpolation; it is no parser.
+/// Blanks out the comments and literals in C# source without changing its length, so that rules can be checked with
+/// regular expressions. It handles line and block comments, the four string forms and interpolation, but it is not a
+/// parser.
 /// </summary>
 internal static partial class CodeText
 {
@@ -36,7 +37,9 @@ internal static partial class CodeText
         return text.ToString();
     }
 
-    /// <summary>Members with a body in braces: the first line of the declaration, and how many lines it has.</summary>
+    /// <summary>
+    /// Returns each member that has a body in braces, with the first line of its declaration and its line count.
+    /// </summary>
     public static IEnumerable<(string Declaration, int Line, int Lines)> Members(string code)
     {
         string text = Blank(code);
@@ -76,7 +79,9 @@ internal static partial class CodeText
         }
     }
 
-    /// <summary>A field with an object or collection in braces: data, not behaviour.</summary>
+    /// <summary>
+    /// Whether the braces belong to an object or collection initializer, which is data and not a member body.
+    /// </summary>
     private static bool IsInitializer(string declaration)
     {
         int depth = 0;

@@ -4,7 +4,7 @@ using Xunit;
 namespace MailCluster.Tidy.Tests;
 
 /// <summary>
-/// A command is one file, one row, one transcript at least and one line of docs/rfc.md (CONTRIBUTING.md).
+/// Each command needs one file, one table row, at least one transcript and a line in docs/rfc.md (CONTRIBUTING.md).
 /// </summary>
 public sealed partial class CommandTests
 {
@@ -70,7 +70,7 @@ public sealed partial class CommandTests
         string[] targets = [.. Repository.CodeUnder("tests/Shared.Fuzz/")
             .SelectMany(file => FuzzTarget().Matches(Repository.Read(file)).Select(match => match.Groups[1].Value))];
         Assert.NotEmpty(targets);
-        // Either each is named, or one test goes over all of them by reflection.
+        // Either each fuzz target is named, or one test runs all of them by reflection.
         bool all = tests.Contains("FuzzTarget.All", StringComparison.Ordinal);
         Offences.None(targets.Where(target => !all && !tests.Contains(target, StringComparison.Ordinal)));
     }

@@ -113,7 +113,7 @@ public sealed partial class DocumentTests
             .Select(line => NotInAnchor().Replace(line.TrimStart('#').Trim().ToLowerInvariant(), "")
                 .Replace(' ', '-'))];
 
-    /// <summary>Every key as the document has it; those of the first level are its headings.</summary>
+    /// <summary>Returns every configuration key as the document writes it. Top-level keys are headings.</summary>
     private static IEnumerable<string> OptionKeys()
     {
         Type loader = Assembly.Load("mailcluster")

@@ -1,7 +1,7 @@
 namespace MailCluster.Tidy.Tests;
 
 /// <summary>
-/// What a rule does not hold for, each with a reason: <c>exemptions.txt</c>, one per line as "rule | what | reason".
+/// Reads the exceptions to the rules from <c>exemptions.txt</c>. Each line is "rule | what | reason".
 /// </summary>
 internal static class Exemptions
 {

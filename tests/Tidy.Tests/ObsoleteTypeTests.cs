@@ -7,7 +7,7 @@ using Old = MailCluster.Frontend.Options;
 
 namespace MailCluster.Tidy.Tests;
 
-/// <summary>Code as it was written against version 0.3.0.</summary>
+/// <summary>Checks that code written against version 0.3.0 still compiles and works.</summary>
 [Obsolete("These tests use obsolete types.")]
 [SupportedOSPlatform("linux")]
 public sealed class ObsoleteTypeTests

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace MailCluster.Tidy.Tests;
 
-/// <summary>The places that break a rule; the failure lists every one of them.</summary>
+/// <summary>Asserts that nothing violates a rule. A failure lists every violation.</summary>
 internal static class Offences
 {
     public static void None(IEnumerable<string?> offences)

@@ -10,7 +10,7 @@ internal static class PublicApi
     private const BindingFlags Declared = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance
         | BindingFlags.Static | BindingFlags.DeclaredOnly;
 
-    /// <summary>The kind of the type, its parents, and its public and protected members.</summary>
+    /// <summary>Describes the type's kind, its base types, and its public and protected members.</summary>
     public static IEnumerable<string> Describe(Type type) =>
         ((string[])
         [
@@ -45,7 +45,9 @@ internal static class PublicApi
         _ => null,
     };
 
-    /// <summary>The values of an enum are stored and sent, so they count. Other constants are mostly limits.</summary>
+    /// <summary>
+    /// Enum values are stored and sent, so they are part of the API. Other constants are mostly limits.
+    /// </summary>
     private static string Describe(FieldInfo field) => field.DeclaringType!.IsEnum
         ? string.Create(CultureInfo.InvariantCulture, $"{field.Name} = {field.GetRawConstantValue()}")
         : $"{(field.IsLiteral ? "const " : field.IsStatic ? "static " : "")}{Name(field.FieldType)} {field.Name}";

@@ -4,7 +4,7 @@ using System.Diagnostics;
 namespace MailCluster.Tidy.Tests;
 
 /// <summary>
-/// The checkout the tests were built from: its files, by path relative to the root, with '/' between folders.
+/// The checkout that the tests were built from. Paths are relative to its root and use '/' as the separator.
 /// </summary>
 internal static class Repository
 {
@@ -41,7 +41,9 @@ internal static class Repository
         throw new InvalidOperationException($"No MailCluster.sln above {AppContext.BaseDirectory}.");
     }
 
-    /// <summary>What is tracked or about to be; without git, what lies there except build output.</summary>
+    /// <summary>
+    /// Lists the files that git tracks or would add. Without git, lists all files except build output.
+    /// </summary>
     private static ImmutableArray<string> ListFiles()
     {
         if (Path.Exists(Path.Combine(Root, ".git")) && TryGit() is { Length: > 0 } tracked)
@@ -70,7 +72,7 @@ internal static class Repository
         }
         catch (System.ComponentModel.Win32Exception)
         {
-            return null; // no git on this machine
+            return null; // git is not installed
         }
     }
 }

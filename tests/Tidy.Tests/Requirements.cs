@@ -5,9 +5,9 @@ using System.Text.RegularExpressions;
 namespace MailCluster.Tidy.Tests;
 
 /// <summary>
-/// The requirements (tests/Conformance/requirements.md) and the tests that carry their ids: a trait on a test
-/// (<c>[Trait("Requirement", "OXSMTP-EV-07")]</c>) or the id in a transcript. What is not a matter of a test (a row
-/// that only informs, a half that waits for another part) stands in the list at the end of the document.
+/// Maps the requirements (tests/Conformance/requirements.md) to the tests that carry their ids, either as a trait
+/// (<c>[Trait("Requirement", "OXSMTP-EV-07")]</c>) or in a transcript. Requirements that have no test, because they are
+/// informational or partly deferred, are listed at the end of that document.
 /// </summary>
 internal static partial class Requirements
 {
@@ -15,7 +15,7 @@ internal static partial class Requirements
     public const string Report = "docs/conformance.md";
 
     /// <summary>
-    /// Rows in the order of the document. A timer's definition stands in a paragraph and is a row as well.
+    /// Returns the rows in document order. Timers are defined in paragraphs but are returned as rows too.
     /// </summary>
     public static IEnumerable<(string Id, string Section, string Text, string Scope)> Rows()
     {
@@ -52,7 +52,7 @@ internal static partial class Requirements
         }
     }
 
-    /// <summary>Id → where it is tested: "Class.Test" or the path of a transcript.</summary>
+    /// <summary>Maps each id to where it is tested: "Class.Test" or the path of a transcript.</summary>
     public static ILookup<string, string> Tests() =>
         Repository.CodeUnder("tests/").SelectMany(InCode)
             .Concat(Repository.Files.Where(file => file.StartsWith("tests/Transcripts/", StringComparison.Ordinal))
@@ -98,7 +98,10 @@ internal static partial class Requirements
         return text.ToString();
     }
 
-    /// <summary>Id → what the list at the end says: "info", "later: what", or "also later: what" of a part.</summary>
+    /// <summary>
+    /// Maps each id to its note in the final list: "info", "later: what", or "also later: what" if only a part is
+    /// deferred.
+    /// </summary>
     public static Dictionary<string, string> Stated() =>
         Repository.Lines(Source).Select(line => Statement().Match(line)).Where(match => match.Success)
             .ToDictionary(match => match.Groups[1].Value, match => match.Groups[2].Value);
@@ -139,7 +142,7 @@ internal static partial class Requirements
     [GeneratedRegex(@"^- `([A-Z0-9-]+)`: ((?:info|(?:also )?later: ).*)$")]
     private static partial Regex Statement();
 
-    /// <summary>Of the list of 2007: which RFC stands in its place.</summary>
+    /// <summary>Matches the RFC that has replaced one from the 2007 list.</summary>
     [GeneratedRegex(@"\bnow (\d{4}(?: \+ \d{4})?)")]
     private static partial Regex Successor();
 

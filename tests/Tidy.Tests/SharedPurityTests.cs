@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Tidy.Tests;
 
-/// <summary>Shared is the functional core: what it takes and gives is values.</summary>
+/// <summary>Checks that Shared, the functional core, only takes and returns values.</summary>
 public sealed class SharedPurityTests
 {
     private const BindingFlags Declared = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance

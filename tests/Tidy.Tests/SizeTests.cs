@@ -59,7 +59,9 @@ public sealed class SizeTests
         Assert.Equal((declaration, lines),
             Assert.Single(CodeText.Members(code).Select(found => (found.Declaration, found.Lines))));
 
-    /// <summary>A text that would have to be cut in two says less than a long line.</summary>
+    /// <summary>
+    /// Whether the line is mostly string literals. A long line is easier to read than a split literal.
+    /// </summary>
     private static bool IsOneLiteral(string line, string blank) =>
         !line.TrimStart().StartsWith("//", StringComparison.Ordinal)
         && line.Zip(blank).Count(octet => octet.First != ' ' && octet.Second == ' ') >= LineColumnsMax / 2;

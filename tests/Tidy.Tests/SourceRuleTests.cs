@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Tidy.Tests;
 
-/// <summary>What may not stand in the source, and where it may.</summary>
+/// <summary>Checks that restricted constructs appear only where they are allowed.</summary>
 public sealed partial class SourceRuleTests
 {
     [Fact]
@@ -25,8 +25,8 @@ public sealed partial class SourceRuleTests
         Offences.None(Found("src/", Unbounded(), "unbounded"));
 
     /// <summary>
-    /// Their order depends on hash codes, so what is done in that order is not done in it again in another process.
-    /// What counts or compares only may look at all.
+    /// The enumeration order of hash collections differs between processes, which would make a seed irreproducible.
+    /// Code that only counts or compares may enumerate them.
     /// </summary>
     [Fact]
     public void Simulated_code_enumerates_nothing_in_the_order_of_hashes() => Offences.None(
@@ -114,7 +114,7 @@ public sealed partial class SourceRuleTests
             Tests().IsMatch(Repository.Read(file)))));
     }
 
-    /// <summary>"file:line text" of what a pattern finds in code, comments and literals left aside.</summary>
+    /// <summary>Returns "file:line text" for each match of the pattern, ignoring comments and literals.</summary>
     private static IEnumerable<string> Found(string folder, Regex pattern, string rule)
     {
         HashSet<string> exempt = Exemptions.Of(rule);

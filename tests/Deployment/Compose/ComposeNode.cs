@@ -3,7 +3,9 @@ using MailCluster.Frontend.Options;
 
 namespace MailCluster.Deployment.Compose;
 
-/// <summary>What the first node of docker-compose.yml is started with; the others differ in name and address.</summary>
+/// <summary>
+/// The configuration of the first node in docker-compose.yml. The other nodes differ only in name and address.
+/// </summary>
 internal static class ComposeNode
 {
     public static MailClusterOptions Options() => ProgramOptions.Load(

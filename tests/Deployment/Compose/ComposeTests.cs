@@ -137,7 +137,7 @@ public sealed class ComposeTests
             directory.Delete(recursive: true);
         }
 
-        // Never committed.
+        // The secrets must never be committed.
         Assert.Contains("/deploy/compose/secrets/\n", Repository.Read(".gitignore"), StringComparison.Ordinal);
     }
 

@@ -58,7 +58,7 @@ public sealed partial class HaproxyTests
         Assert.Contains("option httpchk GET /health/ready", text, StringComparison.Ordinal);
         Assert.Contains($"check port {ports["http"]} ", text, StringComparison.Ordinal);
         Assert.DoesNotContain("shutdown-sessions", text, StringComparison.Ordinal);
-        // A node says goodbye itself: no timer of its own is longer than HAProxy's.
+        // A node's timeouts are shorter than HAProxy's, so the node can close the session with a proper reply.
         Assert.True(options.Pop3.AuthenticatedConnectionTimeout < TimeSpan.FromMinutes(31));
         Assert.True(options.Imap.AuthenticatedConnectionTimeout < TimeSpan.FromMinutes(31));
         Assert.All(options.Smtp.Bindings, binding => Assert.True(binding.ConnectionTimeout < TimeSpan.FromMinutes(31)));

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Deployment.Compose;
 
-/// <summary>The Dockerfile: no engine builds it here, so what it names is held against what there is.</summary>
+/// <summary>Checks that everything the Dockerfile refers to exists. The image itself is not built here.</summary>
 public sealed partial class ImageTests
 {
     private static readonly string[] Instructions =
@@ -39,7 +39,7 @@ public sealed partial class ImageTests
                 ignored, StringComparison.Ordinal);
         }
 
-        // Every project that the program consists of is there before the packages are restored.
+        // All of the program's project files are copied before the packages are restored.
         Assert.Equal(
             ProjectsOf("src/Frontend/MailCluster.Frontend.csproj").Distinct().Order(),
             sources.Where(path => path.EndsWith(".csproj", StringComparison.Ordinal)).Order());
@@ -89,11 +89,13 @@ public sealed partial class ImageTests
         Assert.All(new[] { "libgssapi-krb5-2", "gss-ntlmssp" },
             package => Assert.Contains($" {package} ", install, StringComparison.Ordinal));
 
-        // docs/decisions/0026: the program brings its own.
+        // The program ships its own SQLite library (docs/decisions/0026).
         Assert.DoesNotContain("sqlite", install, StringComparison.Ordinal);
     }
 
-    /// <summary>A project and those that it is built from, relative to the repository.</summary>
+    /// <summary>
+    /// Returns the paths of a project and all projects that it references, relative to the repository.
+    /// </summary>
     private static IEnumerable<string> ProjectsOf(string project) => XDocument.Parse(Repository.Read(project))
         .Descendants("ProjectReference").Select(reference => reference.Attribute("Include")!.Value)
         .Select(path => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(Repository.PathOf(project))!, path)))

@@ -9,9 +9,8 @@ using Xunit;
 namespace MailCluster.Deployment.Compose;
 
 /// <summary>
-/// A real node with the configuration that the deployments give it (on SQLite and on ports that the system chose)
-/// answers
-/// what they ask it.
+/// Checks that a real node answers the requests that the deployments send. It runs with their configuration, but on
+/// SQLite and on free ports.
 /// </summary>
 public sealed class RunningNodeTests : IAsyncLifetime
 {

@@ -6,7 +6,9 @@ using Xunit;
 
 namespace MailCluster.Deployment.Debian;
 
-/// <summary>What the package for Debian and Ubuntu configures; tests/Integration installs the package itself.</summary>
+/// <summary>
+/// Tests the configuration in the Debian and Ubuntu package. tests/Integration installs the package itself.
+/// </summary>
 public sealed partial class InstalledNodeTests
 {
     private static readonly MailClusterOptions Options =

@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 namespace MailCluster.Deployment.Documents;
 
 /// <summary>
-/// The part of JSON Schema draft 7 that the schemas under tests/schemas use. A keyword that it does not know is an
-/// error, not a rule that nobody checks.
+/// Implements the subset of JSON Schema draft 7 that the schemas under tests/schemas use. An unknown keyword is an
+/// error, so no rule is skipped silently.
 /// </summary>
 internal sealed class JsonSchema(JsonObject root)
 {
@@ -17,7 +17,9 @@ internal sealed class JsonSchema(JsonObject root)
 
     public JsonObject Root => root;
 
-    /// <summary>Every place where the value breaks the schema, with the reason; empty: it is valid.</summary>
+    /// <summary>
+    /// Returns each schema violation with its location and reason. The list is empty if the value is valid.
+    /// </summary>
     public IReadOnlyList<string> Check(JsonNode? value, JsonNode schema)
     {
         var faults = new List<string>();

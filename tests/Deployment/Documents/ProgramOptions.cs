@@ -5,7 +5,7 @@ using Microsoft.Extensions.Configuration;
 
 namespace MailCluster.Deployment.Documents;
 
-/// <summary>The program's own reading of a configuration that a deployment gives it.</summary>
+/// <summary>Reads a deployment's configuration with the program's own loader.</summary>
 internal static partial class ProgramOptions
 {
     private const string Prefix = "MailCluster__";
@@ -13,8 +13,10 @@ internal static partial class ProgramOptions
     private static readonly HashSet<string> Known =
         [.. ConfigurationLoader.Describe().Select(definition => definition.Key)];
 
-    /// <summary>Null: the program has no such key. MailCluster__Tls__Certificates__0__KeyFile is
-    /// Tls.Certificates[].KeyFile.</summary>
+    /// <summary>
+    /// Returns the configuration key of an environment variable, or null if there is no such key. For example,
+    /// MailCluster__Tls__Certificates__0__KeyFile is Tls.Certificates[].KeyFile.
+    /// </summary>
     public static string? KeyOf(string variable)
     {
         if (!variable.StartsWith(Prefix, StringComparison.Ordinal))
@@ -26,8 +28,10 @@ internal static partial class ProgramOptions
         return Known.Contains(key) ? key : null;
     }
 
-    /// <summary>As <c>serve --config</c> reads it: the environment wins over the file.</summary>
-    /// <exception cref="ConfigurationFaultException">What the program would refuse to start with.</exception>
+    /// <summary>Loads the configuration as <c>serve --config</c> does. The environment overrides the file.</summary>
+    /// <exception cref="ConfigurationFaultException">
+    /// The program would refuse to start with this configuration.
+    /// </exception>
     public static MailClusterOptions Load(string json, IEnumerable<KeyValuePair<string, string>> environment)
     {
         using var stream = new MemoryStream(Encoding.UTF8.GetBytes(json));
@@ -38,7 +42,7 @@ internal static partial class ProgramOptions
         return ConfigurationLoader.Load(configuration, "mailcluster.json", null).Options;
     }
 
-    /// <summary>Every port that the node opens, by the listener's name; that of the links is called so.</summary>
+    /// <summary>Returns every port that the node opens, by listener name. The cluster port is named "links".</summary>
     public static IReadOnlyDictionary<string, int> Ports(this MailClusterOptions options)
     {
         var ports = new Dictionary<string, int>();

@@ -1,6 +1,6 @@
 namespace MailCluster.Deployment.Documents;
 
-/// <summary>Where the files that are tested lie.</summary>
+/// <summary>Locates the files under test.</summary>
 internal static class Repository
 {
     public static string Root { get; } = Find();

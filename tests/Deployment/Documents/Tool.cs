@@ -5,13 +5,13 @@ namespace MailCluster.Deployment.Documents;
 
 internal sealed record ToolResult(int ExitCode, string Output);
 
-/// <summary>A program that the tests run on the files: promtool, haproxy, bash.</summary>
+/// <summary>Runs an external program, such as promtool, haproxy or bash, on the files under test.</summary>
 internal static class Tool
 {
     public static Task<ToolResult> RunAsync(string name, params string[] arguments) =>
         RunAsync(new ProcessStartInfo(name, arguments), null);
 
-    /// <param name="input">Null: none.</param>
+    /// <param name="input">The text for standard input, or null for none.</param>
     public static async Task<ToolResult> RunAsync(ProcessStartInfo start, string? input)
     {
         Assert.SkipUnless(

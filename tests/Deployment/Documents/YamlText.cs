@@ -8,8 +8,8 @@ using YamlDotNet.RepresentationModel;
 namespace MailCluster.Deployment.Documents;
 
 /// <summary>
-/// YAML as the JSON values that kubectl and docker read from it. What YAML 1.1 and 1.2 read differently (a plain
-/// <c>yes</c>, <c>no</c>, <c>on</c>, <c>off</c>) is refused; a key that is given twice is too, by the reader.
+/// Converts YAML to the JSON values that kubectl and docker read from it. It rejects duplicate keys, and scalars that
+/// YAML 1.1 and 1.2 read differently (unquoted <c>yes</c>, <c>no</c>, <c>on</c> and <c>off</c>).
 /// </summary>
 internal static partial class YamlText
 {
@@ -33,7 +33,9 @@ internal static partial class YamlText
         _ => throw new FormatException($"{node.NodeType} at {node.Start}"),
     };
 
-    /// <summary>With the merge key of YAML 1.1 (<c>&lt;&lt;</c>): what the mapping says itself wins.</summary>
+    /// <summary>
+    /// Converts a mapping and applies YAML 1.1 merge keys (<c>&lt;&lt;</c>). The mapping's own keys take precedence.
+    /// </summary>
     private static JsonObject Mapping(YamlMappingNode mapping)
     {
         var result = new JsonObject();
@@ -83,7 +85,7 @@ internal static partial class YamlText
         };
     }
 
-    /// <summary>The text of a scalar, whatever it was read as.</summary>
+    /// <summary>Returns the text of a scalar of any type.</summary>
     public static string Text(this JsonNode? node) => node switch
     {
         null => "",

@@ -6,8 +6,8 @@ using Xunit;
 namespace MailCluster.Deployment.Helm;
 
 /// <summary>
-/// What <c>helm template mailcluster deploy/helm/mailcluster --values FILE</c> prints. Helm itself is in no
-/// distribution's packages; its engine is Go's text/template with sprig, and both are (render.go).
+/// Produces the output of <c>helm template mailcluster deploy/helm/mailcluster --values FILE</c>. Distributions do not
+/// package Helm, but they do package its engine, Go's text/template with sprig, which render.go uses.
 /// </summary>
 public sealed class ChartRenderer : IAsyncLifetime
 {
@@ -19,7 +19,7 @@ public sealed class ChartRenderer : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        // sprig as Debian packages it lies where Go looked for sources before it had modules.
+        // Debian installs sprig in the GOPATH layout that predates Go modules.
         var source = Repository.PathOf("tests/Deployment/Helm/render.go");
         ProcessStartInfo build = new("go", ["build", "-o", Program, source]);
         build.Environment["GO111MODULE"] = "off";
@@ -42,7 +42,7 @@ public sealed class ChartRenderer : IAsyncLifetime
         return values;
     }
 
-    /// <param name="values">As a file of --values; what it does not say is as the chart has it.</param>
+    /// <param name="values">The content of a --values file. Values that it omits keep the chart's defaults.</param>
     internal async Task<ToolResult> TryAsync(string values)
     {
         var chart = YamlText.Document(Repository.Read($"{Folder}/Chart.yaml"));
@@ -70,7 +70,9 @@ public sealed class ChartRenderer : IAsyncLifetime
         return YamlText.Documents(result.Output);
     }
 
-    /// <summary>As Helm merges files of values: mappings into each other, else the later one wins.</summary>
+    /// <summary>
+    /// Merges values as Helm does: mappings are merged recursively, and otherwise the later value wins.
+    /// </summary>
     private static void Merge(JsonObject into, JsonObject more)
     {
         foreach (var (key, value) in more)

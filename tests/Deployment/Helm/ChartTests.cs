@@ -9,7 +9,7 @@ using Xunit;
 namespace MailCluster.Deployment.Helm;
 
 /// <summary>
-/// The chart gives what the overlays under k8s/ give, so that all that is tested of those holds for it as well.
+/// Checks that the chart produces the same objects as the overlays under k8s/, so their tests cover the chart too.
 /// </summary>
 public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<ChartRenderer>
 {
@@ -59,7 +59,7 @@ public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<Char
         var monitor = Assert.Single(found, item => item["kind"].Text() == kind);
         Assert.Equal("prometheus", monitor["metadata"]!["labels"]!["release"].Text());
 
-        // What it selects exists, under the job's name that the alerts expect.
+        // The monitor selects an existing object and uses the job name that the alerts expect.
         var selected = monitor["spec"]!["selector"]!["matchLabels"]!.AsObject();
         var source = kind == "PodMonitor"
             ? all.Single(item => item["kind"].Text() == "StatefulSet")["spec"]!["template"]!
@@ -130,7 +130,7 @@ public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<Char
     private static string NameOf(JsonObject item) =>
         $"{item["kind"]} {Hash().Replace(Overlay.NameOf(item), "")}";
 
-    /// <summary>Without what Helm or kustomize adds by itself.</summary>
+    /// <summary>Strips the fields that Helm or kustomize add automatically.</summary>
     private static JsonObject Bare(JsonObject item)
     {
         var bare = item.DeepClone().AsObject();
@@ -144,7 +144,7 @@ public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<Char
         return bare;
     }
 
-    /// <summary>Keys in order, and lists whose order means nothing; labels that tell releases apart left out.</summary>
+    /// <summary>Sorts keys and unordered lists, and drops the labels that distinguish releases.</summary>
     private static JsonNode? Canonical(JsonNode? node) => node switch
     {
         JsonObject members => new JsonObject(members.OrderBy(pair => pair.Key, StringComparer.Ordinal)
@@ -159,7 +159,7 @@ public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<Char
     private static JsonArray Sorted(JsonArray items) => new(
         [.. items.Select(Canonical).OrderBy(item => item!.ToJsonString(), StringComparer.Ordinal)]);
 
-    /// <summary>kustomize's mark of a ConfigMap's content.</summary>
+    /// <summary>Matches the content hash that kustomize appends to a ConfigMap's name.</summary>
     [GeneratedRegex("(?<=^mailcluster-config)-[a-z0-9]{10}$")]
     private static partial Regex Hash();
 }

@@ -8,7 +8,7 @@ using MailCluster.Deployment.Documents;
 namespace MailCluster.Deployment.Kubernetes;
 
 /// <summary>
-/// What <c>kubectl kustomize</c> prints, for the fields of a kustomization that k8s/ uses; any other field is an error.
+/// Produces the output of <c>kubectl kustomize</c>. It supports only the fields that k8s/ uses and fails on any other.
 /// </summary>
 internal static class Kustomization
 {
@@ -78,7 +78,7 @@ internal static class Kustomization
         return objects;
     }
 
-    /// <summary>The pod that an object makes, if it makes one.</summary>
+    /// <summary>Returns the pod that an object creates, if any.</summary>
     public static IEnumerable<JsonObject> PodsOf(JsonObject item) =>
         item["spec"]?["template"]?["spec"] is JsonObject pod ? [pod] : [];
 
@@ -158,8 +158,9 @@ internal static class Kustomization
     private static void Place(JsonObject item, string name) =>
         item["metadata"]![item["kind"].Text() == "Namespace" ? "name" : "namespace"] = name;
 
-    /// <summary>Ten characters of the content's SHA-256, without vowels and digits that could be taken for
-    /// them.</summary>
+    /// <summary>
+    /// Returns ten characters of the content's SHA-256, avoiding vowels and digits that look like vowels.
+    /// </summary>
     private static string HashOf(JsonObject map)
     {
         var content = new JsonObject();

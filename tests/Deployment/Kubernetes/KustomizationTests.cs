@@ -65,7 +65,7 @@ public sealed class KustomizationTests
 
     private static string NameOf(JsonObject item) => $"{item["kind"]}/{item["metadata"]!["name"]}";
 
-    /// <summary>Keys in order; spread constraints too, whose order means nothing.</summary>
+    /// <summary>Sorts keys, and also spread constraints, whose order does not matter.</summary>
     private static JsonNode? Canonical(JsonNode? node) => node switch
     {
         JsonObject members => new JsonObject(members.OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(

@@ -6,7 +6,7 @@ namespace MailCluster.Deployment.Kubernetes;
 
 public sealed class ObjectSchemaTests
 {
-    /// <summary>Mappings whose keys are the operator's: a renamed key is another key, not a mistake.</summary>
+    /// <summary>Mappings with free-form keys. Renaming one of their keys is not a schema error.</summary>
     private static readonly HashSet<string> FreeMappings =
         ["labels", "annotations", "matchLabels", "selector", "data", "requests", "limits"];
 
@@ -57,7 +57,7 @@ public sealed class ObjectSchemaTests
             }
         }
 
-        // Each kind had at least apiVersion, kind, metadata and a name to get wrong.
+        // Each kind has at least four fields to corrupt: apiVersion, kind, metadata and name.
         Assert.All(planted, pair => Assert.InRange(pair.Value, 4, 1000));
         Assert.Equal(new Overlay(overlay).Objects.Select(item =>
             item["kind"].Text()).Distinct().Order(), planted.Keys.Order());
@@ -109,7 +109,7 @@ public sealed class ObjectSchemaTests
         {
             foreach (var (key, value) in members)
             {
-                // A label selector is a structure, a service's selector a free mapping.
+                // A label selector has fixed fields, but a service's selector is a free-form mapping.
                 if (!FreeMappings.Contains(parent) || (parent == "selector" && key == "matchLabels"))
                 {
                     fields.Add((members, key));

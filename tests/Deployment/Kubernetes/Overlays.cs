@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Deployment.Kubernetes;
 
-/// <summary>What an operator applies.</summary>
+/// <summary>A kustomize overlay, as an operator would apply it.</summary>
 internal sealed class Overlay(string name)
 {
     public static TheoryData<string> Names { get; } =
@@ -19,7 +19,7 @@ internal sealed class Overlay(string name)
 
     public JsonObject Container => Assert.Single(Pod["containers"].Items()).AsObject();
 
-    /// <summary>Name → number of the container's ports.</summary>
+    /// <summary>The container's port numbers by name.</summary>
     public IReadOnlyDictionary<string, int> Ports => Container["ports"].Items().ToDictionary(
         port => port["name"].Text(), port => port["containerPort"]!.GetValue<int>());
 
@@ -30,7 +30,10 @@ internal sealed class Overlay(string name)
 
     public static string NameOf(JsonObject item) => item["metadata"]!["name"].Text();
 
-    /// <summary>The environment as the program sees it in a pod called mailcluster-0, secrets by their name.</summary>
+    /// <summary>
+    /// Returns the environment that the program sees in a pod called mailcluster-0. Secrets are represented by their
+    /// names.
+    /// </summary>
     public IReadOnlyList<KeyValuePair<string, string>> Environment()
     {
         var seen = new List<KeyValuePair<string, string>>();

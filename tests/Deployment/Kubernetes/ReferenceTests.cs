@@ -5,7 +5,9 @@ using Xunit;
 
 namespace MailCluster.Deployment.Kubernetes;
 
-/// <summary>What the objects name exists: in the program, in each other, in the image.</summary>
+/// <summary>
+/// Checks that everything the Kubernetes objects refer to exists in the program, the image or another object.
+/// </summary>
 public sealed class ReferenceTests
 {
     public static TheoryData<string> Names => Overlay.Names;
@@ -42,7 +44,7 @@ public sealed class ReferenceTests
                 $"{variable} is no key of the configuration and no later variable uses it");
         }
 
-        // What a variable refers to stands above it, or it would stay as it is written.
+        // A variable must be defined before it is referenced, or Kubernetes leaves the reference unexpanded.
         Assert.DoesNotContain(new Overlay(name).Environment(), pair =>
             pair.Value.Contains("$(", StringComparison.Ordinal));
     }
@@ -95,7 +97,7 @@ public sealed class ReferenceTests
             Assert.Equal(overlay.Set["apiVersion"].Text(), target["apiVersion"].Text());
             Assert.Equal(overlay.Set["kind"].Text(), target["kind"].Text());
             Assert.Equal(Overlay.NameOf(overlay.Set), target["name"].Text());
-            // A number in the set would undo what the autoscaler decided at every apply.
+            // A replica count in the StatefulSet would override the autoscaler on every apply.
             Assert.Null(overlay.Set["spec"]!["replicas"]);
         }
     }

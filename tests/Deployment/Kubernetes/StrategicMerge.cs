@@ -3,14 +3,14 @@ using System.Text.Json.Nodes;
 namespace MailCluster.Deployment.Kubernetes;
 
 /// <summary>
-/// A strategic merge patch as kustomize 5 applies it: mappings merge, null takes a key away, lists of objects that
-/// have a
-/// merge key merge by it with the patch's elements first, any other list is replaced.
+/// Applies a strategic merge patch as kustomize 5 does. Mappings are merged, and null removes a key. Lists with a merge
+/// key are merged by that key, with the patch's elements first. Other lists are replaced.
 /// </summary>
 internal static class StrategicMerge
 {
-    /// <summary>x-kubernetes-patch-merge-key (for spread constraints: list-map-keys) of the lists that k8s/
-    /// has.</summary>
+    /// <summary>
+    /// The x-kubernetes-patch-merge-key (list-map-keys for spread constraints) of each list used in k8s/.
+    /// </summary>
     private static readonly Dictionary<string, string[]> MergeKeys = new(StringComparer.Ordinal)
     {
         ["containers"] = ["name"],

@@ -93,7 +93,7 @@ public sealed partial class MonitoringTests
         Assert.Equal(all.Count, all.Select(panel => panel["id"]!.GetValue<int>()).Distinct().Count());
         var source = Assert.Single(YamlText.Document(
             Repository.Read("deploy/grafana/provisioning/datasources/prometheus.yml"))["datasources"].Items());
-        // Any Grafana has one of that type, under a name of its own.
+        // The data source is chosen by type, because its name differs between Grafana installations.
         var variable = Dashboard["templating"]!["list"].Items().First();
         Assert.Equal(("datasource", source["type"].Text()), (variable["type"].Text(), variable["query"].Text()));
         Assert.All(

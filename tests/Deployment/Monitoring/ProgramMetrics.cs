@@ -4,7 +4,7 @@ using MailCluster.Frontend.Commands;
 
 namespace MailCluster.Deployment.Monitoring;
 
-/// <summary>The series that a node gives, by its own list (<c>mailcluster docs metrics</c>).</summary>
+/// <summary>The metric series that a node exports, according to <c>mailcluster docs metrics</c>.</summary>
 internal static partial class ProgramMetrics
 {
     public static async Task<HashSet<string>> ReadAsync()
@@ -18,7 +18,7 @@ internal static partial class ProgramMetrics
         return names;
     }
 
-    /// <summary>Keys of the tags in src/.</summary>
+    /// <summary>Returns the metric label names used in src/.</summary>
     public static HashSet<string> Labels() =>
         [.. Sources().SelectMany(text => Tag().Matches(text)).Select(match => match.Groups[1].Value)];
 

@@ -1,14 +1,14 @@
 namespace MailCluster.Simulation.Store;
 
 /// <summary>
-/// A node's advisory lock: shared by its commits, exclusive for who claims its shards. First come, first served, so a
-/// claimer that waits holds up the commits behind it.
+/// A node's advisory lock. The node's commits share it, and a node that claims its shards takes it exclusively.
+/// Requests are granted in order, so a waiting claim blocks later commits.
 /// </summary>
 internal sealed class FenceLock
 {
     private readonly List<Holder> _queue = [];
 
-    /// <summary>True once it is held; false when the session behind it ended before.</summary>
+    /// <summary>Returns true once the lock is held, or false if the session ended first.</summary>
     public Task<bool> AcquireAsync(object session, bool isExclusive)
     {
         var holder = new Holder(session, isExclusive);
@@ -17,7 +17,7 @@ internal sealed class FenceLock
         return holder.Granted.Task;
     }
 
-    /// <summary>Of a session that holds it, waits for it or neither.</summary>
+    /// <summary>Releases the lock or stops waiting for it. Does nothing if the session is doing neither.</summary>
     public void Release(object session)
     {
         var gone = _queue.FindAll(holder => ReferenceEquals(holder.Session, session));
@@ -30,7 +30,9 @@ internal sealed class FenceLock
         Grant();
     }
 
-    /// <summary>Who is told goes on at once and may release: the queue is not looked at any more by then.</summary>
+    /// <summary>
+    /// Grants the lock. A waiter resumes inline and may release it, so the waiters are copied from the queue first.
+    /// </summary>
     private void Grant()
     {
         var first = _queue.FindIndex(static holder => holder.IsExclusive);

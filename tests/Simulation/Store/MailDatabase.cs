@@ -7,9 +7,9 @@ using MailCluster.Testing.Cluster;
 namespace MailCluster.Simulation.Store;
 
 /// <summary>
-/// The mail tables of the database that the nodes share, beside its tables of nodes and shards: transactions with the
-/// fence (advisory lock, check in a later statement), row locks, read committed, commits that take their time, crashes
-/// in the middle of them. Statements of one batch are executed whether their client is still there or not.
+/// Simulates the mail tables of the shared database, alongside its node and shard tables. It models fenced transactions
+/// (an advisory lock, then a check in a later statement), row locks, read committed isolation, slow commits and crashes
+/// during a commit. The statements of a batch run even if their client has disconnected.
 /// </summary>
 internal sealed class MailDatabase : INodeLocks
 {
@@ -26,7 +26,7 @@ internal sealed class MailDatabase : INodeLocks
     private readonly List<NodeStore> _stores = [];
     private long _nextId;
 
-    /// <param name="committed">Every unit, at the instant at which it becomes durable.</param>
+    /// <param name="committed">Called for every unit at the instant it becomes durable.</param>
     public MailDatabase(
         SeededScheduler scheduler, SimulatedClusterDatabase tables, Chance chance,
         Action<NodePeer, CommitUnit> committed, Action<Exception> broken)
@@ -42,15 +42,15 @@ internal sealed class MailDatabase : INodeLocks
 
     public MailRows Rows { get; init; } = new();
 
-    /// <summary>A planted bug: the check of the fence is not made.</summary>
+    /// <summary>A planted bug that skips the fencing check.</summary>
     public bool HasNoFence { get; init; }
 
-    /// <summary>How many times longer than usual a commit takes at most. 1 or more.</summary>
+    /// <summary>The maximum factor by which a commit is slowed down. At least 1.</summary>
     public int Slowness { get; set; } = 1;
 
     public bool IsAway { get; private set; }
 
-    /// <summary>Transactions by how they ended within the server.</summary>
+    /// <summary>The number of transactions per outcome on the server.</summary>
     public SortedDictionary<TransactionEnd, int> Ends { get; } = [];
 
     public void Add(NodeStore store) => _stores.Add(store);
@@ -58,7 +58,7 @@ internal sealed class MailDatabase : INodeLocks
     public long NextId() => ++_nextId;
 
     /// <summary>
-    /// The server dies: what is not durable is rolled back, of what is being written nobody can say, and all
+    /// Crashes the server. Uncommitted work is rolled back, commits in progress may or may not survive, and all
     /// connections break.
     /// </summary>
     public void GoAway()
@@ -88,8 +88,8 @@ internal sealed class MailDatabase : INodeLocks
     }
 
     /// <summary>
-    /// The node's lock for a claim or a hand-over: when a commit that was being written is through. False: not within
-    /// the lock's time-out.
+    /// Takes the node's lock for a claim or handover, after any commit in progress has finished. Returns false if the
+    /// lock timeout expires.
     /// </summary>
     public async Task<bool> TryLockAsync(NodeId node, object session)
     {
@@ -106,7 +106,9 @@ internal sealed class MailDatabase : INodeLocks
 
     public void Unlock(NodeId node, object session) => LockOf(node).Release(session);
 
-    /// <summary>As <c>pg_terminate_backend</c>: what is not being committed already is rolled back.</summary>
+    /// <summary>
+    /// Like <c>pg_terminate_backend</c>: rolls back the node's transactions unless they are already committing.
+    /// </summary>
     public void EndBackends(NodePeer dead)
     {
         foreach (var transaction in _open.FindAll(open => open.Writer == dead && !open.IsCommitting))
@@ -115,7 +117,7 @@ internal sealed class MailDatabase : INodeLocks
         }
     }
 
-    /// <summary>In the server, from the moment at which the batch has arrived. Null: it was ended.</summary>
+    /// <summary>Executes a batch that has arrived at the server. Returns null if its backend was terminated.</summary>
     public async Task<TransactionAnswer?> ExecuteAsync(Transaction transaction)
     {
         try
@@ -124,7 +126,7 @@ internal sealed class MailDatabase : INodeLocks
         }
         catch (Exception defect)
         {
-            // Of the model: the run is worth nothing.
+            // This is a bug in the simulation itself, so the run is invalid.
             _broken(defect);
             throw;
         }
@@ -139,7 +141,7 @@ internal sealed class MailDatabase : INodeLocks
             return null;
         }
 
-        // A statement of its own, so that it sees what was committed before the lock was got.
+        // The check is a separate statement, so it sees everything committed before the lock was acquired.
         await StatementAsync();
         if (transaction.IsOver)
         {
@@ -192,7 +194,9 @@ internal sealed class MailDatabase : INodeLocks
         return Ended(transaction, new(TransactionEnd.Committed));
     }
 
-    /// <summary>Ends the backend whose answer was lost, or waits for its commit, and then looks.</summary>
+    /// <summary>
+    /// Terminates the backend whose reply was lost, or waits for its commit, and then looks up the commit token.
+    /// </summary>
     public async Task<bool> FindTokenAsync(Transaction transaction)
     {
         if (!transaction.IsOver && !transaction.IsCommitting)

@@ -7,7 +7,7 @@ using MailCluster.Testing.Cluster;
 
 namespace MailCluster.Simulation.Store;
 
-/// <summary>What is committed of mail: mailboxes, the spool, and the tokens of commits.</summary>
+/// <summary>The committed mail data: mailboxes, the spool and commit tokens.</summary>
 internal sealed class MailRows
 {
     private readonly SortedDictionary<long, Box> _boxes = [];
@@ -18,13 +18,13 @@ internal sealed class MailRows
 
     public MailRows() => Outbound = new SimulatedOutbound(() => _spool.Values);
 
-    /// <summary>What is known of hosts elsewhere.</summary>
+    /// <summary>The state of outbound delivery.</summary>
     public SimulatedOutbound Outbound { get; }
 
-    /// <summary>A planted bug: every so many rows that are taken stay. 0: none.</summary>
+    /// <summary>A planted bug that keeps every nth delivered spool row. 0 disables it.</summary>
     public int KeepsEvery { get; init; }
 
-    /// <summary>A planted bug: a body is taken again.</summary>
+    /// <summary>A planted bug that accepts the same body twice.</summary>
     public bool TakesBodiesAgain { get; init; }
 
     public long SpoolCount => _spool.Count;
@@ -35,10 +35,10 @@ internal sealed class MailRows
 
     public bool HasToken(long token) => _tokens.Contains(token);
 
-    /// <summary>Null: it can be written behind the units before it.</summary>
+    /// <summary>Returns why the unit cannot be written after the earlier units, or null if it can.</summary>
     public string? Fault(CommitUnit unit, IEnumerable<CommitUnit> before)
     {
-        // Rare enough to be done the plain way: what the transaction has written so far is looked through.
+        // This case is rare, so a linear search through the transaction's earlier writes is fast enough.
         var written = before.SelectMany(earlier => earlier.Operations).ToList();
         foreach (var operation in unit.Operations)
         {
@@ -147,7 +147,7 @@ internal sealed class MailRows
             case StoreOperation.InsertBody body:
                 return _bodies.Contains(body.Body.Value) && !TakesBodiesAgain ? "body committed before" : null;
             case StoreOperation.DeleteMessages delete:
-                // Nothing removes what the same transaction adds: clients have not seen it.
+                // A transaction never removes a message that it adds, because no client has seen it yet.
                 var gone = written.OfType<StoreOperation.DeleteMessages>()
                     .Where(earlier => earlier.Mailbox == delete.Mailbox).SelectMany(earlier => earlier.Numbers);
                 return delete.Numbers.Except(gone).Count(number => _boxes[delete.Mailbox.Value].Has(number))

@@ -6,7 +6,7 @@ using MailCluster.Testing.Cluster;
 namespace MailCluster.Simulation.Store;
 
 /// <summary>
-/// One process's way to the tables of nodes and shards: what it sends goes on while it stands or is dead.
+/// One process's client for the node and shard tables. Calls already sent continue while the process is paused or dead.
 /// </summary>
 internal sealed class NodeClusterStore(SimulatedClusterStore inner, SimulatedProcess process) : IClusterStore
 {

@@ -6,9 +6,10 @@ using MailCluster.Testing.Cluster;
 namespace MailCluster.Simulation.Store;
 
 /// <summary>
-/// Lanes as those of a node on PostgreSQL: each shard's units in order through one of several connections, a unit of
-/// several lanes a barrier in each, lost shards and faulty units taken out and the rest tried again, unknown outcomes
-/// looked up before anyone is answered. All of it stands when its process does.
+/// Simulates the commit queues of a node on PostgreSQL. Each shard's units are committed in order over one of several
+/// connections, and a unit that spans several queues is a barrier in each. Invalid units and units of lost shards are
+/// removed, and the rest are retried. An unknown outcome is looked up before any caller is answered. All of this pauses
+/// when the process does.
 /// </summary>
 internal sealed class NodeCommitter(NodeStore store, SimulatedProcess process) : ICommitter
 {
@@ -16,7 +17,7 @@ internal sealed class NodeCommitter(NodeStore store, SimulatedProcess process) :
     private const int BatchMax = 16;
     private const int LaneUnitsMax = 64;
 
-    /// <summary>What is known not to be in is tried again, every so many times given up.</summary>
+    /// <summary>Batches that are known not to have committed are retried, except that every nth is given up.</summary>
     private const int AgainMax = 4;
 
     private static readonly TimeSpan LookUpPause = TimeSpan.FromMilliseconds(100);
@@ -45,7 +46,9 @@ internal sealed class NodeCommitter(NodeStore store, SimulatedProcess process) :
 
     public void Completed(CommitUnit unit) => process.Post(() => Pump(_places.GetValueOrDefault(unit, [])));
 
-    /// <summary>By shard; what has none goes by its body or row, and an empty unit stands behind everything.</summary>
+    /// <summary>
+    /// Chooses the queues by shard, or by body or row id if there is no shard. An empty unit waits in all queues.
+    /// </summary>
     private static int[] LanesOf(CommitUnit unit)
     {
         var shards = unit.Guards.Select(guard => guard.Shard.Number).ToList();
@@ -101,7 +104,9 @@ internal sealed class NodeCommitter(NodeStore store, SimulatedProcess process) :
         }
     }
 
-    /// <summary>What stands complete at the head of a lane; one unit of several lanes goes alone.</summary>
+    /// <summary>
+    /// Returns the complete units at the head of a queue. A unit that spans several queues is committed alone.
+    /// </summary>
     private ImmutableArray<CommitUnit> NextBatch(int lane)
     {
         if (_lanes[lane].IsBusy || _lanes[lane].Units.First is not { Value: { IsComplete: true } head })
@@ -143,7 +148,7 @@ internal sealed class NodeCommitter(NodeStore store, SimulatedProcess process) :
         Pump([.. Enumerable.Range(0, LanesMax)]);
     }
 
-    /// <summary>Those that are to be tried again.</summary>
+    /// <summary>Commits the units and returns those that must be retried.</summary>
     private async Task<ImmutableArray<CommitUnit>> TryCommitAsync(ImmutableArray<CommitUnit> units)
     {
         if (units.All(unit => unit.Operations.Count == 0))

@@ -6,9 +6,7 @@ using MailCluster.Testing.Cluster;
 
 namespace MailCluster.Simulation.Store;
 
-/// <summary>
-/// One incarnation's store: its connections to the database, and lanes of commits in the memory of its process.
-/// </summary>
+/// <summary>The store of one incarnation: its database connections and its in-memory commit queues.</summary>
 internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutboundStore
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(2);
@@ -28,7 +26,7 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         database.Add(this);
     }
 
-    /// <summary>Whose fence it writes behind.</summary>
+    /// <summary>The incarnation whose writes the fencing check validates.</summary>
     public NodePeer Self { get; set; }
 
     public NodeCommitter Committer { get; }
@@ -36,12 +34,12 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
     /// <summary>Packets between this node and the database are lost.</summary>
     public bool IsCutOff { get; set; }
 
-    /// <summary>Costs no read, and is for a metric only.</summary>
+    /// <summary>Always 0, because only a metric uses it.</summary>
     public long Count => 0;
 
     private bool IsReachable => !IsCutOff && !_database.IsAway;
 
-    /// <summary>Every connection is reset.</summary>
+    /// <summary>Resets every connection.</summary>
     public void Disconnect()
     {
         var before = _disconnected;
@@ -49,11 +47,15 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         before.SetResult();
     }
 
-    /// <summary>Sends one batch and waits for its end. Called within the process, runs outside of it.</summary>
+    /// <summary>
+    /// Sends one batch and waits for its outcome. It is called inside the process but runs outside it.
+    /// </summary>
     public Task<TransactionAnswer> ExecuteAsync(Transaction transaction) =>
         _process.Outside(() => SendAsync(transaction));
 
-    /// <summary>Null: the database could not be asked; again later.</summary>
+    /// <summary>
+    /// Returns whether the transaction committed, or null if the database is unreachable and the caller must retry.
+    /// </summary>
     public Task<bool?> FindTokenAsync(Transaction transaction) => _process.Outside(() => LookUpAsync(transaction));
 
     BodyId IBodyStore.NextId() => new(_database.NextId());
@@ -133,7 +135,7 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
-    /// <summary>One query, which may be slow or fail.</summary>
+    /// <summary>Runs one query, which may be slow or fail.</summary>
     public ValueTask<T> ReadAsync<T>(Func<T> read) => new(_process.Outside(() => QueryAsync(read)));
 
     private TimeSpan Way() => _chance.OneIn(20) ? _chance.Milliseconds(0, 5) : _chance.Milliseconds(0, 1);
@@ -143,7 +145,7 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         await _database.DelayAsync(Way());
         if (!IsReachable)
         {
-            // Refused at once, or packets that nobody answers.
+            // The connection is either refused immediately or times out.
             await _database.DelayAsync(_chance.OneIn(2) ? Way() : CommandTimeout);
             return new(TransactionEnd.NotBegun);
         }
@@ -177,7 +179,7 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         var broken = _disconnected.Task;
         if (IsReachable)
         {
-            // As of now; what commits while the answer is on its way is not in it.
+            // Read now, so the result misses anything committed while the reply is in flight.
             var rows = read();
             await _database.DelayAsync(Way());
             if (IsReachable && !broken.IsCompleted)

@@ -8,31 +8,31 @@ internal enum TransactionEnd
 {
     Committed,
 
-    /// <summary>The database could not be reached: nothing was sent.</summary>
+    /// <summary>The database was unreachable, so nothing was sent.</summary>
     NotBegun,
 
-    /// <summary>The connection broke after the batch was sent: the token tells.</summary>
+    /// <summary>The connection broke after the batch was sent. The commit token shows whether it committed.</summary>
     Unknown,
 
-    /// <summary>This incarnation may not write any more.</summary>
+    /// <summary>This incarnation may no longer write.</summary>
     Fenced,
 
-    /// <summary>Some of the shards are not this node's under that epoch.</summary>
+    /// <summary>The node does not own some of the shards in that epoch.</summary>
     ShardsLost,
 
-    /// <summary>One unit does not fit what is there.</summary>
+    /// <summary>One unit conflicts with the stored data.</summary>
     UnitRefused,
 }
 
-/// <param name="Lost">Of <see cref="TransactionEnd.ShardsLost"/>.</param>
-/// <param name="Refused">Of <see cref="TransactionEnd.UnitRefused"/>.</param>
+/// <param name="Lost">The lost shards, for <see cref="TransactionEnd.ShardsLost"/>.</param>
+/// <param name="Refused">The rejected unit, for <see cref="TransactionEnd.UnitRefused"/>.</param>
 internal sealed record TransactionAnswer(
     TransactionEnd End, ImmutableArray<ShardEpoch> Lost = default, CommitUnit? Refused = null)
 {
     public static readonly TransactionAnswer Unknown = new(TransactionEnd.Unknown);
 }
 
-/// <summary>One batch within the server: it goes on whether its client is still there or not.</summary>
+/// <summary>One batch on the server. It continues even if its client has disconnected.</summary>
 internal sealed class Transaction(NodePeer writer, long token, ImmutableArray<CommitUnit> units)
 {
     private readonly TaskCompletionSource _ended = new();
@@ -43,16 +43,14 @@ internal sealed class Transaction(NodePeer writer, long token, ImmutableArray<Co
 
     public ImmutableArray<CommitUnit> Units => units;
 
-    /// <summary>COMMIT is being written: it becomes durable, or the server dies before.</summary>
+    /// <summary>Whether COMMIT is being written. It then becomes durable unless the server crashes first.</summary>
     public bool IsCommitting { get; set; }
 
     public bool IsOver { get; private set; }
 
     public Task Ended => _ended.Task;
 
-    /// <summary>
-    /// Rows that it has locked or wants to, in that order: mailboxes, rows of the spool, numbers of bodies, senders.
-    /// </summary>
+    /// <summary>The rows that the transaction locks, in lock order: mailboxes, spool rows, body ids, senders.</summary>
     public ImmutableArray<(int Kind, long Id)> Rows { get; } = RowsOf(units);
 
     public void End()

@@ -3,14 +3,14 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
-/// The locks of nodes in the database that has their mail tables too: commits share a node's lock, who gives its shards
-/// back or claims them has it alone.
+/// The per-node locks in the database that also holds the mail tables. Commits share their node's lock. Releasing or
+/// claiming a node's shards takes the lock exclusively.
 /// </summary>
 public interface INodeLocks
 {
-    /// <summary>False: not within the lock's time-out.</summary>
+    /// <summary>Returns false if the lock was not acquired within the lock timeout.</summary>
     Task<bool> TryLockAsync(NodeId node, object session);
 
-    /// <summary>Whether the session holds it, waits for it or neither.</summary>
+    /// <summary>Releases the lock or stops waiting for it. Does nothing if the session is doing neither.</summary>
     void Unlock(NodeId node, object session);
 }

@@ -2,14 +2,14 @@
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
-/// The clock of one simulated process over the time of the run: it can be wrong by <see cref="WallSkew"/>, and while
-/// the process stands (SIGSTOP) its timers do not fire although the monotonic clock goes on.
+/// The clock of one simulated process, based on the run's virtual time. It can be off by <see cref="WallSkew"/>. While
+/// the process is paused (SIGSTOP), its timers do not fire, but the monotonic clock keeps running.
 /// </summary>
 public sealed class NodeTime(SeededScheduler scheduler) : TimeProvider
 {
     private readonly List<Timer> _held = [];
 
-    /// <summary>What its wall clock shows too much.</summary>
+    /// <summary>How far the wall clock is ahead.</summary>
     public TimeSpan WallSkew { get; set; }
 
     public bool IsPaused { get; private set; }
@@ -26,7 +26,7 @@ public sealed class NodeTime(SeededScheduler scheduler) : TimeProvider
 
     public void Pause() => IsPaused = true;
 
-    /// <summary>What fell due meanwhile fires now, once each.</summary>
+    /// <summary>Ends the pause. Each timer that expired during the pause fires once.</summary>
     public void Resume()
     {
         IsPaused = false;
@@ -38,7 +38,7 @@ public sealed class NodeTime(SeededScheduler scheduler) : TimeProvider
         }
     }
 
-    /// <summary>Nothing of this process fires any more.</summary>
+    /// <summary>Stops all timers of this process for good.</summary>
     public void Crash() => IsCrashed = true;
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)

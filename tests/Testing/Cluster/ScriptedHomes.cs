@@ -4,7 +4,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Testing.Cluster;
 
-/// <summary>What one node knows of homes, as a test says it.</summary>
+/// <summary>A node's view of shard ownership, scripted by the test.</summary>
 public sealed class ScriptedHomes(NodePeer self) : IShardHomes
 {
     private readonly Dictionary<ShardId, ShardHome> _homes = [];
@@ -13,10 +13,12 @@ public sealed class ScriptedHomes(NodePeer self) : IShardHomes
 
     public NodePeer Self => self;
 
-    /// <summary>For shards of which nothing was said.</summary>
+    /// <summary>The owner reported for shards that the test has not set.</summary>
     public ShardHome Preset { get; set; } = new(HomeKind.Unknown, 0, default);
 
-    /// <summary>False: this node's lease has ended by its clock; nothing is here and nothing known.</summary>
+    /// <summary>
+    /// When false, the node's lease has expired by its own clock, so it owns no shard and knows no owner.
+    /// </summary>
     public bool HasLease { get; set; } = true;
 
     public ShardHome Find(ShardId shard)

@@ -4,12 +4,12 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Testing.Cluster;
 
-/// <summary>A message as committed.</summary>
+/// <summary>A committed message.</summary>
 public sealed record SimulatedRow(
     long Number, uint Uid, BodyId Body, uint Octets, uint WireOctets, DateTimeOffset Date = default,
     string? ForeignUniqueId = null, MessageAttributes Flags = MessageAttributes.None);
 
-/// <summary>A folder for junk as committed.</summary>
+/// <summary>The committed state of a Junk folder.</summary>
 internal sealed class SimulatedJunk
 {
     public static readonly FolderId Id = new(2);
@@ -23,12 +23,12 @@ internal sealed class SimulatedJunk
         "\\Junk");
 }
 
-/// <summary>A mailbox as committed, as strict as the tables.</summary>
+/// <summary>The committed state of a mailbox. It enforces the same constraints as the real tables.</summary>
 internal sealed class SimulatedBox
 {
     public List<SimulatedRow> Rows { get; } = [];
 
-    /// <summary>Null: there is no such folder.</summary>
+    /// <summary>Null if the mailbox has no Junk folder.</summary>
     public SimulatedJunk? Junk { get; set; }
 
     public HashSet<string> Marks { get; } = [];
@@ -96,7 +96,7 @@ internal sealed class SimulatedBox
         Sizes.Add((Octets(), false));
     }
 
-    // In one unit with the notice, behind it.
+    // Called after the quota notice is inserted, in the same commit unit.
     public void MarkWarned()
     {
         IsWarned = true;

@@ -6,8 +6,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
-/// The tables of nodes and shards of one simulated database, in virtual time: what the statements of the real one do,
-/// each at one instant of the database's clock. Its delays and losses are drawn from the seed.
+/// Simulates the node and shard tables in virtual time. Each statement of the real database takes effect at a single
+/// instant of the database's clock. Delays and losses are derived from the seed.
 /// </summary>
 public sealed class SimulatedClusterDatabase
 {
@@ -19,7 +19,8 @@ public sealed class SimulatedClusterDatabase
     private long _incarnation;
 
     /// <param name="shards">
-    /// Of cell 0: those numbered below are there; fewer make a run faster. Whole groups (<see cref="ShardGroup"/>).
+    /// The number of shards in cell 0. Fewer shards make a run faster. Must be a whole number of groups
+    /// (<see cref="ShardGroup"/>).
     /// </param>
     public SimulatedClusterDatabase(SeededScheduler scheduler, int seed = 1, int shards = MailboxId.Shards)
     {
@@ -28,39 +29,41 @@ public sealed class SimulatedClusterDatabase
         _shards = [.. Enumerable.Range(0, shards).Select(n => new ShardRow(new ShardId(0, n), null, 0))];
     }
 
-    /// <summary>One way, before the jitter.</summary>
+    /// <summary>The one-way latency, without jitter.</summary>
     public TimeSpan Latency { get; set; } = TimeSpan.FromMilliseconds(0.5);
 
-    /// <summary>Up to so much more, drawn for each way.</summary>
+    /// <summary>The maximum random delay added in each direction.</summary>
     public TimeSpan Jitter { get; set; } = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Part of the calls that reach the database late, by up to <see cref="SlowBy"/>. 0 to 1.</summary>
+    /// <summary>The fraction of calls (0 to 1) that reach the database up to <see cref="SlowBy"/> late.</summary>
     public double SlowCalls { get; set; }
 
     public TimeSpan SlowBy { get; set; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Part of the calls whose answer is lost after the database did what was asked. 0 to 1.</summary>
+    /// <summary>The fraction of calls (0 to 1) whose reply is lost after the database has executed them.</summary>
     public double LostAnswers { get; set; }
 
-    /// <summary>After so long a caller without an answer hears that the store is unavailable.</summary>
+    /// <summary>How long a caller waits for a reply before the store is reported as unavailable.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>From a change to <see cref="IClusterStore.Changed"/>, with jitter; null: never told.</summary>
+    /// <summary>
+    /// The delay between a change and <see cref="IClusterStore.Changed"/>, without jitter. Null disables notifications.
+    /// </summary>
     public TimeSpan? NotifyDelay { get; set; } = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Nothing reaches it; callers hear so at once or after <see cref="Timeout"/>.</summary>
+    /// <summary>Makes the database unreachable. Calls fail at once or after <see cref="Timeout"/>.</summary>
     public bool IsAway { get; set; }
 
-    /// <summary>Null: there are no mail tables beside these.</summary>
+    /// <summary>Null if the database has no mail tables.</summary>
     public INodeLocks? Locks { get; set; }
 
     /// <summary>
-    /// Called in the claim of a dead incarnation before its lock is waited for and before its shards move: a simulated
-    /// mail store ends that one's transactions here.
+    /// Raised when a dead incarnation is claimed, before the claim waits for its lock and moves its shards. A simulated
+    /// mail store aborts the dead incarnation's transactions here.
     /// </summary>
     public event Action<NodePeer>? BackendsEnded;
 
-    /// <summary>A row changed, at this instant; for checks of invariants.</summary>
+    /// <summary>Raised at the instant a row changes, so that tests can check invariants.</summary>
     public event Action? Moved;
 
     public long Version { get; private set; } = 1;
@@ -71,7 +74,7 @@ public sealed class SimulatedClusterDatabase
 
     private TimeSpan Now => _scheduler.Time.Now;
 
-    /// <summary>What a process sees of it.</summary>
+    /// <summary>Creates a client for one process.</summary>
     public SimulatedClusterStore Connect()
     {
         var store = new SimulatedClusterStore(this);
@@ -79,13 +82,13 @@ public sealed class SimulatedClusterDatabase
         return store;
     }
 
-    /// <summary>As it is at this instant.</summary>
+    /// <summary>Returns the current contents of the tables.</summary>
     public ClusterTable Read() => new(
         "simulated", Version, [.. _nodes.Select(node => node.Value.ToRow(node.Key, Now))], [.. _shards]);
 
     /// <summary>
-    /// Remembers all rows. What is returned sets them back to that, as a standby does that takes over and had not got
-    /// everything. Incarnations are not given twice.
+    /// Saves all rows and returns an action that rolls back to them, like a failover to a lagging standby. Incarnation
+    /// numbers are not reused after the rollback.
     /// </summary>
     public Action Save()
     {
@@ -105,11 +108,11 @@ public sealed class SimulatedClusterDatabase
 
     public ShardRow Find(ShardId shard) => _shards[shard.Number];
 
-    /// <summary>The first half of the fence: this incarnation may write.</summary>
+    /// <summary>The first half of the fencing check: whether this incarnation may write.</summary>
     public bool IsCurrent(NodePeer peer) =>
         _nodes.TryGetValue(peer.Id, out var row) && row.Incarnation == peer.Incarnation && row.State != NodeState.Down;
 
-    /// <summary>The other half: the shard is that node's under that epoch.</summary>
+    /// <summary>The second half of the fencing check: whether the node owns the shard in this epoch.</summary>
     public bool IsCurrent(NodePeer peer, ShardEpoch shard) =>
         IsCurrent(peer) && Find(shard.Shard) is { } row && row.Owner == peer && row.Epoch == shard.Epoch;
 

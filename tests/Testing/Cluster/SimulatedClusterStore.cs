@@ -6,8 +6,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
-/// One process's way to a <see cref="SimulatedClusterDatabase"/>. Calls take their time both ways; an answer can be
-/// lost after the change was made, and a call whose caller gave up can still arrive.
+/// One process's client for a <see cref="SimulatedClusterDatabase"/>. Calls have latency in both directions. A reply
+/// can be lost after the change was made, and a call can still arrive after its caller gave up.
 /// </summary>
 public sealed class SimulatedClusterStore : IClusterStore
 {
@@ -20,16 +20,18 @@ public sealed class SimulatedClusterStore : IClusterStore
 
     public event Action? Changed;
 
-    /// <summary>This process alone does not reach the database; what is under way loses its answer.</summary>
+    /// <summary>Cuts only this process off from the database. Calls in progress lose their replies.</summary>
     public bool IsCutOff { get; set; }
 
-    /// <summary>So much later than other calls the giving back of shards reaches the database.</summary>
+    /// <summary>The extra delay before a call that releases shards reaches the database.</summary>
     public TimeSpan ReleasesLate { get; set; }
 
-    /// <summary>Calls begun.</summary>
+    /// <summary>The number of calls started.</summary>
     public long Calls { get; private set; }
 
-    /// <summary>The process stands: answers wait until <see cref="Resume"/>, what was sent arrives.</summary>
+    /// <summary>
+    /// Pauses the process. Replies wait until <see cref="Resume"/>, but calls already sent still arrive.
+    /// </summary>
     public void Pause() => _isPaused = true;
 
     public void Resume()
@@ -43,7 +45,7 @@ public sealed class SimulatedClusterStore : IClusterStore
         }
     }
 
-    /// <summary>The process is gone: nothing comes back to it. What was sent arrives.</summary>
+    /// <summary>Kills the process. It receives no more replies, but calls already sent still arrive.</summary>
     public void Crash() => _isCrashed = true;
 
     public Task<JoinAnswer> JoinAsync(NodeRegistration node, TimeSpan lease, CancellationToken cancellationToken) =>
@@ -89,9 +91,9 @@ public sealed class SimulatedClusterStore : IClusterStore
     }
 
     /// <param name="locked">
-    /// The statement waits for this node's lock when it has arrived, whether its caller is still there or not.
+    /// The node whose lock the statement waits for on arrival, even if the caller has given up.
     /// </param>
-    /// <param name="first">What the server does before it waits for that lock.</param>
+    /// <param name="first">An action that the server runs before it waits for the lock.</param>
     private Task<T> CallAsync<T>(
         Func<T> change,
         CancellationToken cancellationToken,

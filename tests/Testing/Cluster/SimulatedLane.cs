@@ -3,7 +3,9 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Testing.Cluster;
 
-/// <summary>What one process commits through: units in their order, those that are complete in one commit.</summary>
+/// <summary>
+/// The commit queue of one process. Units are committed in order, and all complete units share one commit.
+/// </summary>
 public sealed class SimulatedLane(SimulatedMailDatabase database, SeededScheduler scheduler, NodePeer node)
     : ICommitter
 {
@@ -11,7 +13,7 @@ public sealed class SimulatedLane(SimulatedMailDatabase database, SeededSchedule
     private bool _isScheduled;
     private bool _isDead;
 
-    /// <summary>The database cannot be reached from here: commits fail.</summary>
+    /// <summary>Makes the database unreachable from this process, so commits fail.</summary>
     public bool IsCutOff { get; set; }
 
     public bool TryEnqueue(CommitUnit unit)
@@ -28,8 +30,7 @@ public sealed class SimulatedLane(SimulatedMailDatabase database, SeededSchedule
     public void Completed(CommitUnit unit) => Schedule();
 
     /// <summary>
-    /// The process ends now: what is in the lane is durable up to some place and lost from there on, and nobody hears
-    /// of either.
+    /// Kills the process. The first units in the queue become durable and the rest are lost. No caller is notified.
     /// </summary>
     public void Crash(int durable)
     {
@@ -60,7 +61,7 @@ public sealed class SimulatedLane(SimulatedMailDatabase database, SeededSchedule
         }
         else
         {
-            // Among the turns that can run now: time goes on only when none can.
+            // Commit without delay, interleaved with the actors that are ready to run.
             scheduler.Post(CommitHead);
         }
     }
@@ -91,7 +92,7 @@ public sealed class SimulatedLane(SimulatedMailDatabase database, SeededSchedule
             return;
         }
 
-        // As the real writer: those refused are told before those committed.
+        // Like the real writer, report rejected units before committed ones.
         var fenced = batch.Where(unit => !IsAllowed(unit)).ToList();
         database.FencedOff += fenced.Count;
         var refused = batch.Except(fenced).Where(unit => unit.IsRefused || !database.TryWrite(unit)).ToList();

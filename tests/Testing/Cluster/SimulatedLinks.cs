@@ -33,7 +33,7 @@ public sealed class SimulatedLinks : INodeLinks
     public void Expect(ImmutableArray<NodeRow> others) =>
         Expect([.. others.Where(other => other.State != NodeState.Down).Select(other => other.Peer)]);
 
-    /// <summary>As <see cref="Expect(ImmutableArray{NodeRow})"/>, where nobody has rows.</summary>
+    /// <summary>Like <see cref="Expect(ImmutableArray{NodeRow})"/>, for tests that have no node table.</summary>
     public void Expect(ImmutableArray<NodePeer> others)
     {
         _expected = others.Remove(Self);
@@ -66,7 +66,7 @@ public sealed class SimulatedLinks : INodeLinks
         IsPaused = false;
         _network.Scheduler.Post(() =>
         {
-            // What was held comes in its order, as from a socket's buffer.
+            // Deliver the held frames in order, as a socket buffer would.
             var held = _held.ToArray();
             _held.Clear();
             foreach (var action in held)

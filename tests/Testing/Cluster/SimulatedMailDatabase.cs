@@ -6,9 +6,9 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
-/// A database in virtual time that is as strict as the real one: numbers, UIDs and MODSEQs must rise in the order of
-/// commits, a removal must find its rows. It fails, is full and throws when told to. One process or several nodes
-/// write to it, each through a lane of its own.
+/// A mail database in virtual time that is as strict as the real one: numbers, UIDs and MODSEQs must increase in commit
+/// order, and a removal must find its rows. A test can make it fail, fill up or throw. One or more nodes write to it,
+/// each through its own commit queue.
 /// </summary>
 public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxStore, IBodyStore
 {
@@ -19,40 +19,42 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
     private SimulatedLane? _lane;
     private long _nextBody = 1;
 
-    /// <summary>Zero: commits are drawn among the turns of the actors.</summary>
+    /// <summary>
+    /// The duration of a commit. With zero, commits are interleaved randomly with the actors' messages.
+    /// </summary>
     public TimeSpan CommitTime { get; set; } = TimeSpan.FromMilliseconds(2);
 
     public TimeSpan LoadTime { get; set; } = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Loads of these take so long, instead of <see cref="LoadTime"/>.</summary>
+    /// <summary>Overrides <see cref="LoadTime"/> for individual mailboxes.</summary>
     public Dictionary<MailboxId, TimeSpan> SlowLoads { get; } = [];
 
-    /// <summary>Nobody can look for bodies.</summary>
+    /// <summary>Makes body lookups fail.</summary>
     public bool IsUnreadable { get; set; }
 
-    /// <summary>Loads of these fail.</summary>
+    /// <summary>The mailboxes that fail to load.</summary>
     public HashSet<MailboxId> Unreadable { get; } = [];
 
-    /// <summary>Turns of these throw when they contribute.</summary>
+    /// <summary>The mailboxes whose actors throw when they add a message to a commit unit.</summary>
     public HashSet<MailboxId> Breaking { get; } = [];
 
-    /// <summary>How commits that fail do.</summary>
+    /// <summary>The outcome that a failing commit reports.</summary>
     public CommitOutcome Failure { get; set; } = CommitOutcome.StoreFailed;
 
-    /// <summary>Names of keywords that were written.</summary>
+    /// <summary>The keyword names that were written.</summary>
     public List<string> Keywords { get; } = [];
 
     public SimulatedSpool Spool { get; } = new(scheduler);
 
-    /// <summary>The next commits, each with all its units, fail.</summary>
+    /// <summary>The number of upcoming commits that fail, each with all of its units.</summary>
     public int CommitsToFail { get; set; }
 
     public int LoadsToFail { get; set; }
 
-    /// <summary>The next places in the lane that are refused.</summary>
+    /// <summary>The number of upcoming units that the commit queue rejects.</summary>
     public int PlacesToRefuse { get; set; }
 
-    /// <summary>The next contributions that throw in the turn that makes them.</summary>
+    /// <summary>The number of upcoming writes that throw inside the actor that makes them.</summary>
     public int TurnsToBreak { get; set; }
 
     /// <summary>Commits wait until this is false and <see cref="Resume"/> is called.</summary>
@@ -60,9 +62,7 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
 
     public int Loads { get; private set; }
 
-    /// <summary>
-    /// Units that were refused for their own fault: what an actor in its right state never contributes.
-    /// </summary>
+    /// <summary>The reasons why units were rejected as invalid. A correct actor never produces such a unit.</summary>
     public List<string> Refusals { get; } = [];
 
     public List<CommitUnit> Ended { get; } = [];
@@ -72,20 +72,22 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
 
     public IReadOnlyList<SimulatedRow> JunkRows(MailboxId mailbox) => _boxes[mailbox].Junk?.Rows ?? [];
 
-    /// <summary>Before the mailbox is loaded.</summary>
+    /// <summary>Adds a Junk folder. Call this before the mailbox is loaded.</summary>
     public void AddJunkFolder(MailboxId mailbox) => _boxes[mailbox].Junk = new SimulatedJunk();
 
-    /// <summary>Every number that was ever committed, in the order of commits.</summary>
+    /// <summary>Returns every message number that was ever committed, in commit order.</summary>
     public IReadOnlyList<long> Given(MailboxId mailbox) => _boxes[mailbox].Given;
 
-    /// <summary>Octets after each commit of a row or removal, and whether that was a notice.</summary>
+    /// <summary>
+    /// Returns the mailbox size in bytes after each committed insert or removal, and whether it was a quota notice.
+    /// </summary>
     public IReadOnlyList<(long Octets, bool IsNotice)> Sizes(MailboxId mailbox) => _boxes[mailbox].Sizes;
 
     public bool IsWarned(MailboxId mailbox) => _boxes[mailbox].IsWarned;
 
     public IReadOnlyList<long> Removed(MailboxId mailbox) => _boxes[mailbox].Removed;
 
-    /// <summary>Where this body was put, once per commit of a row.</summary>
+    /// <summary>Returns the mailboxes that received this body, with one entry per committed row.</summary>
     public IEnumerable<MailboxId> Committed(BodyId body) =>
         _inserted.Where(inserted => inserted.Body == body).Select(inserted => inserted.Mailbox);
 
@@ -106,11 +108,11 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
     public void Remove(MailboxId mailbox) => _boxes.Remove(mailbox);
 
     /// <summary>
-    /// Whether this node may write for this shard under this epoch; null: there is one node and no fence.
+    /// Decides whether a node may write to a shard in an epoch. Null means a single node without fencing.
     /// </summary>
     public Func<NodePeer, ShardEpoch, bool>? Fence { get; set; }
 
-    /// <summary>Units of which a shard was not the node's any more.</summary>
+    /// <summary>The number of units rejected because the node no longer owned one of their shards.</summary>
     public int FencedOff { get; internal set; }
 
     public void Resume()
@@ -119,10 +121,10 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
         _lanes.ForEach(lane => lane.Schedule());
     }
 
-    /// <summary>Of the only process there is; after a crash it writes nothing any more.</summary>
+    /// <summary>Returns the commit queue of a single-node run. The queue writes nothing after a crash.</summary>
     public ICommitter NewCommitter() => _lane ??= NewLane(default);
 
-    /// <summary>Of one start of a node.</summary>
+    /// <summary>Creates the commit queue for one incarnation of a node.</summary>
     public SimulatedLane NewLane(NodePeer node)
     {
         var lane = new SimulatedLane(this, scheduler, node);
@@ -130,8 +132,8 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
         return lane;
     }
 
-    /// <summary>The only process there is ends now.</summary>
-    /// <param name="durable">As of <see cref="SimulatedLane.Crash"/>.</param>
+    /// <summary>Kills the process of a single-node run.</summary>
+    /// <param name="durable">See <see cref="SimulatedLane.Crash"/>.</param>
     public void Crash(int durable)
     {
         _lane?.Crash(durable);
@@ -158,7 +160,7 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
             throw new StoreUnavailableException("Loads fail.");
         }
 
-        // Read now, told later: what commits in between is not in it.
+        // Read now and reply later, so the result misses anything committed in between.
         var image = _boxes.TryGetValue(mailbox, out var box) ? box.Image(mailbox) : null;
         await Task.Delay(LoadTime, scheduler.Time, cancellationToken);
         return image;
@@ -187,7 +189,7 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
         Memory<byte> destination,
         CancellationToken cancellationToken) => throw new NotSupportedException();
 
-    /// <summary>False: the place is refused. Throws as a turn that breaks.</summary>
+    /// <summary>Returns false if the queue should reject the unit. Throws to simulate a failing actor.</summary>
     internal bool TakesPlace(CommitUnit unit)
     {
         if (unit.Operations.OfType<StoreOperation.InsertMessage>().Any(row => Breaking.Contains(row.Mailbox)))
@@ -195,7 +197,7 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
             throw new InvalidOperationException("Its turns break.");
         }
 
-        // The spool's own writes are made in no mailbox's turn.
+        // The spool's own writes do not come from a mailbox actor.
         var isOfTurn = !unit.Operations.Any(
             operation => operation is StoreOperation.InsertSpool or StoreOperation.DeferSpooled
                 or StoreOperation.MarkSpooled or StoreOperation.NoteTrouble or StoreOperation.ClearTrouble);
@@ -216,7 +218,7 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
 
     internal bool TryWrite(CommitUnit unit)
     {
-        // All or nothing: looked at first, done after.
+        // A unit is atomic, so validate all operations before applying any.
         for (var at = 0; at < unit.Operations.Count; at++)
         {
             if (Fault(unit.Operations[at], unit.Operations.Take(at)) is { } fault)

@@ -3,8 +3,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
-/// The links between the nodes of one run, in virtual time. Frames are octets on their way; those of one lane and
-/// direction arrive in order or are lost with their link. Every choice is drawn from the seed.
+/// The links between the nodes of one run, in virtual time. Frames travel as serialized bytes. Frames in the same lane
+/// and direction arrive in order, or are lost when their link breaks. All randomness comes from the seed.
 /// </summary>
 public sealed class SimulatedNetwork(SeededScheduler scheduler, int seed = 1)
 {
@@ -12,32 +12,32 @@ public sealed class SimulatedNetwork(SeededScheduler scheduler, int seed = 1)
     private readonly List<SimulatedLinks> _nodes = [];
     private readonly List<SimulatedPair> _pairs = [];
 
-    /// <summary>One way, before the jitter.</summary>
+    /// <summary>The one-way latency, without jitter.</summary>
     public TimeSpan Latency { get; set; } = TimeSpan.FromMicroseconds(100);
 
-    /// <summary>Up to so much more, drawn per frame.</summary>
+    /// <summary>The maximum random delay added to each frame.</summary>
     public TimeSpan Jitter { get; set; } = TimeSpan.FromMicroseconds(100);
 
-    /// <summary>From an end of a link to the next one, up to twice that.</summary>
+    /// <summary>The minimum time before a broken link reconnects. It can take up to twice as long.</summary>
     public TimeSpan Reconnect { get; set; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>After so long a side notices that nothing comes through any more.</summary>
+    /// <summary>How long a node takes to notice that a link no longer carries traffic.</summary>
     public TimeSpan Silence { get; set; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Octets on their way in one direction at most; a send beyond is refused (back-pressure).</summary>
+    /// <summary>The maximum bytes in flight in one direction. Further sends are rejected (back pressure).</summary>
     public int QueueOctetsMax { get; set; } = 4 * 1024 * 1024;
 
-    /// <summary>Frames that have arrived, by lane.</summary>
+    /// <summary>The number of frames that have arrived, per lane.</summary>
     public int[] Arrived { get; } = new int[2];
 
-    /// <summary>Octets of frames that have arrived, by lane.</summary>
+    /// <summary>The number of bytes that have arrived, per lane.</summary>
     public long[] ArrivedOctets { get; } = new long[2];
 
     public int Lost { get; internal set; }
 
     internal SeededScheduler Scheduler => scheduler;
 
-    /// <summary>A node's side of all its links; a restarted node gets another.</summary>
+    /// <summary>Creates a node's side of its links. A restarted node gets a new one.</summary>
     public SimulatedLinks Start(NodePeer self)
     {
         var node = new SimulatedLinks(this, self);
@@ -50,7 +50,7 @@ public sealed class SimulatedNetwork(SeededScheduler scheduler, int seed = 1)
         return node;
     }
 
-    /// <summary>The process ends: it hears nothing more, and its peers hear of the end of their links.</summary>
+    /// <summary>Kills the process. It receives nothing more, and its peers see their links close.</summary>
     public void Crash(NodePeer peer)
     {
         var node = _nodes.Find(node => node.Self == peer);
@@ -68,15 +68,17 @@ public sealed class SimulatedNetwork(SeededScheduler scheduler, int seed = 1)
         }
     }
 
-    /// <summary>Breaks the connection; it comes back by itself.</summary>
+    /// <summary>Breaks the connection. It reconnects automatically.</summary>
     public void Cut(NodeId one, NodeId other) => Of(one, other).ForEach(pair => pair.Break(Latency));
 
-    /// <summary>Nothing goes through between these; both notice after <see cref="Silence"/>.</summary>
+    /// <summary>Blocks all traffic between two nodes. Both notice after <see cref="Silence"/>.</summary>
     public void Partition(NodeId one, NodeId other) => Of(one, other).ForEach(pair => pair.Block());
 
     public void Heal(NodeId one, NodeId other) => Of(one, other).ForEach(pair => pair.Unblock());
 
-    /// <summary>The process stands: what comes for it waits; others notice nothing until they lose patience.</summary>
+    /// <summary>
+    /// Pauses the process. Its incoming frames are buffered, and other nodes notice only by timing out.
+    /// </summary>
     public void Pause(NodePeer peer) => _nodes.Find(node => node.Self == peer)!.IsPaused = true;
 
     public void Resume(NodePeer peer) => _nodes.Find(node => node.Self == peer)!.Resume();

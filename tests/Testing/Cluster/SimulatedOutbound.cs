@@ -5,17 +5,17 @@ using MailCluster.Shared;
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
-/// What a simulated database knows of hosts elsewhere: its troubles and counters, and what it finds among the rows of
-/// its spool. As strict as the real one, and answers at once.
+/// The outbound part of a simulated database: delivery failures, counters and queries over the spool rows. It is as
+/// strict as the real store and answers without delay.
 /// </summary>
-/// <param name="rows">Of the spool, in the order of ids.</param>
+/// <param name="rows">Returns the spool rows, ordered by id.</param>
 public sealed class SimulatedOutbound(Func<IEnumerable<SpoolRow>> rows)
 {
     private readonly Dictionary<(AccountId User, long Hour), long> _sent = [];
 
     public SortedDictionary<string, DomainTrouble> Troubles { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Null: it can be written behind these.</summary>
+    /// <summary>Returns why the operation cannot be written after the earlier ones, or null if it can.</summary>
     public string? Fault(StoreOperation.CountSent count, IEnumerable<StoreOperation> before)
     {
         var hour = Hour(count.Now);
@@ -28,7 +28,7 @@ public sealed class SimulatedOutbound(Func<IEnumerable<SpoolRow>> rows)
             ? "more recipients than its user may send to" : null;
     }
 
-    /// <summary>What is not for hosts elsewhere changes nothing.</summary>
+    /// <summary>Applies an operation. Operations unrelated to outbound mail are ignored.</summary>
     public void Write(StoreOperation operation)
     {
         switch (operation)
@@ -94,7 +94,7 @@ public sealed class SimulatedOutbound(Func<IEnumerable<SpoolRow>> rows)
 
     private IEnumerable<SpoolRow> Active() => rows().Where(row => row is { Remote.IsHeld: false, IsParked: false });
 
-    /// <summary>By shard, name and tenant.</summary>
+    /// <summary>Orders queues by shard, name and tenant.</summary>
     private readonly record struct OrderKey(QueueKey Queue) : IComparable<OrderKey>
     {
         public int CompareTo(OrderKey other) =>

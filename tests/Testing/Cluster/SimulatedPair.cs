@@ -4,8 +4,8 @@ using MailCluster.Actors.Cluster;
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
-/// The link between two nodes: there when both expect each other and nothing keeps them apart. A side that has not
-/// noticed its end yet sends into nothing.
+/// The link between two nodes. It is up when both expect each other and they are not partitioned. Frames sent by a side
+/// that has not yet noticed a break are lost.
 /// </summary>
 internal sealed class SimulatedPair(SimulatedNetwork network, SimulatedLinks one, SimulatedLinks other)
 {
@@ -58,7 +58,7 @@ internal sealed class SimulatedPair(SimulatedNetwork network, SimulatedLinks one
         return true;
     }
 
-    /// <summary>Something has changed: comes up or goes down when it should.</summary>
+    /// <summary>Brings the link up or down as needed after a change.</summary>
     public void Look()
     {
         var isWanted = !_isBlocked && one.Expects(other.Self) && other.Expects(one.Self);
@@ -73,7 +73,7 @@ internal sealed class SimulatedPair(SimulatedNetwork network, SimulatedLinks one
         }
     }
 
-    /// <summary>What is on its way is lost; the sides notice within so long.</summary>
+    /// <summary>Drops the frames in flight. Both sides notice the break within the given time.</summary>
     public void Break(TimeSpan notice)
     {
         _isConnected = false;

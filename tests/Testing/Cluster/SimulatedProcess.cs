@@ -1,13 +1,13 @@
 
 namespace MailCluster.Testing.Cluster;
 
-/// <summary>The connection is gone with the process behind it.</summary>
+/// <summary>Thrown to a client when the process that it is connected to has exited.</summary>
 public sealed class ProcessEndedException() : Exception("The process has ended.");
 
 /// <summary>
-/// One process of a simulated world: turns, timers and continuations of what runs in it go through it, so that it can
-/// be killed (none of them runs any more) and stopped as by SIGSTOP (they wait, while its monotonic clock and all that
-/// is outside of it go on).
+/// A simulated process. All actor messages, timers and continuations of its code run through it. Killing it stops them
+/// for good. Pausing it, like SIGSTOP, makes them wait while its monotonic clock and the rest of the simulation keep
+/// running.
 /// </summary>
 public sealed class SimulatedProcess
 {
@@ -25,17 +25,19 @@ public sealed class SimulatedProcess
         Time = new Clock(this);
     }
 
-    /// <summary>The wall clock may be wrong; the monotonic one is not.</summary>
+    /// <summary>The process's clock. The wall clock may be skewed, but the monotonic clock is accurate.</summary>
     public TimeProvider Time { get; }
 
-    /// <summary>How far its wall clock is ahead of the world's; less than zero: behind.</summary>
+    /// <summary>
+    /// How far the wall clock is ahead of the simulation's. A negative value means that it is behind.
+    /// </summary>
     public TimeSpan ClockSkew { get; set; }
 
     public bool IsDead { get; private set; }
 
     public bool IsPaused { get; private set; }
 
-    /// <summary>Among its turns. Of a dead process: never.</summary>
+    /// <summary>Schedules an action in the process. The action never runs if the process is dead.</summary>
     public void Post(Action action)
     {
         if (!IsDead)
@@ -44,7 +46,9 @@ public sealed class SimulatedProcess
         }
     }
 
-    /// <summary>What comes in from a socket: at once and in order; while it stands it waits in the buffer.</summary>
+    /// <summary>
+    /// Delivers socket input immediately and in order. Input is buffered while the process is paused.
+    /// </summary>
     public void Deliver(Action action)
     {
         if (IsDead)
@@ -63,8 +67,8 @@ public sealed class SimulatedProcess
     }
 
     /// <summary>
-    /// A client's request to it. Fails with <see cref="ProcessEndedException"/> when it is or gets killed before it has
-    /// answered.
+    /// Runs a client's request in the process. Fails with <see cref="ProcessEndedException"/> if the process is dead or
+    /// is killed before it replies.
     /// </summary>
     public Task<T> CallAsync<T>(Func<Task<T>> body)
     {
@@ -81,8 +85,8 @@ public sealed class SimulatedProcess
     }
 
     /// <summary>
-    /// What it asks of the world, such as a statement to a database: goes on outside while the process stands or dies;
-    /// the answer comes back into it.
+    /// Runs an external call, such as a database statement. The call continues if the process is paused or killed. Its
+    /// result is handled inside the process.
     /// </summary>
     public T Outside<T>(Func<T> call)
     {
@@ -98,7 +102,10 @@ public sealed class SimulatedProcess
         }
     }
 
-    /// <summary>Runs now, as code of this process: how it is started and looked into. Not from within it.</summary>
+    /// <summary>
+    /// Runs an action immediately as code of this process, to start or inspect it. Do not call this from inside the
+    /// process.
+    /// </summary>
     public void Enter(Action action)
     {
         var before = SynchronizationContext.Current;
@@ -114,7 +121,7 @@ public sealed class SimulatedProcess
         }
     }
 
-    /// <summary>As <c>kill -9</c>.</summary>
+    /// <summary>Kills the process, like <c>kill -9</c>.</summary>
     public void Kill()
     {
         IsDead = true;
@@ -128,10 +135,12 @@ public sealed class SimulatedProcess
         }
     }
 
-    /// <summary>As SIGSTOP.</summary>
+    /// <summary>Pauses the process, like SIGSTOP.</summary>
     public void Pause() => IsPaused = !IsDead;
 
-    /// <summary>As SIGCONT: what was to be done meanwhile is done now in any order, what came in in its own.</summary>
+    /// <summary>
+    /// Resumes the process, like SIGCONT. Pending work runs in any order, and buffered input in arrival order.
+    /// </summary>
     public void Resume()
     {
         if (!IsPaused)
@@ -181,7 +190,7 @@ public sealed class SimulatedProcess
         }
         catch (Exception failure)
         {
-            // Whatever it is, the client sees it.
+            // Pass every exception on to the client.
             call.Fail(failure);
         }
         finally
@@ -210,7 +219,7 @@ public sealed class SimulatedProcess
         public void Break() => _answer.TrySetException(new ProcessEndedException());
     }
 
-    /// <summary>Awaits within the process come back into it.</summary>
+    /// <summary>Makes awaits inside the process resume in the process.</summary>
     private sealed class Context(SimulatedProcess process) : SynchronizationContext
     {
         public SimulatedProcess Process => process;
@@ -238,7 +247,7 @@ public sealed class SimulatedProcess
             new Timer(process, () => callback(state), dueTime, period);
     }
 
-    /// <summary>One that falls due while the process stands fires once when it goes on.</summary>
+    /// <summary>A timer that expires while the process is paused fires once when the process resumes.</summary>
     private sealed class Timer : ITimer
     {
         private readonly SimulatedProcess _process;

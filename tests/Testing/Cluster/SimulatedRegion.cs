@@ -5,8 +5,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
-/// A node's part in a <see cref="SimulatedSharding"/> under one lease: it takes the rows of the groups that it is to
-/// have and gives them back, as the lease and the entity of an Akka shard do.
+/// A node's shard region in a <see cref="SimulatedSharding"/>, for the duration of one lease. It acquires and releases
+/// the rows of the shard groups assigned to it, like the lease and the entity of an Akka shard.
 /// </summary>
 internal sealed class SimulatedRegion(
     SimulatedSharding sharding, MemberParts parts, NodeLease lease, ShardHomes homes) : IClusterSystem
@@ -47,17 +47,17 @@ internal sealed class SimulatedRegion(
         return Task.CompletedTask;
     }
 
-    /// <summary>From the coordinator.</summary>
+    /// <summary>Called by the coordinator to assign a shard group to this node.</summary>
     internal void Start(ShardGroup group) => Post(() => _ = TakeAsync(group));
 
-    /// <summary>From the coordinator.</summary>
-    /// <param name="then">Once the rows have been given back.</param>
+    /// <summary>Called by the coordinator to take a shard group away from this node.</summary>
+    /// <param name="then">Called once the rows have been released.</param>
     internal void Stop(ShardGroup group, Action then) => Post(() => _ = GiveBackAsync(group, then));
 
-    /// <summary>It has the group or tries to.</summary>
+    /// <summary>Whether the node owns the group or is trying to acquire it.</summary>
     internal bool Wants(ShardGroup group) => _wishes.ContainsKey(group.Number);
 
-    /// <summary>Others have taken it out of the cluster.</summary>
+    /// <summary>Called when the other nodes have removed this node from the cluster.</summary>
     internal void BeEnded() => Post(End);
 
     private void End()
@@ -70,7 +70,7 @@ internal sealed class SimulatedRegion(
         _ended.TrySetResult();
     }
 
-    /// <summary>In the process, which may stand or be dead by then.</summary>
+    /// <summary>Runs the action in the node's process, which may be paused or dead by then.</summary>
     private void Post(Action action) =>
         parts.Time.CreateTimer(_ => action(), null, sharding.DrawWay(), Timeout.InfiniteTimeSpan);
 
@@ -103,7 +103,7 @@ internal sealed class SimulatedRegion(
         then();
     }
 
-    /// <summary>The database says that the rows are another's.</summary>
+    /// <summary>Restarts a group after the database reports that another node owns its rows.</summary>
     private void BeginAnew(ShardGroup group) => Stop(group, () => Start(group));
 
     private async Task<bool> TryFoundAsync()
@@ -120,7 +120,7 @@ internal sealed class SimulatedRegion(
         }
     }
 
-    /// <summary>To have a group, until it is told otherwise.</summary>
+    /// <summary>The assignment of a group to this node. It lasts until the coordinator withdraws it.</summary>
     private sealed class Wish
     {
         public bool IsOver { get; set; }

@@ -4,9 +4,9 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
-/// What Akka.Cluster.Sharding does for the nodes of one run, in virtual time: a coordinator spreads groups of shards
-/// over the members. While it errs it is worse than Akka promises: it wants a group at two nodes at once, late or
-/// nowhere, and takes living nodes for dead.
+/// Simulates Akka.Cluster.Sharding in virtual time: a coordinator spreads shard groups over the members. With errors
+/// enabled it behaves worse than Akka guarantees. It assigns a group to two nodes at once, late or not at all, and
+/// treats live nodes as dead.
 /// </summary>
 internal sealed class SimulatedSharding : IDisposable
 {
@@ -26,10 +26,10 @@ internal sealed class SimulatedSharding : IDisposable
         _turns = database.Scheduler.Time.CreateTimer(_ => Turn(), null, s_turn, s_turn);
     }
 
-    /// <summary>Part of its turns in which it decides something wrong. 0 to 1.</summary>
+    /// <summary>The fraction of rounds (0 to 1) in which the coordinator makes a wrong decision.</summary>
     public double Errors { get; set; }
 
-    /// <summary>It also takes living nodes for dead while it errs: they have to join again.</summary>
+    /// <summary>Whether errors include treating live nodes as dead, which forces them to rejoin.</summary>
     public bool EndsMembers { get; set; }
 
     public bool HasMembers => _members.Count > 0;
@@ -53,12 +53,12 @@ internal sealed class SimulatedSharding : IDisposable
         }
     }
 
-    /// <summary>What a message takes to get there.</summary>
+    /// <summary>Returns a random latency for one message.</summary>
     internal TimeSpan DrawWay() => Draw(TimeSpan.FromMilliseconds(2));
 
     private void Turn()
     {
-        // As the downing by leases does: whoever is down in the table is taken out.
+        // Like lease-based downing, remove every member that the table marks as down.
         foreach (var dead in _members.FindAll(member => !_database.IsCurrent(member.Self)))
         {
             dead.BeEnded();
@@ -95,7 +95,9 @@ internal sealed class SimulatedSharding : IDisposable
         }
     }
 
-    /// <summary>A turn would do nothing, as most do: shares are even, and each member knows its own.</summary>
+    /// <summary>
+    /// Whether a round can be skipped, as most can: groups are spread evenly and every member knows its assignment.
+    /// </summary>
     private bool IsSettled()
     {
         var (least, most, placed) = (int.MaxValue, 0, 0);
@@ -118,7 +120,9 @@ internal sealed class SimulatedSharding : IDisposable
         return placed == _places.Length && most - least <= 1;
     }
 
-    /// <summary>Messages may come in another order than they were sent, or be meant for who is gone.</summary>
+    /// <summary>
+    /// Brings a member's groups in line with the plan. Messages can be reordered or sent to a member that has left.
+    /// </summary>
     private void Align(SimulatedRegion member)
     {
         foreach (var place in _places.Where(
@@ -135,7 +139,9 @@ internal sealed class SimulatedSharding : IDisposable
         }
     }
 
-    /// <summary>Who drains gives everything away, else one group goes from who has the most.</summary>
+    /// <summary>
+    /// Moves all groups off draining members. Otherwise moves one group off the member that has the most.
+    /// </summary>
     private void Balance()
     {
         Place[] leaving = [.. _places.Where(static place => place.At is { IsDraining: true })];
@@ -153,7 +159,7 @@ internal sealed class SimulatedSharding : IDisposable
         }
     }
 
-    /// <summary>Its next home is told when the present one has given it back.</summary>
+    /// <summary>Moves a group. The next owner is notified after the current owner has released it.</summary>
     private void Move(Place place)
     {
         if (Least() is null || place.At is not { } from)
@@ -179,12 +185,12 @@ internal sealed class SimulatedSharding : IDisposable
         switch (_random.Next(EndsMembers ? 40 : 30))
         {
             case < 15:
-                // Two nodes are to have it: the one that has it is not told.
+                // Assign the group to a second node without telling the current owner.
                 place.At = other;
                 other.Start(place.Group);
                 break;
             case < 30:
-                // For a while nobody is to have it.
+                // Leave the group unassigned for a while.
                 place.At?.Stop(place.Group, static () => { });
                 place.At = null;
                 place.IsMoving = false;
@@ -206,10 +212,10 @@ internal sealed class SimulatedSharding : IDisposable
     {
         public ShardGroup Group => group;
 
-        /// <summary>Who is to have it, as the coordinator believes.</summary>
+        /// <summary>The member that the coordinator has assigned the group to.</summary>
         public SimulatedRegion? At { get; set; }
 
-        /// <summary>It is asked to give it back.</summary>
+        /// <summary>Whether the owner has been asked to release the group.</summary>
         public bool IsMoving { get; set; }
 
         public TimeSpan NotBefore { get; set; }

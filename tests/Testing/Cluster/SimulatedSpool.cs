@@ -4,7 +4,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Testing.Cluster;
 
-/// <summary>The spool of a simulated store: sorted rows, read after a moment.</summary>
+/// <summary>The spool of a simulated store. Rows are kept sorted, and reads have a short delay.</summary>
 public sealed class SimulatedSpool : ISpoolStore, IOutboundStore
 {
     private static readonly TimeSpan ReadTime = TimeSpan.FromMilliseconds(1);
@@ -21,10 +21,10 @@ public sealed class SimulatedSpool : ISpoolStore, IOutboundStore
     public SortedDictionary<SpoolId, SpoolRow> Rows { get; } =
         new(Comparer<SpoolId>.Create((left, right) => left.Value.CompareTo(right.Value)));
 
-    /// <summary>What is known of hosts elsewhere, without the wait of a read.</summary>
+    /// <summary>The outbound state, accessible without the read delay.</summary>
     public SimulatedOutbound Outbound { get; }
 
-    /// <summary>Rows that reads gave, of the largest read.</summary>
+    /// <summary>The largest number of rows that a single read returned.</summary>
     public int LargestRead { get; private set; }
 
     public int ReadsToFail { get; set; }

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Testing.Dns;
 
-/// <summary>What a <see cref="LoopbackDns"/> knows of a name and how it behaves when asked for it.</summary>
+/// <summary>The records of one name in a <see cref="LoopbackDns"/>, and how queries for it are answered.</summary>
 internal sealed record DnsEntry
 {
     public ImmutableArray<(DnsRecordType Type, ImmutableArray<byte> Content)> Records { get; init; } = [];
@@ -15,6 +15,6 @@ internal sealed record DnsEntry
 
     public bool IsAuthentic { get; init; }
 
-    /// <summary>Seconds.</summary>
+    /// <summary>The TTL in seconds.</summary>
     public uint Lifetime { get; init; } = 300;
 }

@@ -5,21 +5,21 @@ public enum DnsFault
 {
     None,
 
-    /// <summary>No answer, by UDP or TCP.</summary>
+    /// <summary>Sends no answer over UDP or TCP.</summary>
     Silent,
 
-    /// <summary>SERVFAIL: the resolver could not find out, or a signature is wrong.</summary>
+    /// <summary>Answers SERVFAIL, as a resolver does when resolution or DNSSEC validation fails.</summary>
     ServerFailure,
 
-    /// <summary>REFUSED.</summary>
+    /// <summary>Answers REFUSED.</summary>
     Refused,
 
-    /// <summary>By UDP an answer without records that says it is truncated; all of it by TCP.</summary>
+    /// <summary>Sends an empty, truncated answer over UDP, and the full answer over TCP.</summary>
     TruncatedOverUdp,
 
-    /// <summary>The answer has the id of another question.</summary>
+    /// <summary>Answers with the wrong query id.</summary>
     WrongId,
 
-    /// <summary>Octets that are no DNS message.</summary>
+    /// <summary>Answers with bytes that are not a DNS message.</summary>
     Garbage,
 }

@@ -3,17 +3,21 @@ using System.Text;
 
 namespace MailCluster.Testing.Dns;
 
-/// <summary>What a question asks (RFC 1035 §4.1).</summary>
-/// <param name="Name">In lower case, without the dot of the root.</param>
-/// <param name="End">Where the question section ends in the message.</param>
-/// <param name="WantsAuthentic">By the AD bit or by DO: without them no answer has the AD bit (RFC 6840 §5.8).</param>
-/// <param name="UdpSize">The longest answer the client takes by UDP: 512, or what EDNS says (RFC 6891 §6.2.3).</param>
+/// <summary>A parsed DNS query (RFC 1035 §4.1).</summary>
+/// <param name="Name">The name in lower case, without the trailing dot.</param>
+/// <param name="End">The offset at which the question section ends.</param>
+/// <param name="WantsAuthentic">
+/// Whether the query sets AD or DO. Otherwise the answer must not set the AD bit (RFC 6840 §5.8).
+/// </param>
+/// <param name="UdpSize">
+/// The largest UDP answer that the client accepts: 512 bytes, or its EDNS size (RFC 6891 §6.2.3).
+/// </param>
 internal readonly record struct DnsQuestion(string Name, DnsRecordType Type, int End, int UdpSize, bool HasEdns,
     bool WantsAuthentic)
 {
     private const int HeaderLength = 12;
 
-    /// <returns>False: no message with one question.</returns>
+    /// <returns>False if the input is not a message with exactly one question.</returns>
     public static bool TryRead(ReadOnlySpan<byte> message, out DnsQuestion question)
     {
         question = default;
@@ -42,7 +46,7 @@ internal readonly record struct DnsQuestion(string Name, DnsRecordType Type, int
         }
 
         var end = at + 5;
-        // The OPT record is the only one that follows a question: root, type, then the size in the place of the class.
+        // Only an OPT record can follow the question: root name, type, then the UDP size in the class field.
         var hasEdns = message.Length >= end + 11
             && BinaryPrimitives.ReadUInt16BigEndian(message[(end + 1)..]) == (int)DnsRecordType.Opt;
         var size = hasEdns ? Math.Max(512, (int)BinaryPrimitives.ReadUInt16BigEndian(message[(end + 3)..])) : 512;

@@ -1,12 +1,12 @@
 namespace MailCluster.Testing.Dns;
 
-/// <summary>Numbers of the types that a <see cref="LoopbackDns"/> has records of.</summary>
+/// <summary>The numbers of the record types that a <see cref="LoopbackDns"/> supports.</summary>
 public enum DnsRecordType
 {
     A = 1,
     Cname = 5,
     Soa = 6,
-    /// <summary>PTR.</summary>
+    /// <summary>A PTR record.</summary>
     ReverseName = 12,
     Mx = 15,
     Txt = 16,

@@ -9,11 +9,11 @@ internal sealed class DnsReplyWriter
     private const int ResponseCodeAt = 3;
     private readonly List<byte> _octets;
 
-    /// <param name="request">The message whose header and question the answer repeats.</param>
+    /// <param name="request">The query. The answer repeats its header and question.</param>
     public DnsReplyWriter(ReadOnlySpan<byte> request, DnsQuestion question, bool isAuthentic)
     {
         _octets = [.. request[..question.End]];
-        // QR and RD; RA, and AD when the answer counts as checked.
+        // Set QR, RD and RA, and also AD if the answer counts as validated.
         _octets[2] = 0x81;
         _octets[3] = (byte)(isAuthentic ? 0xA0 : 0x80);
         for (var count = 6; count < 12; count++)
@@ -33,7 +33,9 @@ internal sealed class DnsReplyWriter
     public void Answer(string owner, DnsRecordType type, uint lifetime, ReadOnlySpan<byte> content) =>
         Write(countAt: 6, owner, type, lifetime, content);
 
-    /// <summary>The SOA of a negative answer, whose last number is the time to keep it (RFC 2308 §5).</summary>
+    /// <summary>
+    /// Writes the SOA of a negative answer. Its last field is the negative caching TTL (RFC 2308 §5).
+    /// </summary>
     public void Denial(string zone, uint lifetime)
     {
         List<byte> content = [.. Name("ns." + zone), .. Name("hostmaster." + zone)];

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Testing.Dns;
 
-/// <summary>The names of a <see cref="LoopbackDns"/>, and answers made of them as a resolver would.</summary>
+/// <summary>Holds the names of a <see cref="LoopbackDns"/> and builds answers from them as a resolver would.</summary>
 internal sealed class DnsZones
 {
-    /// <summary>Aliases that are followed; a resolver gives up in the end as well.</summary>
+    /// <summary>The maximum length of a CNAME chain. Real resolvers have such a limit too.</summary>
     private const int AliasesMax = 16;
 
     private ImmutableDictionary<string, DnsEntry> _entries = ImmutableDictionary<string, DnsEntry>.Empty;
@@ -50,7 +50,7 @@ internal sealed class DnsZones
 
     public static string Canonical(string name) => name.TrimEnd('.').ToLowerInvariant();
 
-    /// <summary>A name exists too when only names below it have records (RFC 8020 §2).</summary>
+    /// <summary>A name also exists if only its subdomains have records (RFC 8020 §2).</summary>
     private bool Exists(string name) => _entries.Any(pair =>
         (pair.Value.Records.Length > 0 || pair.Value.Alias is not null)
             && (pair.Key == name || pair.Key.EndsWith("." + name, StringComparison.Ordinal)));

@@ -8,13 +8,13 @@ using System.Text;
 namespace MailCluster.Testing.Dns;
 
 /// <summary>
-/// A resolver for tests, on a free port of 127.0.0.1 by UDP and TCP, for this process and for others of this machine.
-/// It knows the names that it is told, and nothing else exists: <c>dns.Add("example.test", "127.0.0.2")</c>. Records
-/// and faults may change while it runs.
+/// A DNS resolver for tests. It listens on a free UDP and TCP port of 127.0.0.1, so other local processes can use it
+/// too. Only names that the test adds exist: <c>dns.Add("example.test", "127.0.0.2")</c>. Records and faults can be
+/// changed while it runs.
 /// </summary>
 public sealed class LoopbackDns : IAsyncDisposable
 {
-    /// <summary>UDP gets a free port; TCP on the same one may be taken by others.</summary>
+    /// <summary>The system picks a free UDP port, but the same TCP port may be in use, so binding is retried.</summary>
     private const int BindAttempts = 100;
 
     private const int MessageLengthMax = 65535;
@@ -35,12 +35,12 @@ public sealed class LoopbackDns : IAsyncDisposable
         _tcp = ServeTcpAsync();
     }
 
-    /// <summary>Where to ask: 127.0.0.1 and the port.</summary>
+    /// <summary>The address and port that the resolver listens on.</summary>
     public IPEndPoint EndPoint { get; }
 
     public int Port => EndPoint.Port;
 
-    /// <summary>A and AAAA records.</summary>
+    /// <summary>Adds A and AAAA records.</summary>
     public void Add(string name, params ReadOnlySpan<string> addresses)
     {
         foreach (var text in addresses)
@@ -51,12 +51,12 @@ public sealed class LoopbackDns : IAsyncDisposable
         }
     }
 
-    /// <param name="host">Empty: the null MX (RFC 7505).</param>
+    /// <param name="host">The mail server's name, or an empty string for a null MX (RFC 7505).</param>
     public void AddExchanger(string domain, int preference, string host) =>
         Add(domain, DnsRecordType.Mx, [(byte)(preference >> 8), (byte)preference, .. DnsReplyWriter.Name(host)]);
 
-    /// <summary>One TXT record.</summary>
-    /// <param name="strings">Its parts, each of at most 255 characters.</param>
+    /// <summary>Adds one TXT record.</summary>
+    /// <param name="strings">The strings of the record, each at most 255 characters long.</param>
     public void AddText(string name, params ReadOnlySpan<string> strings)
     {
         List<byte> content = [];
@@ -78,12 +78,12 @@ public sealed class LoopbackDns : IAsyncDisposable
             .. DnsReplyWriter.Name(host),
         ]);
 
-    /// <summary>TLSA (RFC 6698 §2.1).</summary>
+    /// <summary>Adds a TLSA record (RFC 6698 §2.1).</summary>
     /// <param name="name">Such as "_25._tcp.mx.example.test".</param>
     public void AddTlsa(string name, byte usage, byte selector, byte matchingType, ReadOnlySpan<byte> association) =>
         Add(name, DnsRecordType.Tlsa, [usage, selector, matchingType, .. association]);
 
-    /// <summary>PTR.</summary>
+    /// <summary>Adds a PTR record.</summary>
     public void AddPointer(string address, string name)
     {
         var octets = IPAddress.Parse(address).GetAddressBytes();
@@ -94,30 +94,30 @@ public sealed class LoopbackDns : IAsyncDisposable
             DnsRecordType.ReverseName, DnsReplyWriter.Name(name));
     }
 
-    /// <summary>CNAME. Two names that are aliases of each other make a loop.</summary>
+    /// <summary>Adds a CNAME record. Two names that point at each other form a loop.</summary>
     public void AddAlias(string name, string target) =>
         _zones.Change(name, entry => entry with { Alias = DnsZones.Canonical(target) });
 
-    /// <summary>Its records, faults and all else: the name does not exist any more.</summary>
+    /// <summary>Removes the name with all of its records, faults and settings.</summary>
     public void Remove(string name) => _zones.Remove(name);
 
     public void SetFault(string name, DnsFault fault) => _zones.Change(name, entry => entry with { Fault = fault });
 
-    /// <summary>Questions for the name wait for the test's own signal, by UDP and TCP.</summary>
+    /// <summary>Delays UDP and TCP answers for the name until the given task completes.</summary>
     public void HoldUntil(string name, Task signal) =>
         _zones.Change(name, entry => entry with { Answerable = signal });
 
     /// <summary>
-    /// Answers for the name have the AD bit, as a validating resolver sets it for signed zones when it is asked to.
+    /// Sets the AD bit in answers for the name, as a validating resolver does on request for signed zones.
     /// </summary>
     public void SetAuthentic(string name, bool isAuthentic = true) =>
         _zones.Change(name, entry => entry with { IsAuthentic = isAuthentic });
 
-    /// <param name="seconds">TTL of the name's records, and of the news that there are none; 300 if never set.</param>
+    /// <param name="seconds">The TTL of the name's records and negative answers. The default is 300.</param>
     public void SetLifetime(string name, uint seconds) =>
         _zones.Change(name, entry => entry with { Lifetime = seconds });
 
-    /// <summary>How often it was asked, each try and each transport for itself.</summary>
+    /// <summary>Returns the number of queries received. Each retry and each transport counts separately.</summary>
     public int Questions(string name, DnsRecordType type) =>
         _questions.GetValueOrDefault((DnsZones.Canonical(name), type));
 
@@ -171,7 +171,7 @@ public sealed class LoopbackDns : IAsyncDisposable
             }
             catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
             {
-                // The end, or a client that has gone before its answer came.
+                // The server is stopping, or a client left before its answer arrived.
             }
         }
     }
@@ -187,7 +187,7 @@ public sealed class LoopbackDns : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // As above.
+            // The server is stopping, or the client has left.
         }
     }
 
@@ -202,7 +202,7 @@ public sealed class LoopbackDns : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // The end.
+            // The server is stopping.
         }
     }
 
@@ -226,11 +226,11 @@ public sealed class LoopbackDns : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or ObjectDisposedException)
         {
-            // The client has closed, or the end.
+            // The client closed the connection, or the server is stopping.
         }
     }
 
-    /// <returns>Null: no answer.</returns>
+    /// <returns>The answer, or null to send none.</returns>
     private async Task<byte[]?> AnswerAsync(byte[] request, bool isUdp)
     {
         if (!DnsQuestion.TryRead(request, out var question))
