@@ -42,7 +42,11 @@ internal static class CheckConfigCommand
                 terminal.Line($"  not in force: {path} (requires {waits})");
             }
 
-            terminal.Line($"  defaults that are not in force yet: {string.Join(", ", loaded.DefaultsNotInForce)}");
+            if (loaded.DefaultsNotInForce.Any())
+            {
+                terminal.Line($"  defaults that are not in force yet: {string.Join(", ", loaded.DefaultsNotInForce)}");
+            }
+
             return ExitCode.Done;
         });
         return command;

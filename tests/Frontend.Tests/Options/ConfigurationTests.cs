@@ -82,6 +82,13 @@ public sealed class ConfigurationTests
     [InlineData("""{"Node":{"Name":"mx 1"}}""", "MailCluster:Node:Name", "host name")]
     [InlineData("""{"Tls":{"Certificates":[{"CertificateFile":"a.pem"}]}}""", "MailCluster:Tls:Certificates:0:KeyFile", "is required")]
     [InlineData("""{"Tls":{"SelfSignedFallback":false}}""", "MailCluster:Tls:Certificates", "need a certificate")]
+    [InlineData(
+        """
+        {"Tls":{"SelfSignedFallback":false},
+         "Smtp":{"Bindings":[{"Name":"smtp","Endpoint":"127.0.0.1:2525","Tls":"None"}]},
+         "Pop3":{"Bindings":[{"Name":"pop3","Endpoint":"127.0.0.1:2110","Tls":"None"}]},
+         "Imap":{"Bindings":[{"Name":"imaps","Endpoint":"127.0.0.1:2993","Tls":"Implicit"}]}}
+        """, "MailCluster:Tls:Certificates", "need a certificate")]
     [InlineData("""{"Accounts":{"ScramIterations":4095}}""", "MailCluster:Accounts:ScramIterations", "4096")]
     [InlineData("""{"Http":{"Endpoint":"127.0.0.1:2110"}}""", "MailCluster:Http:Endpoint", "MailCluster:Pop3:Bindings:0:Endpoint has it")]
     [InlineData("""{"Smtp":{"Bindings":[{"Name":"pop3"}]}}""", "MailCluster:Pop3:Bindings:0:Name", "no other binding has")]
