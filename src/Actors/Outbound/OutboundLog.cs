@@ -11,6 +11,9 @@ internal static partial class OutboundLog
     [LoggerMessage(2081, LogLevel.Warning, "Could not read the outbound queue. Retrying.")]
     public static partial void NotRead(ILogger log, Exception failure);
 
+    [LoggerMessage(2089, LogLevel.Warning, "Could not send an out-of-office reply. It is not retried.")]
+    public static partial void AutoReplyFailed(ILogger log, Exception failure);
+
     [LoggerMessage(
         2082, LogLevel.Warning,
         "The remote server accepted message {Body} for {Recipients} recipients, but this could not be recorded in "

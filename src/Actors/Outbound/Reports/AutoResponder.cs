@@ -141,7 +141,7 @@ internal sealed class AutoReplyActor : UntypedActor, IWithTimers
         _isAnswering = true;
         AnswerAsync(next).PipeTo(Self, useConfigureAwait: true, failure: failure =>
         {
-            OutboundLog.NotRead(_parts.Log, failure);
+            OutboundLog.AutoReplyFailed(_parts.Log, failure);
             return Answered.Instance;
         });
     }
