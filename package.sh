@@ -30,7 +30,7 @@ rm -f "$out"/mailcluster-* "$out"/mailcluster_* "$out"/MailCluster.*.nupkg
 quietly dotnet build src/Frontend -c Release -v q -nodereuse:false
 quietly dotnet pack src/Frontend --no-build -c Release -v q -nodereuse:false -o "$out"
 quietly dotnet publish src/Frontend -c Release -v q -nodereuse:false -r "$runtime" --self-contained \
-  -p:RunAnalyzers=false -p:PublishSingleFile=true -p:IncludeNativeLibrariesForSelfExtract=true -p:DebugType=none -o "$work/publish"
+  -p:BuildProjectReferences=false -p:RunAnalyzers=false -p:PublishSingleFile=true -p:IncludeNativeLibrariesForSelfExtract=true -p:DebugType=none -o "$work/publish"
 program=$out/mailcluster-$version-$runtime
 install -m 0755 "$work/publish/mailcluster" "$program"
 

@@ -17,7 +17,7 @@ public sealed class PostgresServer : IDisposable
     public const string Password = "not-a-secret";
     private const int StartAttemptsMax = 5;
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60);
-    private static readonly Lazy<PostgresServer> s_shared = new(() => new PostgresServer());
+    private static readonly Lazy<PostgresServer> s_shared = new(() => new PostgresServer(InMemory(), []));
     private static readonly string? s_programs = FindPrograms();
     private static int s_databases;
 
@@ -29,7 +29,12 @@ public sealed class PostgresServer : IDisposable
     private Process? _postmaster;
 
     public PostgresServer(params IEnumerable<string> settings)
-        : this(Directory.CreateTempSubdirectory("mailcluster-pg-"))
+        : this(Directory.CreateTempSubdirectory("mailcluster-pg-"), settings)
+    {
+    }
+
+    private PostgresServer(DirectoryInfo root, IEnumerable<string> settings)
+        : this(root)
     {
         Initialise();
         Configure(settings);
@@ -238,6 +243,15 @@ public sealed class PostgresServer : IDisposable
         var (program, arguments) = AsServer("pg_ctl", "promote", "-w", "-D", _directory);
         _ = ServerProcess.Run(program, arguments);
     }
+
+    /// <summary>
+    /// The shared server creates and drops a database for each test, which on a disk mostly waits for fsync. Tests
+    /// that stop or kill a server have their own, on a disk.
+    /// </summary>
+    private static DirectoryInfo InMemory() =>
+        Directory.Exists("/dev/shm") && new DriveInfo("/dev/shm").AvailableFreeSpace > 4L << 30
+            ? Directory.CreateDirectory($"/dev/shm/mailcluster-pg-{Guid.NewGuid():N}")
+            : Directory.CreateTempSubdirectory("mailcluster-pg-");
 
     private static string? FindPrograms() =>
         Directory.Exists("/usr/lib/postgresql")
