@@ -13,7 +13,7 @@ internal static class BackupCommand
 {
     private const string OfPostgres =
         "This command works only with SQLite, and Store.Kind is PostgreSql. Back up with pg_dump or pg_basebackup, and "
-        + "restore with pg_restore and \"mailcluster store accept-restore\". See docs/deployment.md.";
+        + "restore with pg_restore and \"mailcluster store accept-restore\". See docs/backup.md.";
 
     public static Command MakeBackup(Terminal terminal)
     {

@@ -134,7 +134,7 @@ internal static class PostgresMigrator
             throw new OldNodesException(
                 $"Nodes of an older version are using {place}: {names}. This version is incompatible with them, so it "
                     + "has not upgraded the database. Stop all nodes of the old version, then start this one "
-                    + "(docs/deployment.md, \"From a version before Akka.NET\").");
+                    + "(docs/upgrading.md, \"From 0.3.0\").");
         }
     }
 
