@@ -34,7 +34,7 @@ internal static class AdminFeatures
         new([typeof(ImportOperations)], ImportEndpoints.Map, () => UserImportJson.Default, null),
         new([typeof(UploadOperations), typeof(FolderOperations), typeof(MessageUpload)], UploadEndpoints.Map,
             () => UploadJson.Default, null),
-        new([typeof(QueueOperations), typeof(QueueWrites), typeof(QueueTroubles)], QueueEndpoints.Map,
+        new([typeof(QueueOperations), typeof(QueueWrites), typeof(QueueFailures)], QueueEndpoints.Map,
             () => QueueJson.Default, QueueCommand.AddTo),
         new([typeof(QuotaOperations)], QuotaEndpoints.Map, () => QuotaJson.Default, QuotaCommand.AddTo),
         new([typeof(UsageOperations)], UsageEndpoints.Map, () => UsageJson.Default, UsageCommand.AddTo),

@@ -16,10 +16,10 @@ internal sealed class ClusterSystem : IClusterSystem
 {
     private static readonly TimeSpan s_longestEnd = TimeSpan.FromSeconds(10);
 
-    private readonly MemberParts _parts;
+    private readonly MemberDependencies _parts;
     private readonly NodeLease _lease;
     private readonly NodeLinks _links;
-    private readonly ShardHomes _homes;
+    private readonly ShardOwners _homes;
     private readonly ClusterPlace _place;
     private readonly ShardClaims _claims;
     private readonly ActorSystem _system;
@@ -32,7 +32,7 @@ internal sealed class ClusterSystem : IClusterSystem
     private volatile bool _hasJoined;
 
     private ClusterSystem(
-        MemberParts parts, NodeLease lease, ShardHomes homes, ClusterPlace place, NodeLinks links)
+        MemberDependencies parts, NodeLease lease, ShardOwners homes, ClusterPlace place, NodeLinks links)
     {
         _parts = parts;
         _links = links;
@@ -47,7 +47,7 @@ internal sealed class ClusterSystem : IClusterSystem
     }
 
     public static async Task<ClusterSystem> StartAsync(
-        MemberParts parts, NodeLease lease, ShardHomes homes, ClusterPlace place, NodeLinks links)
+        MemberDependencies parts, NodeLease lease, ShardOwners homes, ClusterPlace place, NodeLinks links)
     {
         // Akka blocks the creating thread until its port is open.
         var made = await Task.Run(() => new ClusterSystem(parts, lease, homes, place, links)).ConfigureAwait(false);

@@ -14,7 +14,7 @@ namespace MailCluster.Frontend.Cluster;
 internal sealed record ClusterPlace(ClusterAddress Address, LinkIdentity Identity, NodeSetup Node, Setup Links)
 {
     /// <summary>Creates the single Akka entity of a shard group. The default is ShardEntity.</summary>
-    public Func<ShardClaims, ShardHomes, string, Props> Entity { get; init; } = ShardEntity.Props;
+    public Func<ShardClaims, ShardOwners, string, Props> Entity { get; init; } = ShardEntity.Props;
 }
 
 /// <summary>Creates the node's cluster ActorSystem for each lease, and gives access to its links.</summary>
@@ -24,7 +24,7 @@ internal sealed class ClusterSystems(ClusterPlace place, NodeLinks links) : IClu
 
     public void Expect(ImmutableArray<NodeRow> others) => links.Expect(others);
 
-    public async Task<IClusterSystem> StartAsync(MemberParts parts, NodeLease lease, ShardHomes homes) =>
+    public async Task<IClusterSystem> StartAsync(MemberDependencies parts, NodeLease lease, ShardOwners homes) =>
         await ClusterSystem.StartAsync(parts, lease, homes, place, links).ConfigureAwait(false);
 
     public Task LeaveAsync() => links.LeaveAsync();

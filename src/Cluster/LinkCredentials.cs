@@ -22,7 +22,7 @@ internal sealed class LinkCredentials : IDisposable
         X509Certificate2 Own, SslStreamCertificateContext Shown, X509Certificate2Collection Between,
         X509Certificate2Collection Authorities);
 
-    public LinkCredentials(LinkTlsFiles files, LinkSurroundings around)
+    public LinkCredentials(LinkTlsFiles files, LinkDependencies around)
     {
         _files = files;
         _time = around.Time;

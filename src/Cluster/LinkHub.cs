@@ -15,15 +15,15 @@ internal sealed class LinkHub : UntypedActor
     public const string Name = "links";
 
     private readonly LinkIdentity _self;
-    private readonly LinkSurroundings _around;
+    private readonly LinkDependencies _around;
     private readonly SortedDictionary<NodeId, IActorRef> _peers = [];
     private ImmutableArray<NodeRow> _rows = [];
 
-    public LinkHub(LinkIdentity self, LinkSurroundings around) => (_self, _around) = (self, around);
+    public LinkHub(LinkIdentity self, LinkDependencies around) => (_self, _around) = (self, around);
 
     /// <summary>Refuses a Hello and logs it. The sender learns only the reason and the supported versions.</summary>
     public static void Refuse(
-        IActorRef to, IActorRef from, Hello hello, RefusalReason reason, LinkIdentity self, LinkSurroundings around)
+        IActorRef to, IActorRef from, Hello hello, RefusalReason reason, LinkIdentity self, LinkDependencies around)
     {
         to.Tell(
             new Refusal

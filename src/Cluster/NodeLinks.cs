@@ -18,7 +18,7 @@ namespace MailCluster.Frontend.Cluster;
 internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
 {
     private readonly Lock _gate = new();
-    private readonly LinkSurroundings _around;
+    private readonly LinkDependencies _around;
     private readonly LinkCredentials? _credentials;
     private IActorRef _hub = ActorRefs.Nobody;
     private volatile Akka.Cluster.Cluster? _cluster;

@@ -16,8 +16,8 @@ namespace MailCluster.Frontend.Cluster;
 internal sealed class PeerLink : UntypedActor, IWithTimers
 {
     private readonly LinkIdentity _self;
-    private readonly LinkSurroundings _around;
-    private readonly LinkTrouble _trouble;
+    private readonly LinkDependencies _around;
+    private readonly LinkError _trouble;
     private NodeRow _row;
     private Address? _address;
     private IActorRef _peer = ActorRefs.Nobody;
@@ -41,7 +41,7 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
     /// <inheritdoc cref="LinkStatus.HasDropped"/>
     private bool _hasDropped;
 
-    public PeerLink(LinkIdentity self, LinkSurroundings around, NodeRow row)
+    public PeerLink(LinkIdentity self, LinkDependencies around, NodeRow row)
     {
         (_self, _around, _row) = (self, around, row);
         _trouble = new(around);

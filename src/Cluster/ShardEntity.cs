@@ -10,17 +10,17 @@ namespace MailCluster.Frontend.Cluster;
 internal sealed class ShardEntity : ReceiveActor
 {
     private readonly ShardClaims _claims;
-    private readonly ShardHomes _homes;
+    private readonly ShardOwners _homes;
     private readonly ShardTenure? _tenure;
 
-    public ShardEntity(ShardClaims claims, ShardHomes homes, ShardTenure? tenure)
+    public ShardEntity(ShardClaims claims, ShardOwners homes, ShardTenure? tenure)
     {
         (_claims, _homes, _tenure) = (claims, homes, tenure);
         Receive<GiveUp>(_ => EndAsync().PipeTo(Self, success: static () => Ended.Instance));
         Receive<Ended>(_ => Context.Stop(Self));
     }
 
-    public static Props Props(ShardClaims claims, ShardHomes homes, string entity) =>
+    public static Props Props(ShardClaims claims, ShardOwners homes, string entity) =>
         Akka.Actor.Props.Create(() => new ShardEntity(claims, homes, claims.Find(ShardRegions.GroupOf(entity))));
 
     protected override void PreStart()

@@ -19,7 +19,7 @@ public sealed class ShardLease(LeaseSettings settings, ActorSystem system) : Lea
     // The lease name ends in the group number, as in "mailcluster-shard-mail-17".
     private readonly ShardGroup _group = new(int.Parse(
         settings.LeaseName.AsSpan(settings.LeaseName.LastIndexOf('-') + 1), CultureInfo.InvariantCulture));
-    private volatile Wish _wish = new();
+    private volatile LeaseRequest _wish = new();
 
     public override Task<bool> Acquire() => Acquire(static _ => { });
 
@@ -49,7 +49,7 @@ public sealed class ShardLease(LeaseSettings settings, ActorSystem system) : Lea
     public override bool CheckLease() => _claims.Find(_group) is not null;
 
     /// <summary>The request for the lease by one start of the shard.</summary>
-    private sealed class Wish
+    private sealed class LeaseRequest
     {
         private volatile bool _isOver;
 

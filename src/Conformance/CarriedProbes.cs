@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>
 /// Probes formats that a server must pass through unchanged. Each message is sent by SMTP and retrieved by POP3, and

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Collects the results of one requirement's checks. If any MUST fails, passed checks are omitted.</summary>
 internal sealed class Checks

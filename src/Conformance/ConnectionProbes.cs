@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Probes the MS-OXSMTP limits on connections, per client address and in total.</summary>
 internal static class ConnectionProbes

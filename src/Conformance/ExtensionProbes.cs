@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Security.Authentication;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Probes the SMTP extensions in Exchange's list of supported standards.</summary>
 internal static class ExtensionProbes

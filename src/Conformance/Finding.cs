@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>The result of one probe: a short description of what it observed, and the verdict.</summary>
 internal sealed record Finding(string Seen, Verdict Verdict)

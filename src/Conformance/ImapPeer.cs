@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>The responses to one IMAP command.</summary>
 /// <param name="Status">OK, NO or BAD; "+" for a continuation request; empty if there was no response.</param>

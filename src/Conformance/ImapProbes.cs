@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Probes IMAP, and the MIME support that is visible in ENVELOPE and BODYSTRUCTURE.</summary>
 internal static class ImapProbes

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Runs the requested probes one by one, and then runs the slow ones concurrently.</summary>
 internal sealed class Inspection(Target target, TimeProvider time)

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 internal sealed record Judgement(Row Row, Finding Finding)
 {

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>One row of the --json output.</summary>
 /// <param name="Verdict">pass, partly, fail, not run or not observable.</param>

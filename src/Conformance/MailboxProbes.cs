@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Probes the MS-STANXPOP3 rules for an open mailbox. Test messages are delivered first, by SMTP.</summary>
 internal static class MailboxProbes

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Probes the limits on messages in MS-OXSMTP 3.2.</summary>
 internal static class MessageProbes

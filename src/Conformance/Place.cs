@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>An endpoint written as host:port, with an IPv6 address in brackets.</summary>
 internal sealed record Place(string Host, int Port)

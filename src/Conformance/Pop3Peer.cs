@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>A POP3 session with the server under test.</summary>
 internal sealed class Pop3Peer(LineClient client, Reply greeting) : IAsyncDisposable

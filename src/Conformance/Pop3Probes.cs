@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Probes the MS-STANXPOP3 rules that do not depend on a mailbox's contents.</summary>
 internal static class Pop3Probes

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>A black-box test of one requirement.</summary>
 /// <param name="IsSlow">True if the probe mostly waits. Such probes run concurrently, after all others.</param>

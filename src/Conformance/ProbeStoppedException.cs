@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Ends a probe that cannot continue, and carries the result to report.</summary>
 internal sealed class ProbeStoppedException(Finding finding) : Exception(finding.Seen)

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>One server reply. It has no lines if the server did not answer.</summary>
 /// <param name="Took">The time from the last send to the end of the reply.</param>

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>One requirement. rows.txt lists all rows of the requirement document, in the same order.</summary>
 /// <param name="Expected">A summary of the expected behaviour. An option named in it sets the limit to test.</param>

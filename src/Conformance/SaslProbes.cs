@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Probes SMTP authentication (MS-OXSMTP 2.2.1 and 3.2.5.1, and RFC 4954).</summary>
 internal static class SaslProbes

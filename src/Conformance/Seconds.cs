@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 internal static class Seconds
 {

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Probes session timeouts, error limits and the tarpit (MS-OXSMTP 3.2.6).</summary>
 internal static class SessionProbes

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>An SMTP session with the server under test.</summary>
 internal sealed class SmtpPeer(LineClient client, Reply greeting) : IAsyncDisposable

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>Probes the basic SMTP exchange of RFC 5321 and the additions in MS-OXSMTP 1.7, 2.1 and 3.2.</summary>
 internal static class SmtpProbes

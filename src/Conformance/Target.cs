@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>
 /// The server under test and its configured limits. Each limit defaults to the reference value of its requirement; a

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 internal enum Verdict
 {

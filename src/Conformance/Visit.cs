@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace MailCluster.Frontend.Conformance;
+namespace MailCluster.Conformance;
 
 /// <summary>The context of a probe: the target, a clock, and methods that open sessions.</summary>
 internal sealed class Visit(Target target, TimeProvider time, CancellationToken stop)

@@ -20,10 +20,10 @@ using MailCluster.Frontend.Edge.Clocks;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Tls;
-using MailCluster.Frontend.Imap;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Messages;
 using MailCluster.Remote.Certificates;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
@@ -265,7 +265,7 @@ internal static class Composition
         services.AddSingleton(options.BackPressure).AddSingleton<OverloadGate>().AddSingleton<ConnectionAdmission>();
         services.AddSingleton<NodeStatus>().AddSingleton<IdleClock>().AddSingleton<QuietCollection>()
             .AddSingleton<EdgeMetrics>();
-        services.AddSingleton(provider => new CertificateShelf(
+        services.AddSingleton(provider => new CertificateCache(
             [.. options.Tls.Certificates.Select(
                 pair => new CertificateFiles(pair.Names, pair.CertificateFile, pair.KeyFile))],
             options.Tls.SelfSignedFallback
@@ -274,9 +274,9 @@ internal static class Composition
                     Path.Combine(options.Node.DataDirectory, "tls", "key.pem"))
                 : null,
             options.Node.Name, provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<ILogger<CertificateShelf>>()));
+            provider.GetRequiredService<ILogger<CertificateCache>>()));
         services.AddSingleton(provider => new CertificateWatch(
-            CertificatesInUse(provider.GetRequiredService<CertificateShelf>(), provider.GetService<ClusterNode>()),
+            CertificatesInUse(provider.GetRequiredService<CertificateCache>(), provider.GetService<ClusterNode>()),
             options.Tls.ExpiryWarning, provider.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<CertificateWatch>>()));
         services.AddSingleton<SaslOffer>().AddSingleton<SecurityContexts>();
@@ -298,7 +298,7 @@ internal static class Composition
 
     /// <summary>Captures the instances, because a timer may call the result while services are disposed.</summary>
     private static Func<IEnumerable<CertificateInUse>> CertificatesInUse(
-        CertificateShelf shelf, ClusterNode? cluster) =>
+        CertificateCache shelf, ClusterNode? cluster) =>
         () => [.. shelf.InUse, .. cluster?.Links.Certificates ?? []];
 
     /// <summary>Captures the instances, because a timer may call the result while services are disposed.</summary>

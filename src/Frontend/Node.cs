@@ -80,7 +80,7 @@ internal sealed class Node(
     {
         // Initialize the slow, independent services in parallel.
         await Task.WhenAll(
-            Task.Run(app.Services.GetRequiredService<CertificateShelf>, cancellationToken),
+            Task.Run(app.Services.GetRequiredService<CertificateCache>, cancellationToken),
             Task.Run(app.Services.GetRequiredService<MessageAcceptor>, cancellationToken),
             Task.Run(app.Services.GetRequiredService<IServer>, cancellationToken),
             ReadDirectoryAsync(cancellationToken));

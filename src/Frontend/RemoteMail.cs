@@ -50,7 +50,7 @@ internal static class RemoteMail
         ImmutableArray<string> ownNames =
             [hostName, DomainName.ToAscii(options.Node.Name), .. mail.Exchangers.Select(DomainName.ToAscii)];
         var authorities = Authorities(mail.AuthorityFile);
-        services.AddSingleton(mail.Queue).AddSingleton<OutboundMetrics>().AddSingleton<SenderStandings>();
+        services.AddSingleton(mail.Queue).AddSingleton<OutboundMetrics>().AddSingleton<SenderStatusCheck>();
         services.AddSingleton(provider => new OutboundTells(provider.GetService<ShardAsks>()));
         services.AddSingleton(new SenderRewriting([ForwardingSecret(options, cluster)]))
             .AddSingleton<ForwardedSenders>().AddSingleton<RecipientRoutes>().AddSingleton<ElsewhereRows>();
@@ -102,7 +102,7 @@ internal static class RemoteMail
             mail.Queue with { FirstLookDelay = FirstLookDelay },
             provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<SourceLimits>(),
-            provider.GetRequiredService<SenderStandings>()));
+            provider.GetRequiredService<SenderStatusCheck>()));
         services.AddSingleton<UnsentMailWatch>();
         services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
         services.AddSingleton(RecordsOf).AddSingleton(HostsOf(options));

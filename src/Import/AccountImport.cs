@@ -2,7 +2,7 @@ using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Commands;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>Imports the folders of one mailbox into a node, one by one, and creates any that are missing.</summary>
 internal sealed class AccountImport(AdminClient client, TimeProvider time, ImportReport report)

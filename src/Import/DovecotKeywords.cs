@@ -1,7 +1,7 @@
 using System.Globalization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Maps the letters in Maildir file names to IMAP keywords. In Dovecot's "dovecot-keywords" file, the line "0 $Junk"

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using K4os.Compression.LZ4;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Decompresses Dovecot's own LZ4 framing (its src/lib-compression/iostream-lz4.h). The format is

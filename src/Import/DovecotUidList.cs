@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <param name="Uid">The IMAP UID.</param>
 /// <param name="UniqueId">The stored POP3 unique-id ("P"), which overrides the format; null if absent.</param>

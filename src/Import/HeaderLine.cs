@@ -1,7 +1,7 @@
 using System.Text;
 using MimeKit;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>Classifies a line that may be the start of a message.</summary>
 internal static class HeaderLine

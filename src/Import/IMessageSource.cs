@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>One folder of another server's mailbox. It returns messages in the order to import them.</summary>
 internal interface IMessageSource

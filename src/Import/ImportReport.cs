@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <param name="Name">Identifies the message in the source.</param>
 internal sealed record SkippedMessage(string Name, string Reason);

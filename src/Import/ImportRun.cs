@@ -5,7 +5,7 @@ using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Commands;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Sends a source's messages to a node in order, in batches. Messages that the node cannot accept yet are retried after

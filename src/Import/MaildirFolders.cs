@@ -1,7 +1,7 @@
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Finds the folders of a Maildir. They are either named like ".Sent.2024" next to "cur" (Maildir++), or nested like

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// A parsed Maildir file name. It has the form seconds.unique.host, followed by optional fields (such as ",S=" and the

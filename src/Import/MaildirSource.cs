@@ -1,7 +1,7 @@
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>Reads a Maildir folder: one file per message in "cur" and "new". Files in "tmp" are incomplete.</summary>
 internal sealed class MaildirSource : IMessageSource

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Rewrites the header of an mbox message so that the message can be recognized later. It removes the status fields

@@ -4,7 +4,7 @@ using System.Text;
 using MailCluster.Shared.Mailboxes;
 using MimeKit.Utils;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>Extracts flags and other metadata from the header of an mbox message.</summary>
 internal sealed class MboxHeader

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Security.Cryptography;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Identifies an mbox message by a digest that ignores line endings and the header fields that servers change.

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>One line of an mbox: its position in the file and the start of its text.</summary>
 internal sealed class MboxLine

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>Reads bytes at an offset into the buffer. Returns the count, or 0 at the end of the file.</summary>
 internal delegate int ReadOctets(Span<byte> buffer, long offset);

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>The position and metadata of one message in an mbox.</summary>
 /// <param name="Mark">The offset of the "From " line.</param>

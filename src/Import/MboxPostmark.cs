@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Parses the line before each mbox message (RFC 4155), such as "From sender Fri Jul 8 12:08:34 2011". Some programs

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Finds the messages of an mbox (RFC 4155) in one pass and constant memory. Some programs omit the empty line before a

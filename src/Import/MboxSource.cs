@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Shared.Mailboxes;
 using Microsoft.Win32.SafeHandles;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Reads an mbox file. A message's key comes from its content, so it does not change when earlier messages are deleted.

@@ -1,6 +1,6 @@
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Opens a file that holds one message, possibly compressed. Stray files that are not messages are recognized by their

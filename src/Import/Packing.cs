@@ -3,7 +3,7 @@ using System.IO.Compression;
 using SharpCompress.Compressors.BZip2;
 using SharpCompress.Compressors.ZStandard;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// A compression format of Dovecot's zlib plugin. It is detected from a file's first bytes, because the file name does

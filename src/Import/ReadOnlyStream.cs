@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>The base class for forward-only, read-only streams.</summary>
 internal abstract class ReadOnlyStream : Stream

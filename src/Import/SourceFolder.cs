@@ -1,6 +1,6 @@
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>A folder of another server's mailbox.</summary>
 /// <param name="Name">The name that the folder gets on this server; INBOX for the inbox.</param>

@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>Builds fixed-length idempotency keys for messages from the first 128 bits of a SHA-256 digest.</summary>
 internal static class SourceKey

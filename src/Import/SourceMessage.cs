@@ -1,6 +1,6 @@
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>A message that has been found in a source but not yet read.</summary>
 /// <param name="Name">Identifies the message to the administrator, such as a file name or an offset.</param>

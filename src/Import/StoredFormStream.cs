@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>How an mbox quotes body lines that start with "From ", so that they do not start a new message.</summary>
 internal enum MboxQuoting

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>The byte order mark and line endings of a saved text file.</summary>
 /// <param name="MarkOctets">The length of the byte order mark, which is not part of the text.</param>

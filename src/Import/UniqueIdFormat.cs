@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace MailCluster.Frontend.Import;
+namespace MailCluster.Import;
 
 /// <summary>
 /// Implements Dovecot's pop3_uidl_format: %u (UID), %v (UIDVALIDITY), %f (file name), %g (GUID) and %% (a percent

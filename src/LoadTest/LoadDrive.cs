@@ -128,8 +128,8 @@ internal sealed class LoadDrive : WheelTimer
             : new EachSenders(_run, plan, meter),
         ClientKind.Pop3 => new Pollers(_run, plan, meter),
         ClientKind.Imap => new ImapReaders(_run, plan, meter),
-        ClientKind.Hostile => new Strangers(_run, plan, meter),
-        _ => new StayingClients(_run, plan, meter),
+        ClientKind.Hostile => new GatewayClients(_run, plan, meter),
+        _ => new IdleClients(_run, plan, meter),
     };
 
     /// <summary>

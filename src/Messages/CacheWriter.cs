@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Saves parsed envelopes and structures to the store in the background. If they arrive faster than they can be

@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using MailCluster.Frontend.Imap.Stored;
+using MailCluster.Messages.Stored;
 using MimeKit;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Serializes cached envelopes and structures (cached.proto). Parsing returns null for invalid data.</summary>
 internal static class CachedForm

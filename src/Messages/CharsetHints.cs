@@ -4,7 +4,7 @@ using System.Text.Unicode;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Finds the likely charset of unlabelled 8-bit text: one that the message names elsewhere.</summary>
 internal static partial class CharsetHints

@@ -1,6 +1,6 @@
 using MimeKit;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Reads a MIME part with its transfer encoding removed (RFC 3516 §4.3). It reads sequentially in chunks, because a

@@ -5,7 +5,7 @@ using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// The fast path for a FETCH of BODY[] alone, for messages that need no conversion. The store reads a batch ("run") of

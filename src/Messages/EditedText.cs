@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Collections.Immutable;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>A range of a message that is replaced when the message is sent.</summary>
 /// <param name="Replacement">The new bytes, or null to encode the range itself in base64.</param>

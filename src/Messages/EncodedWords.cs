@@ -6,7 +6,7 @@ using MailCluster.Shared.Text;
 using MimeKit;
 using MimeKit.Utils;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Decodes and encodes RFC 2047 encoded words, whose charset labels are often wrong.</summary>
 internal static partial class EncodedWords

@@ -1,12 +1,12 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Unicode;
-using MailCluster.Frontend.Surrogates;
+using MailCluster.Messages.Surrogates;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Writes ENVELOPE (RFC 9051 §7.5.2) with the fields as the sender wrote them. Only UTF-8 is changed, for clients that

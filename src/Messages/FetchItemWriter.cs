@@ -2,7 +2,7 @@ using System.Buffers;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Writes the items of FETCH responses (RFC 9051 §7.5.2) from data that is already in memory.</summary>
 internal sealed class FetchItemWriter(ImapEffect.Fetch fetch)

@@ -6,7 +6,7 @@ using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Streams the responses to one FETCH command. Data from the folder view is written immediately. A message's content is

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using MailCluster.Shared.Imap;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// The queue of output for one message. Each piece is either bytes in memory, or a range of the message that is read

@@ -6,7 +6,7 @@ using System.Web;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Resolves the continuations and charsets of parameters (RFC 2231 §3, §4).</summary>
 internal static partial class FieldParameters

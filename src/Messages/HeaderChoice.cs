@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 using System.Text;
 using MailCluster.Shared.Mime;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Selects the fields for HEADER.FIELDS and HEADER.FIELDS.NOT (RFC 9051 §6.4.5.1). The result consists of whole fields

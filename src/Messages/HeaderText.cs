@@ -2,7 +2,7 @@ using System.Text;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mime;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Extracts and decodes header fields. Only the requested fields are decoded, because a search reads a few fields from

@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 using System.Text;
 using MimeKit.Text;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Extracts the visible text from HTML, without markup and with single spaces between words.</summary>
 internal static class HtmlText

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>A response that is too large to write at once, and is streamed in pieces.</summary>
 internal interface IOutgoing

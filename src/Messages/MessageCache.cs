@@ -4,7 +4,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Caches the parsed envelopes and MIME structures of messages, both in memory and in the store. Entries are keyed by

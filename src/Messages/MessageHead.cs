@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>The header data that clients need to show a message list.</summary>
 /// <param name="Envelope">The ENVELOPE, formatted for an IMAP response.</param>

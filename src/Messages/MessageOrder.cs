@@ -4,7 +4,7 @@ using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Mime;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Implements SORT and collects the data for THREAD (RFC 5256), from the matching messages' headers.</summary>
 internal static partial class MessageOrder

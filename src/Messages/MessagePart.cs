@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Imap;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// The position of a MIME part in a message (RFC 9051 §6.4.5.1). Offsets count bytes as they are sent.

@@ -1,6 +1,6 @@
 using MimeKit;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Builds a message's PREVIEW: the start of its readable text (RFC 8970 §3).</summary>
 internal static class MessagePreview

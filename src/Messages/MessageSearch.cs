@@ -5,7 +5,7 @@ using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Searches a folder. It reads only the messages that neither the folder view nor the full-text index rules out.

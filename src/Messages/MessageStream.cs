@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Presents a stored message to the MIME parser as a seekable stream that is read in pieces.</summary>
 /// <param name="beforeRead">Receives the position before each read. It can throw to stop the parser.</param>

@@ -4,7 +4,7 @@ using System.Text;
 using MailCluster.Shared.Imap;
 using MimeKit;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>A message's parsed MIME structure: the formatted IMAP responses and the positions of its parts.</summary>
 /// <param name="Extended">The BODYSTRUCTURE response.</param>

@@ -6,7 +6,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Wire;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Reads a stored message in the form that clients receive, with CRLF line endings as in POP3. A message stored in that

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 internal static partial class MessagesLog
 {

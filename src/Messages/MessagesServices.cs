@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Surrogates;
+using MailCluster.Messages.Surrogates;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 internal static class MessagesServices
 {

@@ -3,7 +3,7 @@ using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 using MimeKit;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// The parsed MIME parts of a message, with their headers and positions. The bodies of parts are read only on demand.

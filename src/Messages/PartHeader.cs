@@ -2,7 +2,7 @@ using MailCluster.Shared.Mime;
 using MimeKit;
 using MimeKit.Utils;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>The MIME fields of a part as the sender wrote them, in raw text (<see cref="FieldText"/>).</summary>
 internal sealed class PartHeader

@@ -4,7 +4,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Executes one SEARCH, SORT or THREAD command.</summary>
 internal sealed class SearchAnswers(

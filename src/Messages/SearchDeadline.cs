@@ -1,6 +1,6 @@
 using MailCluster.Shared.Imap;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Stops a SEARCH, SORT or THREAD that takes too long, or whose client has disconnected.</summary>
 /// <param name="gone">Cancelled when the client has closed its side of the connection.</param>

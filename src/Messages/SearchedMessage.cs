@@ -5,7 +5,7 @@ using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 using MimeKit;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>The decoded header and body text of a message, which SEARCH matches against.</summary>
 /// <param name="charset">A hint from <see cref="CharsetHints.ReadForHeaderAsync"/>.</param>

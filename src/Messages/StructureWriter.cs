@@ -3,7 +3,7 @@ using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mime;
 using MimeKit;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Writes BODYSTRUCTURE and BODY (RFC 9051 §7.5.2) with the fields as the sender wrote them. Only descriptions and

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using MailCluster.Frontend.Surrogates;
+using MailCluster.Messages.Surrogates;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MimeKit;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Converts a message that an IMAP client cannot accept in its stored form. Binary parts are encoded in base64 (RFC

@@ -4,7 +4,7 @@ using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Adds messages to the full-text index in the background, after a search has found them unindexed. It makes one small

@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>
 /// Reads ahead for messages that are processed in sequence, so that one store request fetches the needed bytes of

@@ -2,7 +2,7 @@ using MailCluster.Shared.Mime;
 using MimeKit;
 using MimeKit.Encodings;
 
-namespace MailCluster.Frontend.Imap;
+namespace MailCluster.Messages;
 
 /// <summary>Removes the transfer encoding (RFC 2045 §6) from one text that arrives in pieces.</summary>
 internal sealed class TransferDecoder(ContentEncoding encoding)

@@ -14,14 +14,14 @@ namespace MailCluster.ActorKit.Tests;
 /// <summary>Akka's TestKit on an actor system configured like a node's, with a clock that the test controls.</summary>
 public abstract class ActorKit : TestKit
 {
-    private readonly Surroundings _around;
+    private readonly Dependencies _around;
 
     protected ActorKit(string? special = null)
-        : this(new Surroundings(special))
+        : this(new Dependencies(special))
     {
     }
 
-    private ActorKit(Surroundings around)
+    private ActorKit(Dependencies around)
         : base(around.System) => _around = around;
 
     protected FakeTimeProvider Time => _around.Time;
@@ -38,12 +38,12 @@ public abstract class ActorKit : TestKit
         _around.Dispose();
     }
 
-    private sealed class Surroundings : ILoggerFactory, ILogger
+    private sealed class Dependencies : ILoggerFactory, ILogger
     {
         private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
         private readonly MeterListener _listener = new();
 
-        public Surroundings(string? special)
+        public Dependencies(string? special)
         {
             var meters = _services.GetRequiredService<IMeterFactory>();
             var meter = meters.Create("MailCluster");

@@ -27,7 +27,7 @@ public sealed class PeerLinkTests : ActorKit, ILinkListener
     public PeerLinkTests()
     {
         var metrics = new LinkMetrics(_services.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>());
-        var around = new LinkSurroundings(new(), Time, metrics, NullLogger.Instance, _table) { Listener = this };
+        var around = new LinkDependencies(new(), Time, metrics, NullLogger.Instance, _table) { Listener = this };
         var self = new LinkIdentity("c1", Own, "own", "0.1.0");
         var row = new NodeRow(
             Peer.Id, "peer", Peer.Incarnation, "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.1.0",

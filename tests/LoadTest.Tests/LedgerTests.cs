@@ -91,13 +91,13 @@ public sealed class LedgerTests : IDisposable
         {
             var cut = Path.Combine(_folder.FullName, "cut.ledger");
             File.WriteAllBytes(cut, octets[..length]);
-            var book = LedgerBook.Read(cut);
+            var book = LedgerContents.Read(cut);
             Assert.False(book.IsFinished);
             Assert.Equal(1, book.Acknowledged);
         }
 
-        Assert.Equal(2, LedgerBook.Read(LedgerPath).Acknowledged);
-        Assert.Equal("abc", LedgerBook.QueueIds(LedgerPath, new HashSet<long> { 2 })[2]);
+        Assert.Equal(2, LedgerContents.Read(LedgerPath).Acknowledged);
+        Assert.Equal("abc", LedgerContents.QueueIds(LedgerPath, new HashSet<long> { 2 })[2]);
     }
 
     [Theory]
@@ -112,7 +112,7 @@ public sealed class LedgerTests : IDisposable
         var other = Path.Combine(_folder.FullName, "other.ledger");
         File.WriteAllText(other, text.Replace("HEAD", head, StringComparison.Ordinal));
         Assert.Contains(
-            fault, Assert.Throws<LoadFaultException>(() => LedgerBook.Read(other)).Message, StringComparison.Ordinal);
+            fault, Assert.Throws<LoadFaultException>(() => LedgerContents.Read(other)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -169,7 +169,7 @@ public sealed class LedgerTests : IDisposable
 
     private LedgerVerdict Judge(params (int User, long Number)[] there)
     {
-        var book = LedgerBook.Read(LedgerPath);
+        var book = LedgerContents.Read(LedgerPath);
         var tally = new LedgerTally(
             book, new Population(new UserPlan(2, 1, "user{0}", "load{0}.test", null, true), "secret"));
         foreach (var (user, number) in there)

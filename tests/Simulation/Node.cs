@@ -222,7 +222,7 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
 
     public void Expect(ImmutableArray<NodeRow> others) => _links!.Expect(others);
 
-    public Task<IClusterSystem> StartAsync(MemberParts parts, NodeLease lease, ShardHomes homes)
+    public Task<IClusterSystem> StartAsync(MemberDependencies parts, NodeLease lease, ShardOwners homes)
     {
         _links!.Take(lease.Self);
         return Task.FromResult(_world.Sharding.Start(parts, lease, homes));

@@ -11,7 +11,7 @@ namespace MailCluster.Actors.Cluster;
 /// </summary>
 internal sealed class ClusterMember : IAsyncDisposable
 {
-    private readonly MemberParts _parts;
+    private readonly MemberDependencies _parts;
     private readonly Joining _joining;
     private readonly TableWatch _watch;
     private readonly DeadNodes _dead;
@@ -45,7 +45,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     /// <summary>Raised once when another node or an administrator requests that this node drain and exit.</summary>
     public event Action? DrainRequested;
 
-    public ShardHomes Homes { get; }
+    public ShardOwners Homes { get; }
 
     /// <summary>Time until this node stops serving; negative if it already has. Null if it has no lease.</summary>
     public TimeSpan? LeaseLeft => Homes.Lease?.Left;

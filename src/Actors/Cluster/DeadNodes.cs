@@ -7,7 +7,7 @@ namespace MailCluster.Actors.Cluster;
 /// Marks nodes with expired leases as down and frees their shards in the database. The live node with the lowest id
 /// acts first and each further node waits a little longer, so no leader election is needed.
 /// </summary>
-internal sealed class DeadNodes(MemberParts parts, Action done)
+internal sealed class DeadNodes(MemberDependencies parts, Action done)
 {
     private readonly Dictionary<NodePeer, long> _seen = [];
     private bool _isUnderWay;

@@ -6,7 +6,7 @@ namespace MailCluster.Actors.Cluster;
 /// Registers this node in the cluster. If a lease exists under its name, the node waits: the lease of a killed previous
 /// run expires, whereas a running node with the same name keeps renewing it.
 /// </summary>
-internal sealed class Joining(MemberParts parts, NodeRegistration registration)
+internal sealed class Joining(MemberDependencies parts, NodeRegistration registration)
 {
     /// <summary>
     /// Allows one lease period for a previous run, one for a join whose reply was lost, and some latency.

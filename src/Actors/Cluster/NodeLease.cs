@@ -10,7 +10,7 @@ internal sealed class NodeLease
 {
     private const long Never = long.MaxValue;
 
-    private readonly MemberParts _parts;
+    private readonly MemberDependencies _parts;
     private readonly long _length;
     private long _sentLast;
     private long _until;
@@ -18,7 +18,7 @@ internal sealed class NodeLease
     private volatile bool _hasEnded;
 
     /// <param name="sent">Timestamp taken before the call that granted the lease.</param>
-    public NodeLease(MemberParts parts, NodePeer self, long sent)
+    public NodeLease(MemberDependencies parts, NodePeer self, long sent)
     {
         _parts = parts;
         Self = self;

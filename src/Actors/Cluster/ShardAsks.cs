@@ -25,7 +25,7 @@ public sealed class ShardAsks : ILinkListener
     private readonly ShardAsksOptions _options;
     private readonly AskMetrics _metrics;
     private readonly ILogger _log;
-    private readonly HomeWaits _waits;
+    private readonly OwnerWaits _waits;
     private long _numbers;
 
     /// <param name="links">
@@ -48,7 +48,7 @@ public sealed class ShardAsks : ILinkListener
         _metrics = metrics;
         _log = log.CreateLogger("MailCluster.Cluster");
         _handlers = new Action<RemoteAsk>?[Envelope.Descriptor.Oneofs[0].Fields.Max(field => field.FieldNumber) + 1];
-        _waits = new HomeWaits(system, homes, options.WaitsMax);
+        _waits = new OwnerWaits(system, homes, options.WaitsMax);
         homes.Changed += _waits.HomesChanged;
     }
 

@@ -9,9 +9,9 @@ namespace MailCluster.Actors.Cluster;
 /// </summary>
 internal sealed class ShardClaims
 {
-    private readonly MemberParts _parts;
+    private readonly MemberDependencies _parts;
     private readonly NodeLease _lease;
-    private readonly ShardHomes _homes;
+    private readonly ShardOwners _homes;
     private readonly SharedStatements<ShardGroup, ImmutableArray<ShardRow>> _takes;
     private readonly SharedStatements<ShardEpoch, ImmutableArray<ShardRow>> _releases;
     private readonly Action<Exception>?[] _lost = new Action<Exception>?[ShardGroup.Count];
@@ -20,7 +20,7 @@ internal sealed class ShardClaims
     private readonly Task[] _turns = Enumerable.Repeat(Task.CompletedTask, ShardGroup.Count).ToArray();
     private Task _settling = Task.CompletedTask;
 
-    public ShardClaims(MemberParts parts, NodeLease lease, ShardHomes homes)
+    public ShardClaims(MemberDependencies parts, NodeLease lease, ShardOwners homes)
     {
         _parts = parts;
         _lease = lease;

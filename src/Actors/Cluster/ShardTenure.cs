@@ -5,7 +5,7 @@ namespace MailCluster.Actors.Cluster;
 
 /// <summary>
 /// This node's ownership of one shard group, with the epochs under which it was taken, until it is released.
-/// <see cref="ShardHomes"/> advances its stage.
+/// <see cref="ShardOwners"/> advances its stage.
 /// </summary>
 internal sealed class ShardTenure(ShardGroup group, ImmutableArray<ShardEpoch> shards)
 {

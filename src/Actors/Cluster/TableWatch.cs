@@ -8,7 +8,7 @@ namespace MailCluster.Actors.Cluster;
 /// is due to expire.
 /// </summary>
 /// <param name="wasRead">Called with each table and the timestamp at which its read started.</param>
-internal sealed class TableWatch(MemberParts parts, Action<ClusterTable, long> wasRead)
+internal sealed class TableWatch(MemberDependencies parts, Action<ClusterTable, long> wasRead)
 {
     private static readonly TimeSpan JustAfter = TimeSpan.FromMilliseconds(2);
 

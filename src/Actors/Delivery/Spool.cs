@@ -23,7 +23,7 @@ public sealed class Spool
     private readonly ICommitter _committer;
     private readonly AcknowledgementWaits _waits;
     private readonly IActorRef _actor;
-    private readonly SpoolTells _tells;
+    private readonly SpoolNotifications _tells;
     private readonly TimeProvider _time;
     private readonly SpoolMetrics _metrics;
     private readonly MailTrace? _trace;
@@ -56,8 +56,8 @@ public sealed class Spool
         _log = log.CreateLogger("MailCluster.Delivery");
         _waits = new AcknowledgementWaits(options.WaitersMax, _time);
         metrics.Observe(() => store.Count, () => _waits.Count, _time);
-        _tells = new SpoolTells(asks, _waits, options, metrics, WakeHere);
-        var courier = new SpoolCourier(region, store, _tells, options, _time, metrics, trace, reports, Committed, _log);
+        _tells = new SpoolNotifications(asks, _waits, options, metrics, WakeHere);
+        var courier = new SpoolSender(region, store, _tells, options, _time, metrics, trace, reports, Committed, _log);
         _actor = system.ActorOf(
             SpoolActor.Props(courier, store, options, metrics, region.Homes, _time), "spool");
     }
@@ -174,7 +174,7 @@ public sealed class Spool
         foreach (var row in rows)
         {
             _trace?.Add(
-                SpoolCourier.EventOf(row, TraceKind.Waiting, row.LastError ?? reason) with { Source = message.Source });
+                SpoolSender.EventOf(row, TraceKind.Waiting, row.LastError ?? reason) with { Source = message.Source });
         }
     }
 

@@ -14,7 +14,7 @@ namespace MailCluster.Actors.Delivery;
 /// </summary>
 internal sealed class SpoolActor : UntypedActor, IWithTimers
 {
-    private readonly SpoolCourier _courier;
+    private readonly SpoolSender _courier;
     private readonly ISpoolStore _store;
     private readonly SpoolOptions _options;
     private readonly SpoolMetrics _metrics;
@@ -32,7 +32,7 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
     private MailboxId? _sweepFrom;
 
     public SpoolActor(
-        SpoolCourier courier, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics, IShardHomes homes,
+        SpoolSender courier, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics, IShardHomes homes,
         TimeProvider time)
     {
         (_courier, _store, _options, _metrics, _homes, _time) = (courier, store, options, metrics, homes, time);
@@ -41,7 +41,7 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(
-        SpoolCourier courier, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics, IShardHomes homes,
+        SpoolSender courier, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics, IShardHomes homes,
         TimeProvider time) =>
         Akka.Actor.Props.Create<SpoolActor>(courier, store, options, metrics, homes, time);
 

@@ -58,17 +58,17 @@ internal sealed class KnownPermits(
     /// Returns how complete the counts of the key's shard are. If reports are still awaited, the key is woken later.
     /// Call from the shard's actor.
     /// </summary>
-    public ShardStanding StandingOf(HomeKey source)
+    public ShardOwnership StandingOf(HomeKey source)
     {
         var id = source.Shard;
         var home = homes.Find(id);
         if (home.Kind != HomeKind.Here)
         {
-            return ShardStanding.NotHere;
+            return ShardOwnership.NotHere;
         }
 
         if (Volatile.Read(ref _shards[id.Number]) is { } known && known.Shard.Epoch == home.Epoch
-            && known.Standing is var standing and not ShardStanding.Gathering)
+            && known.Standing is var standing and not ShardOwnership.Gathering)
         {
             return standing;
         }
@@ -76,12 +76,12 @@ internal sealed class KnownPermits(
         lock (_gate)
         {
             var shard = Current(new ShardEpoch(id, home.Epoch), out var isNew);
-            if (isNew && shard.Standing == ShardStanding.Gathering)
+            if (isNew && shard.Standing == ShardOwnership.Gathering)
             {
                 Gather([id.Number]);
             }
 
-            if (shard.Standing == ShardStanding.Gathering)
+            if (shard.Standing == ShardOwnership.Gathering)
             {
                 shard.Wait(source);
             }
@@ -230,7 +230,7 @@ internal sealed class KnownPermits(
             foreach (var id in shards.Where(id => id.Shard.Cell == 0))
             {
                 var shard = Current(id, out _);
-                if (shard.Standing == ShardStanding.Gathering)
+                if (shard.Standing == ShardOwnership.Gathering)
                 {
                     gathering.Add(id.Shard.Number);
                 }
@@ -272,7 +272,7 @@ internal sealed class KnownPermits(
             }
 
             var shard = Current(new ShardEpoch(new ShardId(0, (int)moved.Shard), moved.Epoch), out var isNew);
-            if (isNew && shard.Standing == ShardStanding.Gathering)
+            if (isNew && shard.Standing == ShardOwnership.Gathering)
             {
                 Gather([(int)moved.Shard]);
             }
@@ -338,7 +338,7 @@ internal sealed class KnownPermits(
             _toWake.Clear();
             foreach (var shard in _shards)
             {
-                if (shard is not { Standing: ShardStanding.Gathering })
+                if (shard is not { Standing: ShardOwnership.Gathering })
                 {
                     continue;
                 }
@@ -351,7 +351,7 @@ internal sealed class KnownPermits(
                 }
 
                 outcome.Woken.AddRange(shard.Settle(isPatient: false));
-                metrics.Gathered(age, isWhole: shard.Standing == ShardStanding.Complete);
+                metrics.Gathered(age, isWhole: shard.Standing == ShardOwnership.Complete);
             }
         }
 
@@ -388,7 +388,7 @@ internal sealed class KnownPermits(
     {
         var before = shard.Standing;
         outcome.Woken.AddRange(shard.Settle(isPatient: true));
-        if (before == ShardStanding.Gathering && shard.Standing != before)
+        if (before == ShardOwnership.Gathering && shard.Standing != before)
         {
             metrics.Gathered(time.GetElapsedTime(shard.Since), isWhole: true);
         }
@@ -410,7 +410,7 @@ internal sealed class KnownPermits(
         }
 
         var shard = Current(new ShardEpoch(id, home.Epoch), out var isNew);
-        if (isNew && shard.Standing == ShardStanding.Gathering)
+        if (isNew && shard.Standing == ShardOwnership.Gathering)
         {
             Gather([id.Number]);
         }

@@ -13,7 +13,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     private HashSet<HomeKey>? _waitingSet;
     private List<HomeKey>? _waiting;
     private volatile int _count;
-    private volatile ShardStanding _standing = ShardStanding.Gathering;
+    private volatile ShardOwnership _standing = ShardOwnership.Gathering;
     private long _round;
 
     public ShardEpoch Shard => shard;
@@ -25,7 +25,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     public int Count => _count;
 
     /// <summary>How complete the counts are. Safe to read on any thread.</summary>
-    public ShardStanding Standing => _standing;
+    public ShardOwnership Standing => _standing;
 
     public IEnumerable<(HomeKey Source, KnownSource Known)> Sources => _sources.Select(one => (one.Key, one.Value));
 
@@ -182,14 +182,14 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     public List<HomeKey> Settle(bool isPatient)
     {
         var isSilent = _peers.Any(peer => peer.IsAwaited && !peer.HasReported);
-        if (isSilent && isPatient && _standing == ShardStanding.Gathering)
+        if (isSilent && isPatient && _standing == ShardOwnership.Gathering)
         {
             return [];
         }
 
         _standing = _peers.Any(peer => peer.IsAwaited && !peer.HasReported && !peer.IsVouched)
-            ? ShardStanding.Partial
-            : ShardStanding.Complete;
+            ? ShardOwnership.Partial
+            : ShardOwnership.Complete;
         return TakeWaiting();
     }
 

@@ -30,7 +30,7 @@ internal sealed class LimitPeers : IShardResidents
         (_asks, _held, _refusals, _options, _metrics) = (asks, held, refusals, options, metrics);
         Known = new KnownPermits(asks.Homes, options, asks.Time, metrics, comparer)
         {
-            Gather = shards => _courier.Tell(new CourierProtocol.Gather(shards)),
+            Gather = shards => _courier.Tell(new DispatcherProtocol.Gather(shards)),
         };
     }
 
@@ -42,9 +42,9 @@ internal sealed class LimitPeers : IShardResidents
     public void Start()
     {
         _courier = _asks.System.ActorOf(
-            PermitCourier.Props(_asks, _held, Known, this, _options, _metrics), "permits");
-        _asks.Homes.Changed += () => _courier.Tell(new CourierProtocol.HomesChanged());
-        _asks.LinkUp += peer => _courier.Tell(new CourierProtocol.Linked(peer));
+            PermitSender.Props(_asks, _held, Known, this, _options, _metrics), "permits");
+        _asks.Homes.Changed += () => _courier.Tell(new DispatcherProtocol.HomesChanged());
+        _asks.LinkUp += peer => _courier.Tell(new DispatcherProtocol.Linked(peer));
         _asks.LinkDown += Known.LinkDown;
         _asks.Handle(Envelope.BodyOneofCase.AdmitConnection, OnAdmit);
         _asks.Handle(Envelope.BodyOneofCase.TakeMessage, OnTake);
@@ -101,7 +101,7 @@ internal sealed class LimitPeers : IShardResidents
     {
         if (_asks.Homes.Find(source.Shard) is { Kind: HomeKind.There } home)
         {
-            _courier.Tell(new CourierProtocol.Wanted(home.Peer, [source.Shard.Number]));
+            _courier.Tell(new DispatcherProtocol.Wanted(home.Peer, [source.Shard.Number]));
         }
     }
 
@@ -137,9 +137,9 @@ internal sealed class LimitPeers : IShardResidents
             }
 
             var home = _asks.Homes.Find(id.Shard);
-            if (home.Kind == HomeKind.There && ShardParting.Write(shard, home) is { IsEmpty: false } parts)
+            if (home.Kind == HomeKind.There && ShardHandoff.Write(shard, home) is { IsEmpty: false } parts)
             {
-                _courier.Tell(new CourierProtocol.Moved(home.Peer, parts));
+                _courier.Tell(new DispatcherProtocol.Moved(home.Peer, parts));
             }
 
             foreach (var source in shard.TakeWaiting())
@@ -244,7 +244,7 @@ internal sealed class LimitPeers : IShardResidents
         Settle(Known.Apply(ask.From, ask.Envelope.PermitReport));
     }
 
-    private void OnWanted(RemoteAsk ask) => _courier.Tell(new CourierProtocol.Wanted(
+    private void OnWanted(RemoteAsk ask) => _courier.Tell(new DispatcherProtocol.Wanted(
         ask.From,
         [.. ask.Envelope.WantPermits.Shards.Where(shard => shard < MailboxId.Shards).Select(shard => (int)shard)]));
 

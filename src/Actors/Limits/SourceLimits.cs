@@ -40,10 +40,10 @@ public sealed class SourceLimits
         _refusals = new Refusals(options, _time, comparer);
         _peers = asks is null ? null : new LimitPeers(shards, asks, _held, _refusals, options, metrics, comparer);
         _deadline = asks is null ? options.AskDeadline : options.ClusterAskDeadline;
-        var debts = new TarpitDebts(options, _time, comparer);
+        var debts = new TarpitDelays(options, _time, comparer);
         var failures = new LogonFailures(options.Logons, _time, comparer);
-        var remembered = new RememberedHomes(options.HomesMax);
-        shards.Sources = SourcesActor.Props(new SourceParts(
+        var remembered = new OwnerCache(options.HomesMax);
+        shards.Sources = SourcesActor.Props(new SourceDependencies(
             options, comparer, remembered, _held, _peers?.Known, debts, failures,
             _peers is null ? _refusals.Free : _peers.Freed, _time, _log));
         _peers?.Start();

@@ -8,7 +8,7 @@ namespace MailCluster.Actors.Limits;
 /// group (invariant I6). Permits survive a restart of this actor. Rate windows are reset, because the failure may have
 /// corrupted them.
 /// </summary>
-internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimers
+internal sealed class SourcesActor(SourceDependencies parts) : UntypedActor, IWithTimers
 {
     /// <summary>
     /// Maximum requests of one client that may wait for other nodes' reports; further ones are refused.
@@ -30,7 +30,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
 
     private uint Second => (uint)(parts.Time.GetTimestamp() / parts.Time.TimestampFrequency);
 
-    public static Props Props(SourceParts parts) =>
+    public static Props Props(SourceDependencies parts) =>
         Akka.Actor.Props.Create<SourcesActor>(parts).WithDispatcher(NodeActors.InlineDispatcher);
 
     protected override void PreRestart(Exception reason, object message)
@@ -111,13 +111,13 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
     private void Admit(SourceProtocol.Admit admit, IActorRef asker)
     {
         var home = admit.Home;
-        var standing = parts.Known?.StandingOf(home) ?? ShardStanding.Complete;
+        var standing = parts.Known?.StandingOf(home) ?? ShardOwnership.Complete;
         switch (standing)
         {
-            case ShardStanding.NotHere:
+            case ShardOwnership.NotHere:
                 asker.Refuse(AskFailure.NotHere);
                 return;
-            case ShardStanding.Gathering:
+            case ShardOwnership.Gathering:
                 PutAside(admit, asker);
                 return;
         }
@@ -126,7 +126,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
             : admit.Permit.Holder == default ? Hold(admit, standing)
             : parts.Known!.Grant(
                 home, admit.Binding, admit.Permit, admit.Limit, parts.Held.CountOf(home, admit.Binding),
-                standing == ShardStanding.Partial);
+                standing == ShardOwnership.Partial);
         if (verdict == Admission.Admitted && parts.Known?.IsHere(home) == false)
         {
             // The shard has just moved, and this permit may have missed the report to its new owner.
@@ -143,7 +143,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
         asker.Answer(verdict == Admission.Admitted && parts.Debts.Pay(home) ? Admission.AdmittedOwing : verdict);
     }
 
-    private Admission Hold(SourceProtocol.Admit admit, ShardStanding standing)
+    private Admission Hold(SourceProtocol.Admit admit, ShardOwnership standing)
     {
         var connection = admit.Permit.Connection;
         var others = parts.Known?.CountOf(admit.Home, admit.Binding) ?? 0;
@@ -152,7 +152,7 @@ internal sealed class SourcesActor(SourceParts parts) : UntypedActor, IWithTimer
             return Admission.TooMany;
         }
 
-        if (isNew && standing == ShardStanding.Partial)
+        if (isNew && standing == ShardOwnership.Partial)
         {
             parts.Held.Remove(admit.Home, connection);
             return Admission.Unreachable;

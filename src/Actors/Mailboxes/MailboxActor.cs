@@ -18,7 +18,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
 {
     private const long NoEpoch = -1;
 
-    private readonly MailboxParts _parts;
+    private readonly MailboxDependencies _parts;
     private readonly MailboxId _mailbox = MailboxOf(Context.Self);
     private readonly ShardId _row;
     private readonly MailboxLoading _loading;
@@ -29,7 +29,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     private bool _isAfterFailure;
     private bool _waitsForQuiet;
 
-    public MailboxActor(MailboxParts parts)
+    public MailboxActor(MailboxDependencies parts)
     {
         _parts = parts;
         _row = ShardId.Of(_mailbox);
@@ -47,7 +47,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     /// <summary>
     /// Returns the Props that all mailbox actors share. Each actor gets its mailbox id from its own name.
     /// </summary>
-    public static Props Props(MailboxParts parts) => Akka.Actor.Props.Create<MailboxActor>(parts)
+    public static Props Props(MailboxDependencies parts) => Akka.Actor.Props.Create<MailboxActor>(parts)
         .WithDispatcher(NodeActors.AskedDispatcher).WithMailbox("mailcluster.requests")
         .WithStashCapacity(parts.Options.StashCapacity);
 
@@ -57,7 +57,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     /// <summary>Runs on the store writer's thread.</summary>
     public void Ended(CommitUnit unit, CommitOutcome outcome)
     {
-        _parts.News.Tell(_mailbox, MailboxNews.Committed);
+        _parts.News.Tell(_mailbox, MailboxNotifications.Committed);
         _self.Answer(new MailboxProtocol.CommitEnded(unit, outcome));
         _parts.Outstanding.End(_mailbox, unit);
     }
@@ -353,7 +353,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
             // Send a quota warning that a crash may have lost. After a store failure, the next write sends it.
             _ledger.WarnIfDue(Now);
         }
-        else if (image.ModSeq != MailboxNews.Committed)
+        else if (image.ModSeq != MailboxNotifications.Committed)
         {
             // Writes queued after the failed one may have been committed without a notification.
             _parts.News.Tell(_mailbox, image.ModSeq);

@@ -17,7 +17,7 @@ namespace MailCluster.Actors.Mailboxes;
 /// </summary>
 /// <param name="home">The shard epoch under which the mailbox was loaded. All writes use this epoch (I3).</param>
 internal sealed class MailboxLedger(
-    MailboxState state, FolderChanges folders, QuotaWatch watch, ShardEpoch home, MailboxParts parts,
+    MailboxState state, FolderChanges folders, QuotaWatch watch, ShardEpoch home, MailboxDependencies parts,
     IDeliveryParticipant participant)
 {
     private readonly PendingWrites _pending = new();

@@ -12,7 +12,7 @@ namespace MailCluster.Actors.Mailboxes;
 /// such writes, an empty unit (the fence) is queued after them, and the load starts when it ends. Nothing blocks: the
 /// ends of the fence and of the load arrive as messages.
 /// </summary>
-internal sealed class MailboxLoading(MailboxId mailbox, MailboxParts parts, IDeliveryParticipant participant)
+internal sealed class MailboxLoading(MailboxId mailbox, MailboxDependencies parts, IDeliveryParticipant participant)
 {
     private CommitUnit? _fence;
     private object? _ticket;

@@ -43,7 +43,7 @@ public sealed class MailboxQuotas : IDisposable
     private readonly QuotaPolicy _policy;
     private readonly QuotaMetrics _metrics;
     private readonly BoundedCache<MailboxId, MailboxQuota?> _quotas;
-    private readonly TenantRoom _tenants;
+    private readonly TenantQuotaCache _tenants;
 
     public MailboxQuotas(IQuotaStore store, QuotaPolicy policy, TimeProvider time, QuotaMetrics metrics)
     {
@@ -51,7 +51,7 @@ public sealed class MailboxQuotas : IDisposable
         _policy = policy;
         _metrics = metrics;
         _quotas = new(policy.CacheEntries, policy.CacheLifetime, time);
-        _tenants = new TenantRoom(store, time);
+        _tenants = new TenantQuotaCache(store, time);
         store.Changed += _quotas.Clear;
     }
 

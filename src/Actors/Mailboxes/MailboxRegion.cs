@@ -22,7 +22,7 @@ public sealed class MailboxRegion
     private static readonly TimeSpan LongestLeave = TimeSpan.FromMinutes(1);
 
     private readonly ShardActors _shards;
-    private readonly MailboxParts _parts;
+    private readonly MailboxDependencies _parts;
     private int _count;
 
     /// <param name="notices">If null, no quota warnings are sent.</param>
@@ -38,7 +38,7 @@ public sealed class MailboxRegion
         IShardHomes? homes = null)
     {
         _shards = shards;
-        _parts = new MailboxParts(
+        _parts = new MailboxDependencies(
             store, committer, new OutstandingWrites(), options, metrics, notices,
             log.CreateLogger("MailCluster.Mailboxes"), homes ?? LoneHomes.Instance, NodeSetup.Of(shards.System).Time);
         MailboxProps = MailboxActor.Props(_parts);
@@ -53,7 +53,7 @@ public sealed class MailboxRegion
     internal ICommitter Committer => _parts.Committer;
 
     /// <summary>Change notifications for the mailboxes that this node owns.</summary>
-    internal MailboxNews News => _parts.News;
+    internal MailboxNotifications News => _parts.News;
 
     internal IShardHomes Homes => _parts.Homes;
 
@@ -136,7 +136,7 @@ public sealed class MailboxRegion
 }
 
 /// <summary>The dependencies that the mailbox actors of a node share.</summary>
-internal sealed record MailboxParts(
+internal sealed record MailboxDependencies(
     IMailboxStore Store,
     ICommitter Committer,
     OutstandingWrites Outstanding,
@@ -147,5 +147,5 @@ internal sealed record MailboxParts(
     IShardHomes Homes,
     TimeProvider Time)
 {
-    public MailboxNews News { get; } = new();
+    public MailboxNotifications News { get; } = new();
 }

@@ -7,8 +7,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>The dependencies that all domain actors of a node share.</summary>
-internal sealed record DomainParts(
-    OutboundCourier Courier, IOutboundStore Store, OutboundOptions Options, TransferBudget Budget,
+internal sealed record DomainDependencies(
+    OutboundDispatcher Courier, IOutboundStore Store, OutboundOptions Options, TransferBudget Budget,
     TenantRate Rate, TimeProvider Time, Func<ShardId, bool> IsHome)
 {
     /// <summary>Limits attempts at unreachable domains (probes) to half of <see cref="Budget"/>.</summary>
@@ -35,7 +35,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     private static readonly TimeSpan RatePause = TimeSpan.FromSeconds(5);
 
     private readonly string _domain;
-    private readonly DomainParts _parts;
+    private readonly DomainDependencies _parts;
     private readonly DomainPace _pace;
     private readonly List<TenantRows> _tenants = [];
     private readonly CancellationTokenSource _leaving = new();
@@ -52,7 +52,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     private DateTimeOffset _restsUntil;
     private bool _skipsRest;
 
-    public DomainActor(string domain, DomainParts parts, DateTimeOffset restsUntil)
+    public DomainActor(string domain, DomainDependencies parts, DateTimeOffset restsUntil)
     {
         (_domain, _parts, _restsUntil) = (domain, parts, restsUntil);
         _pace = NewPace();
@@ -64,7 +64,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         _isReadingQueues || _isPaused || _isNotingRest
         || _tenants.Exists(rows => !IsResting(rows) && (!rows.IsIdle || rows.HasMore || rows.IsReading));
 
-    public static Props Props(string domain, DomainParts parts, DateTimeOffset restsUntil) =>
+    public static Props Props(string domain, DomainDependencies parts, DateTimeOffset restsUntil) =>
         Akka.Actor.Props.Create<DomainActor>(domain, parts, restsUntil);
 
     protected override void PreStart()

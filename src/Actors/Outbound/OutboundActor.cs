@@ -21,7 +21,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     private static readonly TimeSpan FailedLookPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(30);
 
-    private readonly DomainParts _parts;
+    private readonly DomainDependencies _parts;
     private readonly IShardHomes _homes;
     private readonly Dictionary<string, Active> _active = [];
     private readonly Dictionary<IActorRef, string> _domains = [];
@@ -43,14 +43,14 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     private DateTimeOffset _nextLook;
     private DateTimeOffset _wakes = DateTimeOffset.MaxValue;
 
-    public OutboundActor(DomainParts parts, IShardHomes homes)
+    public OutboundActor(DomainDependencies parts, IShardHomes homes)
     {
         (_parts, _homes) = (parts, homes);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(DomainParts parts, IShardHomes homes) =>
+    public static Props Props(DomainDependencies parts, IShardHomes homes) =>
         Akka.Actor.Props.Create<OutboundActor>(parts, homes);
 
     protected override SupervisorStrategy SupervisorStrategy() =>

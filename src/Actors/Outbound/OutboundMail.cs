@@ -19,7 +19,7 @@ public sealed class OutboundMail
 {
     private readonly IActorRef? _actor;
     private readonly OutboundTells _tells;
-    private readonly OutboundCourier? _courier;
+    private readonly OutboundDispatcher? _courier;
 
     /// <summary>Creates the service. If outbound delivery is enabled, it starts sending the queued mail.</summary>
     /// <param name="transport">Creates the transport. It is called only if outbound delivery is enabled.</param>
@@ -51,7 +51,7 @@ public sealed class OutboundMail
         ActorSystem system, Func<IRemoteTransport> transport, IOutboundStore store, ICommitter committer,
         SenderReports reports, ForwardedSenders senders, Spool spool, IShardHomes homes, OutboundTells tells,
         OutboundOptions options, OutboundMetrics metrics, ILoggerFactory log, MailTrace? trace, SourceLimits? limits,
-        SenderStandings? standings)
+        SenderStatusCheck? standings)
     {
         _tells = tells;
         var budget = new TransferBudget(options.TransfersMax, options.TransfersPerTenant);
@@ -64,10 +64,10 @@ public sealed class OutboundMail
         var time = NodeSetup.Of(system).Time;
         var logger = log.CreateLogger("MailCluster.Outbound");
         var failures = new FailureReports(store, committer, reports, spool.Committed, options, time, logger);
-        _courier = new OutboundCourier(
+        _courier = new OutboundDispatcher(
             transport(), store, committer, reports, failures, senders, standings, spool.Committed, homes, options, time,
             metrics, trace, logger);
-        var parts = new DomainParts(
+        var parts = new DomainDependencies(
             _courier, store, options, budget, new TenantRate(limits, options.MessagesPerTenantAndMinute), time,
             shard => homes.Find(shard).Kind == HomeKind.Here);
         _actor = system.ActorOf(OutboundActor.Props(parts, homes), "outbound");

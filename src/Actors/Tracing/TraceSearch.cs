@@ -201,7 +201,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
         {
             if (!found.Has(TraceKind.Waiting, message, row.Mailbox))
             {
-                var waiting = Delivery.SpoolCourier.EventOf(row, TraceKind.Waiting, row.LastError ?? "");
+                var waiting = Delivery.SpoolSender.EventOf(row, TraceKind.Waiting, row.LastError ?? "");
                 Add(waiting with { Time = row.Queued });
             }
         }

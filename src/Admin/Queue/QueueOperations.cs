@@ -9,7 +9,7 @@ namespace MailCluster.Frontend.Admin;
 
 /// <summary>Manages accepted messages that have not yet reached their mailbox or their remote server.</summary>
 internal sealed class QueueOperations(
-    CallerDirectory lookup, ISpoolStore spool, IOutboundStore outbound, QueueWrites writes, QueueTroubles troubles,
+    CallerDirectory lookup, ISpoolStore spool, IOutboundStore outbound, QueueWrites writes, QueueFailures troubles,
     OutboundOptions options, TimeProvider time)
 {
     public const SpoolMarks Held = SpoolMarks.HeldByLimit | SpoolMarks.HeldByOperator;
@@ -135,7 +135,7 @@ internal sealed class QueueOperations(
 
     private static string Text(SpoolId id) => id.Value.ToString(CultureInfo.InvariantCulture);
 
-    private static QueuedView View(SpoolRow row, DomainTrouble? trouble) => View(QueueTroubles.Apply(row, trouble));
+    private static QueuedView View(SpoolRow row, DomainTrouble? trouble) => View(QueueFailures.Apply(row, trouble));
 
     private static QueuedView View(SpoolRow row) => new(
         Text(row.Id),

@@ -48,7 +48,7 @@ internal static class QueueReason
 
         if (trouble is not null)
         {
-            var next = QueueTroubles.Apply(row, trouble).NextAttempt!.Value;
+            var next = QueueFailures.Apply(row, trouble).NextAttempt!.Value;
             var host = trouble.Host.Length > 0 ? $"Failure at {trouble.Host}: " : "";
             return $"No server of {trouble.Domain} has accepted mail since {Time(trouble.Since)} ({Count(trouble.Failures)}). "
                 + $"{host}{trouble.Answer}. Next attempt {In(next, now)}.";

@@ -15,7 +15,7 @@ namespace MailCluster.Frontend.Cluster.Transport;
 /// </summary>
 /// <param name="flushWait">How long pending data may take to be sent when the connection is closing.</param>
 internal sealed class LinkConnection(
-    Socket socket, Stream stream, Address local, Address remote, TimeSpan flushWait, LinkSurroundings around)
+    Socket socket, Stream stream, Address local, Address remote, TimeSpan flushWait, LinkDependencies around)
     : AssociationHandle(local, remote)
 {
     /// <summary>Maximum frame size in bytes. A link's pack is at most 128 KiB.</summary>

@@ -5,11 +5,11 @@ namespace MailCluster.Frontend.Cluster.Transport;
 
 /// <summary>Passes dependencies to <see cref="LinkTransport"/>, which Akka creates by type name.</summary>
 /// <param name="credentials">Null if links do not use TLS.</param>
-internal sealed class LinkSetup(ClusterAddress address, LinkSurroundings around, LinkCredentials? credentials) : Setup
+internal sealed class LinkSetup(ClusterAddress address, LinkDependencies around, LinkCredentials? credentials) : Setup
 {
     public ClusterAddress Address => address;
 
-    public LinkSurroundings Around => around;
+    public LinkDependencies Around => around;
 
     public LinkCredentials? Credentials => credentials;
 

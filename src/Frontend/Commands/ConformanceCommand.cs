@@ -1,5 +1,5 @@
 using System.CommandLine;
-using MailCluster.Frontend.Conformance;
+using MailCluster.Conformance;
 
 namespace MailCluster.Frontend.Commands;
 

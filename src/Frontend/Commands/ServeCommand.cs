@@ -11,7 +11,7 @@ namespace MailCluster.Frontend.Commands;
 /// <summary>Runs a node until SIGTERM or Ctrl-C.</summary>
 internal static class ServeCommand
 {
-    private sealed record Wishes(string? Config, string? Data, int Users, bool Demo, string? ReadyFile)
+    private sealed record ServeRequest(string? Config, string? Data, int Users, bool Demo, string? ReadyFile)
     {
         public int PortOffset { get; init; }
     }
@@ -53,7 +53,7 @@ internal static class ServeCommand
         };
         var command = new Command("serve", "Runs a node") { config, data, users, demo, readyFile, offset };
         command.SetExamples("serve --demo", "serve --config /etc/mailcluster/mailcluster.json");
-        command.SetAction((arguments, cancellationToken) => RunAsync(terminal, new Wishes(
+        command.SetAction((arguments, cancellationToken) => RunAsync(terminal, new ServeRequest(
             arguments.GetValue(config), arguments.GetValue(data), arguments.GetValue(users), arguments.GetValue(demo),
             arguments.GetValue(readyFile)) { PortOffset = arguments.GetValue(offset) }, cancellationToken));
         return command;
@@ -64,22 +64,22 @@ internal static class ServeCommand
         isDemo && options.Imap.Bindings.IsEmpty
             ? options with { Imap = options.Imap with { Bindings = ImapOptions.DemoBindings } } : options;
 
-    private static async Task<int> RunAsync(Terminal terminal, Wishes wishes, CancellationToken cancellationToken)
+    private static async Task<int> RunAsync(Terminal terminal, ServeRequest request, CancellationToken cancellationToken)
     {
-        var loaded = ConfigurationLoader.Load(wishes.Config, wishes.Data);
-        var options = PortOffset.Apply(WithImap(loaded.Options, wishes.Demo), wishes.PortOffset);
+        var loaded = ConfigurationLoader.Load(request.Config, request.Data);
+        var options = PortOffset.Apply(WithImap(loaded.Options, request.Demo), request.PortOffset);
         try
         {
             await using var node =
                 await Composition.OpenAsync(options, Console.OpenStandardOutput(), TimeProvider.System);
             SayWhatIsNotInForce(node, loaded);
             node.Services.GetRequiredService<SaslOffer>().Say();
-            if (wishes.Users > 0)
+            if (request.Users > 0)
             {
-                await UserSeeding.RunAsync(node, wishes.Users, terminal, cancellationToken);
+                await UserSeeding.RunAsync(node, request.Users, terminal, cancellationToken);
             }
 
-            var tenant = wishes.Demo ? await DemoTenant.OpenAsync(node, cancellationToken) : null;
+            var tenant = request.Demo ? await DemoTenant.OpenAsync(node, cancellationToken) : null;
             await node.StartAsync(cancellationToken);
             foreach (var (binding, endpoints) in node.Report().Listeners)
             {
@@ -88,9 +88,9 @@ internal static class ServeCommand
             }
 
             tenant?.Show(node, terminal);
-            if (wishes.ReadyFile is not null)
+            if (request.ReadyFile is not null)
             {
-                node.WriteReadyFile(wishes.ReadyFile);
+                node.WriteReadyFile(request.ReadyFile);
             }
 
             await node.RunAsync(cancellationToken);
@@ -111,9 +111,9 @@ internal static class ServeCommand
         }
         finally
         {
-            if (wishes.ReadyFile is not null)
+            if (request.ReadyFile is not null)
             {
-                File.Delete(wishes.ReadyFile);
+                File.Delete(request.ReadyFile);
             }
         }
     }

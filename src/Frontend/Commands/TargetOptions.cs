@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using MailCluster.Frontend.Conformance;
+using MailCluster.Conformance;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Commands;

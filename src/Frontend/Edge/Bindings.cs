@@ -22,7 +22,7 @@ internal sealed record BindingEdge(
     ImmutableArray<IPNetwork> ProxyProtocolFrom,
     TimeSpan? ConnectionTimeout,
     TimeSpan InactivityTimeout,
-    ConnectionPlaces Places)
+    ConnectionSlots Places)
 {
     /// <summary>
     /// The key under which per-client limits are counted. Listeners with the same scope share their counts.

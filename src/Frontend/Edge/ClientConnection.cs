@@ -90,7 +90,7 @@ internal sealed class ClientConnection : ITimed
     public IPEndPoint Local { get; set; }
 
     /// <summary>The admission result, including the slots to release when the connection closes.</summary>
-    public ConnectionPlace Place { get; set; }
+    public ConnectionSlot Place { get; set; }
 
     /// <summary>Why the connection ended; null while it is open.</summary>
     public ConnectionEndReason? Ended { get; set; }
@@ -245,7 +245,7 @@ internal sealed class ClientConnection : ITimed
     /// </summary>
     /// <returns>Null if the handshake failed or was cancelled.</returns>
     public async ValueTask<SslStream?> HandshakeAsync(
-        CertificateShelf certificates, CancellationToken cancellationToken)
+        CertificateCache certificates, CancellationToken cancellationToken)
     {
         var stream = new SslStream(new DuplexPipeStream(Input, Output), leaveInnerStreamOpen: true);
         try

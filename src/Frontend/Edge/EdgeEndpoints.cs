@@ -59,13 +59,13 @@ internal static class EdgeEndpoints
             };
         }
 
-        var places = new ConnectionPlaces(options.Pop3.MaxConnections);
+        var places = new ConnectionSlots(options.Pop3.MaxConnections);
         foreach (var pop3 in options.Pop3.Bindings)
         {
             yield return Pop3(pop3, options, sasl, canTls, places);
         }
 
-        places = new ConnectionPlaces(options.Imap.MaxConnections);
+        places = new ConnectionSlots(options.Imap.MaxConnections);
         foreach (var imap in options.Imap.Bindings)
         {
             yield return Imap(imap, options.Imap, sasl, canTls, places);
@@ -96,7 +96,7 @@ internal static class EdgeEndpoints
         new(
             options.Name, "smtp", options.Endpoints, options.Tls, options.ProxyProtocolFrom,
             options.ConnectionTimeout, options.ConnectionInactivityTimeout,
-            new ConnectionPlaces(options.MaxInboundConnections))
+            new ConnectionSlots(options.MaxInboundConnections))
         {
             Sources = new SourceRules
             {
@@ -146,7 +146,7 @@ internal static class EdgeEndpoints
 
     /// <param name="places">The connection slots that all listeners of the protocol share (MaxConnections).</param>
     public static Pop3Binding Pop3(
-        AccessBindingOptions options, MailClusterOptions all, SaslOffer sasl, bool canTls, ConnectionPlaces places)
+        AccessBindingOptions options, MailClusterOptions all, SaslOffer sasl, bool canTls, ConnectionSlots places)
     {
         var mechanisms = sasl.Of("pop3", all.Pop3.MechanismsOf(options));
         var others = SaslMechanisms.WithoutScram(mechanisms);
@@ -187,7 +187,7 @@ internal static class EdgeEndpoints
 
     /// <inheritdoc cref="Pop3"/>
     public static ImapBinding Imap(
-        AccessBindingOptions options, ImapOptions all, SaslOffer sasl, bool canTls, ConnectionPlaces places)
+        AccessBindingOptions options, ImapOptions all, SaslOffer sasl, bool canTls, ConnectionSlots places)
     {
         var mechanisms = sasl.Of("imap", all.AuthMechanisms);
         var others = SaslMechanisms.WithoutScram(mechanisms);

@@ -11,10 +11,10 @@ using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Tls;
-using MailCluster.Frontend.Imap;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
-using MailCluster.Frontend.Surrogates;
+using MailCluster.Messages;
+using MailCluster.Messages.Surrogates;
 using MailCluster.Remote.Dns;
 
 namespace MailCluster.Frontend.Edge;
@@ -35,7 +35,7 @@ internal sealed class EdgeServices(
     Maildrops maildrops,
     SurrogateMaildrops surrogates,
     ShortestRetention retention,
-    CertificateShelf certificates,
+    CertificateCache certificates,
     EdgeMetrics metrics,
     MailClusterOptions options,
     TimeProvider time,
@@ -101,7 +101,7 @@ internal sealed class EdgeServices(
 
     public IBodyStore Bodies => store.Bodies;
 
-    public CertificateShelf Certificates => certificates;
+    public CertificateCache Certificates => certificates;
 
     public EdgeMetrics Metrics => metrics;
 

@@ -18,7 +18,7 @@ namespace MailCluster.Frontend.Edge;
 
 /// <summary>The node's mail listeners. They open at startup and close after the drain.</summary>
 internal sealed class MailEdges(
-    MailClusterOptions options, SaslOffer sasl, CertificateShelf certificates, MailTransport transport,
+    MailClusterOptions options, SaslOffer sasl, CertificateCache certificates, MailTransport transport,
     ActorSystem system, EdgeServices services, Connections connections, ConnectionAdmission admission, IdleClock clock,
     BindingInspectors inspectors, ILogger<MailEdges> log)
     : IHostedService, IAsyncDisposable

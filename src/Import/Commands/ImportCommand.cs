@@ -1,6 +1,6 @@
 using System.CommandLine;
 using MailCluster.Frontend.Admin;
-using MailCluster.Frontend.Import;
+using MailCluster.Import;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Frontend.Commands;

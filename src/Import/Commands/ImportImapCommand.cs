@@ -1,7 +1,7 @@
 using System.CommandLine;
-using MailCluster.Frontend.Import;
-using MailCluster.Frontend.Import.Imap;
-using MailCluster.Frontend.Import.Users;
+using MailCluster.Import;
+using MailCluster.Import.Imap;
+using MailCluster.Import.Users;
 
 namespace MailCluster.Frontend.Commands;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using MailCluster.Frontend.Import;
+using MailCluster.Import;
 using MailCluster.Shared.Mailboxes.Folders;
 using Spectre.Console;
 

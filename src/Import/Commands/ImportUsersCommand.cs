@@ -3,8 +3,8 @@ using System.Globalization;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Frontend.Admin;
-using MailCluster.Frontend.Import;
-using MailCluster.Frontend.Import.Users;
+using MailCluster.Import;
+using MailCluster.Import.Users;
 
 namespace MailCluster.Frontend.Commands;
 

@@ -1,6 +1,6 @@
 using Microsoft.Win32.SafeHandles;
 
-namespace MailCluster.Frontend.Import.Imap;
+namespace MailCluster.Import.Imap;
 
 /// <summary>A downloaded message, held in memory or in an unlinked temporary file that Dispose closes.</summary>
 internal sealed class FetchedMessage : IDisposable

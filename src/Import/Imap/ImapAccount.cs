@@ -4,7 +4,7 @@ using MailKit;
 using MailKit.Net.Imap;
 using MailKit.Security;
 
-namespace MailCluster.Frontend.Import.Imap;
+namespace MailCluster.Import.Imap;
 
 /// <summary>
 /// An account on the old IMAP server. Folders are opened read-only, so nothing changes there. If the connection breaks,

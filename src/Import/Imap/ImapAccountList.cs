@@ -1,6 +1,6 @@
 using nietras.SeparatedValues;
 
-namespace MailCluster.Frontend.Import.Imap;
+namespace MailCluster.Import.Imap;
 
 /// <param name="User">The login name on the old server.</param>
 /// <param name="Password">Null to use the shared password, such as a master user's.</param>

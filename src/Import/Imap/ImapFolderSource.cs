@@ -4,7 +4,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 using MailKit;
 using MailKit.Net.Imap;
 
-namespace MailCluster.Frontend.Import.Imap;
+namespace MailCluster.Import.Imap;
 
 /// <summary>
 /// A folder on the old IMAP server, read in UID order. The small messages of a batch are fetched with one command. A

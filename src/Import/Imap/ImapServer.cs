@@ -1,7 +1,7 @@
 using System.Globalization;
 using MailKit.Security;
 
-namespace MailCluster.Frontend.Import.Imap;
+namespace MailCluster.Import.Imap;
 
 /// <summary>The IMAP server that accounts are imported from.</summary>
 /// <param name="IsChecked">True to verify the server's certificate; false accepts any certificate.</param>

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>Reads the columns in which other systems say that an account is disabled.</summary>
 internal static class AccountStatus

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>Splits a field that lists addresses, and refuses whatever in it is not one.</summary>
 internal static partial class AddressList

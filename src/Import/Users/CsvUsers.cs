@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>
 /// Reads users and aliases from a <see cref="Table"/>, skipping titles, comments and repeated headings.

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Accounts.Foreign;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>
 /// Interprets the password field of an export. If a placeholder or a hash were mistaken for the password, anyone who

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>
 /// Reads Dovecot's passwd-file, user:password:uid:gid:gecos:home:shell:extra fields, and shadow(5). As in Dovecot, a

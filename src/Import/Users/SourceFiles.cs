@@ -1,7 +1,7 @@
 using System.Globalization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>
 /// The files of one user import. The API identifies a row only by its line number, so an offset is added to the alias

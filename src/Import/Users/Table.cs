@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using nietras.SeparatedValues;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <param name="Text">The value, without its quotes or any spaces outside them.</param>
 /// <param name="IsPadded">True if the value was unquoted and had leading or trailing spaces.</param>

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>Reads a text file as people and programs save it: in any Unicode encoding, with any line ends.</summary>
 internal static partial class TextFile

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>Finds the columns of a table by their meaning, and tracks which of them have been used.</summary>
 internal sealed partial class UserColumns(string[] headings)

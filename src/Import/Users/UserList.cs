@@ -2,7 +2,7 @@ using System.Globalization;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>The users and aliases that were read from another server's files, with the faults and warnings.</summary>
 /// <param name="defaultDomain">Completes names without a domain; null: such a name is a fault.</param>

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>Turns one row of a table into a user, an alias, or both.</summary>
 internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, int line, UserList list)

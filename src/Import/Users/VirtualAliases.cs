@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace MailCluster.Frontend.Import.Users;
+namespace MailCluster.Import.Users;
 
 /// <summary>
 /// Reads Postfix's virtual(5), "address target, target", and aliases(5), "name: target", which cPanel uses too. A line

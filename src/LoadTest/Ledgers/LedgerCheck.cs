@@ -71,7 +71,7 @@ public static class LedgerCheck
     public static async Task<LedgerVerdict> RunAsync(
         string path, CheckWishes wishes, CancellationToken cancellationToken)
     {
-        var book = LedgerBook.Read(path);
+        var book = LedgerContents.Read(path);
         var head = book.Head;
         var users = new Population(
             new UserPlan(head.Users, head.Tenants, head.Name, head.Domain, head.Password, false), head.Secret);
@@ -107,7 +107,7 @@ public static class LedgerCheck
         var missing = tally.Missing();
         if (missing.Count > 0 && target.Admin is { } admin && wishes.AdminToken is { } token)
         {
-            var ids = LedgerBook.QueueIds(path, missing.Select(copy => copy.Number).ToHashSet());
+            var ids = LedgerContents.QueueIds(path, missing.Select(copy => copy.Number).ToHashSet());
             using var api = new AdminApi(admin, token);
             await tally.LookIntoSpoolAsync(api, missing, ids, cancellationToken);
         }

@@ -7,7 +7,7 @@ namespace MailCluster.LoadTest.Ledgers;
 internal readonly record struct Copy(int User, long Number);
 
 /// <summary>Compares the messages found in the mailboxes with the entries in the ledger.</summary>
-internal sealed class LedgerTally(LedgerBook book, Population users)
+internal sealed class LedgerTally(LedgerContents book, Population users)
 {
     private readonly Dictionary<long, int>?[] _found = new Dictionary<long, int>?[book.Users.Length];
     private readonly HashSet<Copy> _changed = [];

@@ -1,13 +1,13 @@
 using System.Buffers;
 using System.Collections.Frozen;
 using System.Text;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 using MailCluster.Shared.Wire;
 using MimeKit.Utils;
 
-namespace MailCluster.Frontend.Surrogates;
+namespace MailCluster.Messages.Surrogates;
 
 /// <summary>
 /// Downgrades a UTF-8 header (RFC 6532) to US-ASCII for older clients. It follows RFC 6858, but keeps more of the

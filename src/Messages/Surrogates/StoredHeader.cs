@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mime;
 
-namespace MailCluster.Frontend.Surrogates;
+namespace MailCluster.Messages.Surrogates;
 
 /// <summary>Reads the header of a stored message, including the fields that this server added.</summary>
 internal static class StoredHeader

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared.Mime;
 
-namespace MailCluster.Frontend.Surrogates;
+namespace MailCluster.Messages.Surrogates;
 
 /// <summary>Makes structured fields US-ASCII without changing the parts that programs read.</summary>
 internal static partial class StructuredField

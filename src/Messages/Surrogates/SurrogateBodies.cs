@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Surrogates;
+namespace MailCluster.Messages.Surrogates;
 
 /// <summary>
 /// Wraps the body store for a POP3 client that has not enabled UTF8. UTF-8 headers are downgraded to US-ASCII

@@ -5,7 +5,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Wire;
 
-namespace MailCluster.Frontend.Surrogates;
+namespace MailCluster.Messages.Surrogates;
 
 /// <summary>
 /// Presents maildrops to POP3 clients that have not enabled UTF8 (RFC 6856 §2.1). Every message stays readable, and its

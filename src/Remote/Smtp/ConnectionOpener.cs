@@ -8,7 +8,7 @@ namespace MailCluster.Remote.Smtp;
 
 /// <summary>Opens a connection and prepares it for MAIL: TCP connect, greeting, EHLO, TLS and AUTH.</summary>
 internal sealed class ConnectionOpener(
-    SmtpClientOptions options, ConnectionPlaces places, RemoteMetrics metrics, TimeProvider clock)
+    SmtpClientOptions options, ConnectionSlots places, RemoteMetrics metrics, TimeProvider clock)
 {
     /// <summary>Data after the STARTTLS reply may have been injected, so the connection is abandoned.</summary>
     private static readonly HostFault InputBeforeTls = new(

@@ -21,7 +21,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     private readonly IOutgoingMail _mail;
     private readonly SmtpClientOptions _options;
     private readonly RemoteMetrics _metrics;
-    private readonly ConnectionPlaces _places;
+    private readonly ConnectionSlots _places;
     private readonly ConnectionOpener _opener;
     private readonly MessageSender _sender;
     private readonly DeadAddresses _dead;
@@ -34,7 +34,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         _mail = mail;
         _options = options;
         _metrics = metrics;
-        _places = new ConnectionPlaces(options, metrics, clock);
+        _places = new ConnectionSlots(options, metrics, clock);
         _opener = new ConnectionOpener(options, _places, metrics, clock);
         _sender = new MessageSender(mail, options, metrics, clock);
         _dead = new DeadAddresses(clock);
@@ -106,10 +106,10 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
 
             var key = new HostKey(host, demand);
             var place = await _places.TakeAsync(key, cancellationToken).ConfigureAwait(false);
-            if (place.Grant is PlaceGrant.Busy or PlaceGrant.Draining)
+            if (place.Grant is SlotGrant.Busy or SlotGrant.Draining)
             {
                 return attempt.HasReplies ? attempt.Outcome()
-                    : new TransferEnd.NotTried(place.Grant is PlaceGrant.Busy ? Congested : Draining);
+                    : new TransferEnd.NotTried(place.Grant is SlotGrant.Busy ? Congested : Draining);
             }
 
             var fault = await UseAsync(place, host, key, attempt, cancellationToken).ConfigureAwait(false);

@@ -21,7 +21,7 @@ public enum ImapStates
 }
 
 /// <summary>Which changes to the selected folder may be reported before a command's tagged reply.</summary>
-internal enum ImapNews
+internal enum ImapUpdates
 {
     None,
 
@@ -40,8 +40,8 @@ internal delegate void ImapExecutor(ImapSession session, ref ImapArguments argum
 /// </param>
 /// <param name="SendsFetch">The command's own FETCH responses are sent before unsolicited flag updates.</param>
 internal sealed record ImapCommandSpec(
-    string Verb, ImapStates States, ImapNews News, ImapExecutor Execute, ImapExecutor? UidExecute = null,
-    ImapNews NewsBeforeUid = ImapNews.All, bool SendsFetch = false)
+    string Verb, ImapStates States, ImapUpdates News, ImapExecutor Execute, ImapExecutor? UidExecute = null,
+    ImapUpdates NewsBeforeUid = ImapUpdates.All, bool SendsFetch = false)
 {
     /// <summary>
     /// The command answers from the session's view, so the view is refreshed first even without "UID" (I11). STORE,

@@ -42,7 +42,7 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     /// view so that the client's sequence numbers do not change (RFC 2180 §4).
     /// </summary>
     /// <param name="isKnown">Selects flag changes that the client already knows. If null, all are reported.</param>
-    public void Tell(ImapSession session, FolderView next, ImapNews news, Func<FolderMessage, bool>? isKnown = null)
+    public void Tell(ImapSession session, FolderView next, ImapUpdates news, Func<FolderMessage, bool>? isKnown = null)
     {
         Advance(session, next, news, isKnown);
         TellFlags(session);
@@ -52,7 +52,7 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     /// Like <see cref="Tell"/>, but holds flag changes back until <see cref="TellFlags"/>. Simple clients take the
     /// first FETCH response for the one that they requested.
     /// </summary>
-    public void Advance(ImapSession session, FolderView next, ImapNews news, Func<FolderMessage, bool>? isKnown = null)
+    public void Advance(ImapSession session, FolderView next, ImapUpdates news, Func<FolderMessage, bool>? isKnown = null)
     {
         if (ReferenceEquals(next, View))
         {
@@ -61,13 +61,13 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
 
         Latest = next;
         var difference = next.Since(View);
-        if (news == ImapNews.All && difference.Removed.Count > 0)
+        if (news == ImapUpdates.All && difference.Removed.Count > 0)
         {
             // Report pending flag changes first, because the expunges will change their sequence numbers.
             TellFlags(session);
         }
 
-        HasUntoldRemovals = difference.Removed.Count > 0 && news != ImapNews.All;
+        HasUntoldRemovals = difference.Removed.Count > 0 && news != ImapUpdates.All;
         if (HasUntoldRemovals)
         {
             next = WithoutRemovals(next, difference);

@@ -146,7 +146,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         }
 
         Begin(effects);
-        _row = Commands.Fetch.Spec with { News = ImapNews.All };
+        _row = Commands.Fetch.Spec with { News = ImapUpdates.All };
         (CommandName, _errorsInARow) = (_row.Verb, 0);
         this.RunAfterNews(run);
         return (run.Tags.Length, run.FollowingOctets);
@@ -245,7 +245,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// <param name="withModSeq">Uses the resulting HIGHESTMODSEQ as the response code.</param>
     internal void Ok(string text, string? code = null, bool withModSeq = false)
     {
-        if (State != ImapStates.Selected || _row is not { News: not ImapNews.None and var news })
+        if (State != ImapStates.Selected || _row is not { News: not ImapUpdates.None and var news })
         {
             Tell("OK", code, text);
             return;
@@ -264,7 +264,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     }
 
     /// <summary>Holds back expunges for a UID command that uses sequence numbers (RFC 7162 §3.2.10).</summary>
-    internal void KeepNumbers() => _row = _row! with { News = ImapNews.WithoutRemovals };
+    internal void KeepNumbers() => _row = _row! with { News = ImapUpdates.WithoutRemovals };
 
     /// <summary>Replies OK without refreshing the selected folder.</summary>
     internal void OkAtOnce(string text, string? code = null) => Tell("OK", code, text);
@@ -357,7 +357,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         else
         {
             _ = arguments.TryTakeSpace();
-            _row = isUid ? _row with { News = ImapNews.All } : _row;
+            _row = isUid ? _row with { News = ImapUpdates.All } : _row;
             execute(this, ref arguments);
         }
 

@@ -138,7 +138,7 @@ internal sealed class CommitColumns
     public readonly List<long> RaiseNumber = [];
 
     /// <summary>
-    /// Operations that are too rare to need columns (<see cref="FolderSql"/>, <see cref="TroubleSql"/>). They are
+    /// Operations that are too rare to need columns (<see cref="FolderSql"/>, <see cref="BackoffSql"/>). They are
     /// written last.
     /// </summary>
     public readonly List<StoreOperation> Others = [];

@@ -136,7 +136,7 @@ internal sealed class CommitStatements : IDisposable
         }
 
         foreach (var (sql, values) in FolderSql.Of(_columns.Others, _isKept, () => now)
-            .Concat(_columns.Others.SelectMany(TroubleSql.Of)))
+            .Concat(_columns.Others.SelectMany(BackoffSql.Of)))
         {
             commands.Add(Command(sql, [.. values.Select(static value => new NpgsqlParameter { Value = value })]));
         }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>The dependencies that the writers of all commit lanes share.</summary>
-internal sealed record WriterSurroundings(
+internal sealed record WriterDependencies(
     PostgresStoreOptions Options,
     CommitQueue Queue,
     Availability Availability,
@@ -19,7 +19,7 @@ internal sealed record WriterSurroundings(
 /// the meantime form the next.
 /// </summary>
 internal sealed class LaneWriter(
-    int lane, CommitBatch batch, CommitConnection connection, WriterSurroundings surroundings) : IAsyncDisposable
+    int lane, CommitBatch batch, CommitConnection connection, WriterDependencies surroundings) : IAsyncDisposable
 {
     private const int AttemptsMax = 4;
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(50);

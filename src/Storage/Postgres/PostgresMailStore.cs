@@ -233,7 +233,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         var options = _options;
         CreateSources(fence);
         _node = fence;
-        var surroundings = new WriterSurroundings(options, _queue, _availability, _spool, _time, log, _metrics);
+        var surroundings = new WriterDependencies(options, _queue, _availability, _spool, _time, log, _metrics);
         for (var lane = 0; lane < options.CommitConnections; lane++)
         {
             var batch = new CommitBatch();

@@ -7,7 +7,7 @@ namespace MailCluster.Storage.Sqlite;
 /// Writes the IMAP changes other than adding and removing messages. Each method returns null on success, or the reason
 /// for the refusal.
 /// </summary>
-internal sealed class FolderWriter(Database database, CounterBook counters, RemovedKeeping removed, TimeProvider time)
+internal sealed class FolderWriter(Database database, CounterCache counters, RemovedKeeping removed, TimeProvider time)
 {
     private readonly Statement _setFlags = database.Get(
         "UPDATE message SET flags = (flags & ~?4) | ?5, keywords = (keywords & ~?6) | ?7, modseq = ?8, changed = ?8 "

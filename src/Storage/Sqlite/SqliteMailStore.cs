@@ -41,7 +41,7 @@ public sealed class SqliteMailStore : IMailStore
         _lane = new CommitLane(options, _metrics);
         _wal = new WriteAheadLog(directory.WalPath, options.CheckpointFromOctets);
         var removals = new RemovalStamps();
-        var usage = new UsageBook();
+        var usage = new UsageCache();
         _freeList = new FreeList();
         _freeList.Read(database);
         _readers = new Readers(
@@ -49,7 +49,7 @@ public sealed class SqliteMailStore : IMailStore
             _metrics);
         var engine = new SqliteSqlEngine(_readers, _lane);
         var removed = new RemovedStore(engine, options.Removed, time);
-        var folders = new RememberedFolders(new FolderStore(engine));
+        var folders = new FolderCache(new FolderStore(engine));
         var context = new WriterContext(
             options, _lane, _wal, time, log, _metrics, removals, folders, new RecentBodies(), usage, _freeList);
         _writer = new Writer(database, context);

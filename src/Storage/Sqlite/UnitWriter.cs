@@ -7,7 +7,7 @@ namespace MailCluster.Storage.Sqlite;
 
 /// <summary>Writes the operations of a commit unit as rows, inside the caller's transaction.</summary>
 internal sealed class UnitWriter(
-    Database database, CounterBook counters, RemovedKeeping removed, TimeProvider time)
+    Database database, CounterCache counters, RemovedKeeping removed, TimeProvider time)
 {
     /// <summary>Chunk rows are numbered body * 65536 + sequence.</summary>
     public const int ChunkShift = 16;

@@ -12,9 +12,9 @@ internal sealed record WriterContext(
     ILogger Log,
     StorageMetrics Metrics,
     RemovalStamps Removals,
-    RememberedFolders Folders,
+    FolderCache Folders,
     RecentBodies Bodies,
-    UsageBook Usage,
+    UsageCache Usage,
     FreeList FreeList);
 
 /// <summary>
@@ -29,7 +29,7 @@ internal sealed class Writer
 
     private readonly WriterContext _context;
     private readonly Database _database;
-    private readonly CounterBook _counters;
+    private readonly CounterCache _counters;
     private readonly UnitWriter _units;
     private readonly Statement _begin;
     private readonly Statement _commit;
@@ -51,7 +51,7 @@ internal sealed class Writer
         _context = context;
         _database = database;
         _pace = new CommitPace(context.Time);
-        _counters = new CounterBook(database, context.Options.TombstonesPerMailbox);
+        _counters = new CounterCache(database, context.Options.TombstonesPerMailbox);
         _units = new UnitWriter(database, _counters, context.Options.Removed, context.Time);
         _begin = database.Get("BEGIN IMMEDIATE");
         _commit = database.Get("COMMIT");

@@ -7,7 +7,7 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Storage.Stores;
 
 /// <param name="usage">Caches the sizes of mailboxes. Null if other nodes also write to the database.</param>
-internal sealed class QuotaStore(ISqlEngine engine, UsageBook? usage = null) : IQuotaStore
+internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : IQuotaStore
 {
     private const string TenantColumns = "t.storage_octets, t.warning_percent, t.retention_days";
     private const string DomainColumns = "d.storage_octets, d.warning_percent, d.retention_days";

@@ -47,7 +47,7 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
 
     public ImmutableArray<NodePeer> Silent => [];
 
-    private ShardHomes Homes => Members.Homes;
+    private ShardOwners Homes => Members.Homes;
 
     public int Moves { get; private set; }
 
@@ -130,7 +130,7 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
 
     public void Expect(ImmutableArray<NodeRow> others) => Expected = others;
 
-    public Task<IClusterSystem> StartAsync(MemberParts parts, NodeLease lease, ShardHomes homes) =>
+    public Task<IClusterSystem> StartAsync(MemberDependencies parts, NodeLease lease, ShardOwners homes) =>
         Task.FromResult(_run.Sharding.Start(parts, lease, homes));
 
     public Task LeaveAsync() => Task.CompletedTask;

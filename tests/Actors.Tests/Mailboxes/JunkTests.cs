@@ -77,7 +77,7 @@ public sealed class JunkTests
             Assert.Equal(1u, Assert.Single(run.Store.Rows(Alice)).Uid);
             Assert.Single((await run.OpenAsync(Alice))!.Messages);
             Assert.Single((await run.OpenAsync(Bob))!.Messages);
-            Assert.Equal(3, news.Count(modSeq => modSeq != MailboxNews.Committed));
+            Assert.Equal(3, news.Count(modSeq => modSeq != MailboxNotifications.Committed));
             Assert.Empty(run.Store.Refusals);
         });
     }

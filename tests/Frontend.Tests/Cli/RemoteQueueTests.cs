@@ -99,7 +99,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
         var routed = await SpoolAsync("routed.test", "ann@a.test", tenant: 2);
         await NoteTroubleAsync("routed.test");
 
-        var found = await new QueueTroubles(node.Node.Store.Outbound, new SecondTenantsRoute())
+        var found = await new QueueFailures(node.Node.Store.Outbound, new SecondTenantsRoute())
             .FindAsync([waiting, held, routed], Cancelled);
 
         Assert.Equal([waiting.Id.Value], found.Keys);

@@ -136,7 +136,7 @@ public sealed class LinkTlsTests : IDisposable
         var files = secret.Publish(old.CertificateFile, old.KeyFile, old.CaFile);
         using var credentials = new LinkCredentials(
             new LinkTlsFiles(files[0], files[1], files[2]),
-            new LinkSurroundings(
+            new LinkDependencies(
                 new LinkOptions(), time, new LinkMetrics(services.Meters),
                 Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, new LinkTable()));
         var first = credentials.Own.Issuer;
@@ -157,7 +157,7 @@ public sealed class LinkTlsTests : IDisposable
         var files = _authority.Issue("one");
         using var credentials = new LinkCredentials(
             files,
-            new LinkSurroundings(new LinkOptions(), time, new LinkMetrics(services.Meters), log, new LinkTable()));
+            new LinkDependencies(new LinkOptions(), time, new LinkMetrics(services.Meters), log, new LinkTable()));
         var first = credentials.Own.SerialNumber;
 
         File.WriteAllText(files.CertificateFile, "broken");

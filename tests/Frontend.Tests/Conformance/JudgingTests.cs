@@ -1,6 +1,6 @@
 using System.Text.Json;
+using MailCluster.Conformance;
 using MailCluster.Frontend.Commands;
-using MailCluster.Frontend.Conformance;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Conformance;

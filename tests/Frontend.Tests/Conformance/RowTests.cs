@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using MailCluster.Frontend.Conformance;
+using MailCluster.Conformance;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Conformance;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
-using MailCluster.Frontend.Conformance;
+using MailCluster.Conformance;
 
 namespace MailCluster.Frontend.Tests.Conformance;
 

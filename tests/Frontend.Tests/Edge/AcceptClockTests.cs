@@ -16,7 +16,7 @@ public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
 
     private readonly SeededScheduler _scheduler = new(1);
     private readonly CommitBinding _binding = new(new BindingEdge(
-        "commits", "smtp", [], BindingTls.None, [], Whole, TimeSpan.FromHours(1), new ConnectionPlaces(null)));
+        "commits", "smtp", [], BindingTls.None, [], Whole, TimeSpan.FromHours(1), new ConnectionSlots(null)));
 
     private readonly IdleClock _clock;
     private readonly PipeClient _client;

@@ -42,7 +42,7 @@ internal sealed record CommitBinding(BindingEdge Edge) : MailBinding(Edge)
 
         public long ProtocolErrors => 0;
 
-        public void Start(ConnectionPlace place, DateTimeOffset now) => Say(Greeting);
+        public void Start(ConnectionSlot place, DateTimeOffset now) => Say(Greeting);
 
         public void Line(ReadOnlySpan<byte> line, DateTimeOffset now) => _asks = true;
 

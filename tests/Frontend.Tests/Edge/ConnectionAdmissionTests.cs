@@ -134,12 +134,12 @@ public sealed class ConnectionAdmissionTests : IAsyncDisposable
     private static ImmutableArray<IPNetwork> Ranges(params string[] ranges) => [.. ranges.Select(IPNetwork.Parse)];
 
     private static BindingEdge Binding(SourceRules rules, int max) => new(
-        "gateway", "smtp", [], BindingTls.None, [], null, TimeSpan.FromMinutes(1), new ConnectionPlaces(max))
+        "gateway", "smtp", [], BindingTls.None, [], null, TimeSpan.FromMinutes(1), new ConnectionSlots(max))
     {
         Sources = rules,
     };
 
-    private async Task<ConnectionPlace> EnterAsync(BindingEdge binding, string address)
+    private async Task<ConnectionSlot> EnterAsync(BindingEdge binding, string address)
     {
         var pipe = new Pipe();
         var ends = new Ends(pipe.Reader, pipe.Writer);

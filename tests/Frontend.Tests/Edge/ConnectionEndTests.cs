@@ -68,7 +68,7 @@ public sealed class ConnectionEndTests(RunningNode node) : IClassFixture<Running
 
         public long ProtocolErrors => 0;
 
-        public void Start(ConnectionPlace place, DateTimeOffset now) => throw new NotSupportedException();
+        public void Start(ConnectionSlot place, DateTimeOffset now) => throw new NotSupportedException();
 
         public void Line(ReadOnlySpan<byte> line, DateTimeOffset now) => throw new NotSupportedException();
 

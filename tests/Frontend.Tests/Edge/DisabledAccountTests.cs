@@ -118,7 +118,7 @@ public sealed class DisabledAccountTests(RunningNode node) : IClassFixture<Runni
     {
         var options = node.Node.Options.Imap with { LoginType = LoginType.PlainTextLogin };
         var client = new PipeClient(node, EdgeEndpoints.Imap(
-            ImapOptions.DemoBindings[0], options, Sasl, canTls: false, new ConnectionPlaces(null)));
+            ImapOptions.DemoBindings[0], options, Sasl, canTls: false, new ConnectionSlots(null)));
         await client.ReadAsync();
         await client.SendAsync($"a LOGIN ann@{_domain} secret\r\nb SELECT INBOX\r\nc IDLE\r\n");
         for (var replies = ""; !replies.Contains("\n+ ", StringComparison.Ordinal);)

@@ -15,7 +15,7 @@ public sealed class IdleTlsTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private readonly SeededScheduler _scheduler = new(1);
     private readonly CommitBinding _binding = new(new BindingEdge(
-        "tls", "smtp", [], BindingTls.Implicit, [], null, TimeSpan.FromHours(1), new ConnectionPlaces(null)));
+        "tls", "smtp", [], BindingTls.Implicit, [], null, TimeSpan.FromHours(1), new ConnectionSlots(null)));
 
     [Fact]
     public async Task The_first_read_ends_after_a_pause_so_that_the_handshakes_buffer_is_given_back_and_only_once()

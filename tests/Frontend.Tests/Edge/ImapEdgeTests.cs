@@ -155,7 +155,7 @@ public sealed class ImapEdgeTests(RunningNode node) : IClassFixture<RunningNode>
                 LoginType = LoginType.PlainTextLogin,
                 AuthenticatedConnectionTimeout = timeout ?? imap.AuthenticatedConnectionTimeout,
             },
-            node.Node.Services.GetRequiredService<SaslOffer>(), canTls: false, new ConnectionPlaces(null));
+            node.Node.Services.GetRequiredService<SaslOffer>(), canTls: false, new ConnectionSlots(null));
         var source = new IPAddress([192, 0, 2, (byte)Interlocked.Increment(ref _sources)]);
         var client = new PipeClient(node, binding, new IdleClock(_scheduler.Time), source);
         Assert.StartsWith("* OK", await client.ReadAsync(), StringComparison.Ordinal);

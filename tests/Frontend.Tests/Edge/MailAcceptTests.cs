@@ -191,7 +191,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
     ];
 
     private static BindingEdge Binding(string protocol, BindingTls tls, bool isForStrangers = false) => new(
-        "name", protocol, [], tls, [], null, TimeSpan.FromMinutes(1), new ConnectionPlaces(null))
+        "name", protocol, [], tls, [], null, TimeSpan.FromMinutes(1), new ConnectionSlots(null))
     {
         IsForStrangers = isForStrangers,
     };

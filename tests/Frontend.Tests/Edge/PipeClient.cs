@@ -91,7 +91,7 @@ internal sealed class PipeClient
         var all = node.Node.Options with { Pop3 = change?.Invoke(pop3) ?? pop3 };
         var sasl = node.Node.Services.GetRequiredService<SaslOffer>();
         var binding = EdgeEndpoints.Pop3(
-            all.Pop3.Bindings[0], all, sasl, canTls: false, new ConnectionPlaces(null));
+            all.Pop3.Bindings[0], all, sasl, canTls: false, new ConnectionSlots(null));
         return new(node, binding, clock, source);
     }
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared.Text;
 using Xunit;
 

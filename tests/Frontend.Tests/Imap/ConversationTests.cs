@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;

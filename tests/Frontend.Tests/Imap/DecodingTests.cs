@@ -1,5 +1,5 @@
 using System.Text;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared.Imap;
 using MimeKit;
 using Xunit;

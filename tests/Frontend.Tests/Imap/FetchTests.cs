@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.IO.Pipelines;
 using System.Text;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;

@@ -1,6 +1,6 @@
 using System.Text;
-using MailCluster.Frontend.Imap;
-using MailCluster.Frontend.Surrogates;
+using MailCluster.Messages;
+using MailCluster.Messages.Surrogates;
 using MailCluster.Shared.Imap;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
-using MailCluster.Frontend.Imap;
 using MailCluster.Frontend.Tests.Conformance;
+using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;

@@ -1,5 +1,5 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 using Microsoft.Extensions.Logging.Abstractions;

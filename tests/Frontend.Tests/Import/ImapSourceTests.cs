@@ -1,5 +1,5 @@
-using MailCluster.Frontend.Import;
-using MailCluster.Frontend.Import.Imap;
+using MailCluster.Import;
+using MailCluster.Import.Imap;
 using MailKit.Security;
 using Xunit;
 

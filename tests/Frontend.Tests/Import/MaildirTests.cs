@@ -1,4 +1,4 @@
-using MailCluster.Frontend.Import;
+using MailCluster.Import;
 using MailCluster.Shared.Mailboxes;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using MailCluster.Frontend.Import;
+using MailCluster.Import;
 using MailCluster.Shared.Mailboxes;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Text;
 using K4os.Compression.LZ4;
-using MailCluster.Frontend.Import;
+using MailCluster.Import;
 using SharpCompress.Compressors.BZip2;
 using SharpCompress.Compressors.ZStandard;
 using Xunit;

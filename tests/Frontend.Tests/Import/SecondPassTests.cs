@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using MailCluster.Frontend.Import;
+using MailCluster.Import;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Import;

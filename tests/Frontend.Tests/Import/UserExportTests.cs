@@ -1,6 +1,6 @@
 using System.Text;
-using MailCluster.Frontend.Import;
-using MailCluster.Frontend.Import.Users;
+using MailCluster.Import;
+using MailCluster.Import.Users;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Import;

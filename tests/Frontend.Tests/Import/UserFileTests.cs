@@ -1,7 +1,7 @@
 using System.Text;
 using MailCluster.Frontend.Admin;
-using MailCluster.Frontend.Import;
-using MailCluster.Frontend.Import.Users;
+using MailCluster.Import;
+using MailCluster.Import.Users;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Import;

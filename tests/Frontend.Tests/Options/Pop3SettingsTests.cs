@@ -121,7 +121,7 @@ public sealed class Pop3SettingsTests
         var sasl = new SaslOffer(options, metrics, NullLogger<SaslOffer>.Instance);
         foreach (var binding in options.Pop3.Bindings)
         {
-            var made = EdgeEndpoints.Pop3(binding, options, sasl, canTls: true, new ConnectionPlaces(5));
+            var made = EdgeEndpoints.Pop3(binding, options, sasl, canTls: true, new ConnectionSlots(5));
             Assert.Equal(100, made.Session.MaxCommandSize);
             Assert.Equal(Shared.Pop3.Pop3Utf8Messages.AsTheyAre, made.Session.Utf8Messages);
             Assert.Equal(LoginType.PlainTextAuthentication, made.Session.LoginType);

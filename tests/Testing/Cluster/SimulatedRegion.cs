@@ -9,11 +9,11 @@ namespace MailCluster.Testing.Cluster;
 /// the rows of the shard groups assigned to it, like the lease and the entity of an Akka shard.
 /// </summary>
 internal sealed class SimulatedRegion(
-    SimulatedSharding sharding, MemberParts parts, NodeLease lease, ShardHomes homes) : IClusterSystem
+    SimulatedSharding sharding, MemberDependencies parts, NodeLease lease, ShardOwners homes) : IClusterSystem
 {
     private readonly ShardClaims _claims = new(parts, lease, homes);
     private readonly TaskCompletionSource _ended = new();
-    private readonly SortedDictionary<int, Wish> _wishes = [];
+    private readonly SortedDictionary<int, LeaseRequest> _wishes = [];
 
     public NodePeer Self => lease.Self;
 
@@ -81,7 +81,7 @@ internal sealed class SimulatedRegion(
             return;
         }
 
-        var wish = _wishes[group.Number] = new Wish();
+        var wish = _wishes[group.Number] = new LeaseRequest();
         if (await _claims.TakeAsync(group, _ => BeginAnew(group), () => !wish.IsOver)
             && _claims.Find(group) is { } tenure)
         {
@@ -121,7 +121,7 @@ internal sealed class SimulatedRegion(
     }
 
     /// <summary>The assignment of a group to this node. It lasts until the coordinator withdraws it.</summary>
-    private sealed class Wish
+    private sealed class LeaseRequest
     {
         public bool IsOver { get; set; }
     }

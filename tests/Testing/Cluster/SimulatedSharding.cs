@@ -36,7 +36,7 @@ internal sealed class SimulatedSharding : IDisposable
 
     private TimeSpan Now => _database.Scheduler.Time.Now;
 
-    public IClusterSystem Start(MemberParts parts, NodeLease lease, ShardHomes homes) =>
+    public IClusterSystem Start(MemberDependencies parts, NodeLease lease, ShardOwners homes) =>
         new SimulatedRegion(this, parts, lease, homes);
 
     public void Dispose() => _turns.Dispose();

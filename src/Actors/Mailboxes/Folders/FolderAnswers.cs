@@ -151,7 +151,7 @@ internal sealed class FolderAnswers
 
         public void Told(ModSeq modSeq)
         {
-            if (modSeq != MailboxNews.Committed)
+            if (modSeq != MailboxNotifications.Committed)
             {
                 Volatile.Write(ref _last, modSeq.Value);
                 send(modSeq);

@@ -65,7 +65,7 @@ public sealed class OpenFolder
     /// <summary>Increases whenever this node learns that the mailbox may have changed.</summary>
     internal long Version => Volatile.Read(ref _version);
 
-    /// <summary>The listener for <see cref="MailboxNews"/> and for notifications from other nodes.</summary>
+    /// <summary>The listener for <see cref="MailboxNotifications"/> and for notifications from other nodes.</summary>
     internal Action<ModSeq> Told { get; }
 
     internal int Sessions { get; set; }
@@ -200,7 +200,7 @@ public sealed class OpenFolder
 
     private void OnTold(ModSeq modSeq)
     {
-        if (modSeq == MailboxNews.Committed)
+        if (modSeq == MailboxNotifications.Committed)
         {
             // Sessions are woken by the notification with the MODSEQ, which follows.
             Interlocked.Increment(ref _version);

@@ -17,12 +17,12 @@ namespace MailCluster.Actors.Outbound.Reports;
 public sealed class AutoResponder
 {
     private readonly IActorRef _actor;
-    private readonly AwayMailboxes _away = new();
+    private readonly UnavailableMailboxes _away = new();
 
     public AutoResponder(
         ActorSystem system, IAutoReplyStore store, SenderReports reports, Spool spool, ILoggerFactory log)
     {
-        var parts = new AutoReplyParts(
+        var parts = new AutoReplyDependencies(
             store, reports, spool, _away, NodeSetup.Of(system).Time, log.CreateLogger("MailCluster.Outbound"));
         _actor = system.ActorOf(Props.Create<AutoReplyActor>(parts), "auto-replies");
     }
@@ -58,13 +58,13 @@ public sealed class AutoResponder
 }
 
 /// <summary>The set of mailboxes that have an out-of-office reply. Each reload replaces the whole set.</summary>
-internal sealed class AwayMailboxes
+internal sealed class UnavailableMailboxes
 {
     public FrozenSet<long> Numbers { get; set => Volatile.Write(ref field, value); } = FrozenSet<long>.Empty;
 }
 
-internal sealed record AutoReplyParts(
-    IAutoReplyStore Store, SenderReports Reports, Spool Spool, AwayMailboxes Away, TimeProvider Time, ILogger Log);
+internal sealed record AutoReplyDependencies(
+    IAutoReplyStore Store, SenderReports Reports, Spool Spool, UnavailableMailboxes Away, TimeProvider Time, ILogger Log);
 
 /// <summary>
 /// Sends out-of-office replies one at a time. If its queue is full, a message gets no reply, but the sender's next
@@ -82,11 +82,11 @@ internal sealed class AutoReplyActor : UntypedActor, IWithTimers
 
     private static readonly TimeSpan LoadInterval = TimeSpan.FromMinutes(1);
 
-    private readonly AutoReplyParts _parts;
+    private readonly AutoReplyDependencies _parts;
     private readonly Queue<Arrived> _waiting = new();
     private bool _isAnswering;
 
-    public AutoReplyActor(AutoReplyParts parts) => _parts = parts;
+    public AutoReplyActor(AutoReplyDependencies parts) => _parts = parts;
 
     public ITimerScheduler Timers { get; set; } = null!;
 

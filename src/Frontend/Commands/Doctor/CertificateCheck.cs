@@ -80,7 +80,7 @@ internal static class CertificateCheck
         DoctorContext context, CertificateFiles files, string setting) =>
         await context.CheckReadableAsync(files.CertificateFile, setting)
             ?? await context.CheckReadableAsync(files.KeyFile, setting)
-            ?? (CertificateShelf.FaultOf(files) is { } fault
+            ?? (CertificateCache.FaultOf(files) is { } fault
                 ? Finding.Error(files.CertificateFile, fault,
                     $"Set {setting} to a PEM certificate and its own, unencrypted key.")
                 : null);

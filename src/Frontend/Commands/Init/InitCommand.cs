@@ -110,7 +110,7 @@ internal sealed class InitCommand
         }
 
         var files = new CertificateFiles([], Path.GetFullPath(certificate), Path.GetFullPath(key));
-        return CertificateShelf.FaultOf(files) is { } fault
+        return CertificateCache.FaultOf(files) is { } fault
             ? throw new CommandException(ExitCode.NoInput, fault) : files;
     }
 

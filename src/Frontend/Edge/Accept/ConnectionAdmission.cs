@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Edge.Accept;
 /// <summary>The result of admitting a connection, including the slots that it must release when it closes.</summary>
 /// <param name="Refusal">Why the connection is refused; null if it is served.</param>
 /// <param name="IsOwing">True if the greeting is delayed by the tarpit of an earlier connection (OXSMTP-EV-19).</param>
-internal readonly record struct ConnectionPlace(
+internal readonly record struct ConnectionSlot(
     ConnectionRefusal? Refusal, bool IsInBinding, bool HasPermit, bool IsOwing);
 
 /// <summary>
@@ -24,7 +24,7 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
     /// <summary>
     /// Call it once, when the client's address is known, and store the result in <see cref="ClientConnection.Place"/>.
     /// </summary>
-    public async ValueTask<ConnectionPlace> EnterAsync(ClientConnection connection, BindingEdge binding)
+    public async ValueTask<ConnectionSlot> EnterAsync(ClientConnection connection, BindingEdge binding)
     {
         if (status.IsDraining)
         {
@@ -82,7 +82,7 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
     /// Admits a connection while the owning node is unreachable, applying the per-address limit locally. The connection
     /// is counted cluster-wide as soon as the owner is back.
     /// </summary>
-    private ConnectionPlace LetIn(ClientConnection connection, BindingEdge binding, int limit) =>
+    private ConnectionSlot LetIn(ClientConnection connection, BindingEdge binding, int limit) =>
         limits.TryHoldUnasked(binding.Scope, connection.Source, connection.Id, limit)
             ? new(null, true, true, false)
             : TurnAway(binding, ConnectionRefusal.SourceFull);
@@ -91,7 +91,7 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
     /// Refuses a connection and frees its listener slot at once. Otherwise a client that is over its limit could fill
     /// the listener with refused connections, for example by stalling their TLS handshakes.
     /// </summary>
-    private static ConnectionPlace TurnAway(BindingEdge binding, ConnectionRefusal why)
+    private static ConnectionSlot TurnAway(BindingEdge binding, ConnectionRefusal why)
     {
         binding.Places.Leave();
         return new(why, false, false, false);

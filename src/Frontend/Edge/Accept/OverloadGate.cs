@@ -57,7 +57,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     private readonly QueueLimits? _turnsOfStrangers;
     private readonly QueueLimits? _turnsOfUsers;
     private readonly QueueLimits? _commits;
-    private readonly FirstTurns _waiting;
+    private readonly AcceptQueue _waiting;
     private readonly ITimer? _lost;
     private QueueLevel _strangers;
     private QueueLevel _users;
@@ -78,7 +78,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         BackPressureOptions options, EdgeMetrics metrics, TimeProvider time, ILogger<OverloadGate> log,
         Action<IThreadPoolWorkItem>? send = null)
     {
-        _waiting = new FirstTurns(metrics);
+        _waiting = new AcceptQueue(metrics);
         _time = time;
         _log = log;
         _metrics = metrics;
@@ -179,7 +179,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     /// <summary>Admits the queued connections of a listener that has stopped accepting.</summary>
     public void Leave(MailAccept listener)
     {
-        List<FirstTurns.Waiting> all;
+        List<AcceptQueue.Waiting> all;
         lock (_gate)
         {
             all = _waiting.TakeAll(listener);
@@ -271,7 +271,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    private FirstTurns.Waiting? TakeNext()
+    private AcceptQueue.Waiting? TakeNext()
     {
         lock (_gate)
         {

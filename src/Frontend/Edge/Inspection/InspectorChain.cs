@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Sessions;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge.Inspection;

@@ -31,7 +31,7 @@ internal interface IProtocolDriver
     Task WritingOutput => Task.CompletedTask;
 
     /// <summary>Sends the greeting, or the refusal if the connection was not admitted.</summary>
-    void Start(ConnectionPlace place, DateTimeOffset now);
+    void Start(ConnectionSlot place, DateTimeOffset now);
 
     void Line(ReadOnlySpan<byte> line, DateTimeOffset now);
 

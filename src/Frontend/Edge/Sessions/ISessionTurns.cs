@@ -1,5 +1,5 @@
 using System.Buffers;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Sessions;

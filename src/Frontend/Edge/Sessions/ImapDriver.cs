@@ -5,7 +5,7 @@ using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -44,7 +44,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     public Task WritingOutput => _fetch?.Reading ?? Task.CompletedTask;
 
-    public void Start(ConnectionPlace place, DateTimeOffset now)
+    public void Start(ConnectionSlot place, DateTimeOffset now)
     {
         if (place.Refusal is { } why)
         {

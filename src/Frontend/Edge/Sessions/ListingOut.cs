@@ -1,5 +1,5 @@
 using System.IO.Pipelines;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared.Pop3;
 
 namespace MailCluster.Frontend.Edge.Sessions;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Pop3;
 using MailCluster.Shared.Wire;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 

@@ -4,7 +4,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Imap;
+using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Pop3;
@@ -42,7 +42,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
 
     public long ProtocolErrors => session.ProtocolErrors;
 
-    public void Start(ConnectionPlace place, DateTimeOffset now)
+    public void Start(ConnectionSlot place, DateTimeOffset now)
     {
         if (place.Refusal is { } why)
         {

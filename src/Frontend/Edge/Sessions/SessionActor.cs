@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using Akka.Actor;
 using MailCluster.Frontend.Edge.Clocks;
-using MailCluster.Frontend.Imap;
 using MailCluster.Frontend.Options;
+using MailCluster.Messages;
 using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Sessions;

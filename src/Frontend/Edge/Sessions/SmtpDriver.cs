@@ -9,8 +9,8 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Inspection;
-using MailCluster.Frontend.Imap;
 using MailCluster.Frontend.Options;
+using MailCluster.Messages;
 using MailCluster.Remote.Dns;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -50,7 +50,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
 
     public long ProtocolErrors => session.ProtocolErrors;
 
-    public void Start(ConnectionPlace place, DateTimeOffset now)
+    public void Start(ConnectionSlot place, DateTimeOffset now)
     {
         if (place.Refusal is { } why)
         {

@@ -11,7 +11,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// </summary>
 internal static class Append
 {
-    public static readonly ImapCommandSpec Spec = new("APPEND", ImapStates.LoggedIn, ImapNews.All, Execute);
+    public static readonly ImapCommandSpec Spec = new("APPEND", ImapStates.LoggedIn, ImapUpdates.All, Execute);
 
     /// <summary>Whether the literal announced at the end of the text is the first message of an APPEND.</summary>
     /// <param name="text">The command so far, starting with its tag.</param>

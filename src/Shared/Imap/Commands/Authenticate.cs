@@ -9,7 +9,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Authenticate
 {
     public static readonly ImapCommandSpec Spec =
-        new("AUTHENTICATE", ImapStates.NotAuthenticated, ImapNews.None, Execute);
+        new("AUTHENTICATE", ImapStates.NotAuthenticated, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

@@ -3,7 +3,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>CAPABILITY (RFC 9051 §6.1.1).</summary>
 internal static class Capability
 {
-    public static readonly ImapCommandSpec Spec = new("CAPABILITY", ImapStates.Any, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("CAPABILITY", ImapStates.Any, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

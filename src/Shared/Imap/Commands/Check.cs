@@ -4,7 +4,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Check
 {
     public static readonly ImapCommandSpec Spec =
-        new("CHECK", ImapStates.Selected, ImapNews.All, Execute) { Polls = true };
+        new("CHECK", ImapStates.Selected, ImapUpdates.All, Execute) { Polls = true };
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) => session.Ok("CHECK completed");
 }

@@ -3,7 +3,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>CLOSE (RFC 9051 §6.4.1) silently expunges \Deleted messages and deselects the mailbox.</summary>
 internal static class Close
 {
-    public static readonly ImapCommandSpec Spec = new("CLOSE", ImapStates.Selected, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("CLOSE", ImapStates.Selected, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

@@ -3,7 +3,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>COMPRESS DEFLATE (RFC 4978 §3). After the OK, both directions are compressed.</summary>
 internal static class Compress
 {
-    public static readonly ImapCommandSpec Spec = new("COMPRESS", ImapStates.LoggedIn, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("COMPRESS", ImapStates.LoggedIn, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

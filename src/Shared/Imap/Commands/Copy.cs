@@ -7,7 +7,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Copy
 {
     public static readonly ImapCommandSpec Spec =
-        new("COPY", ImapStates.Selected, ImapNews.All, Execute, ExecuteByUid);
+        new("COPY", ImapStates.Selected, ImapUpdates.All, Execute, ExecuteByUid);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
         Put(session, ref arguments, isUid: false, isMove: false);

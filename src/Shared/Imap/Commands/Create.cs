@@ -8,7 +8,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// </summary>
 internal static class Create
 {
-    public static readonly ImapCommandSpec Spec = new("CREATE", ImapStates.LoggedIn, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("CREATE", ImapStates.LoggedIn, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

@@ -5,7 +5,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>DELETE (RFC 9051 §6.3.5) removes a mailbox and its messages, but keeps its children.</summary>
 internal static class Delete
 {
-    public static readonly ImapCommandSpec Spec = new("DELETE", ImapStates.LoggedIn, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("DELETE", ImapStates.LoggedIn, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

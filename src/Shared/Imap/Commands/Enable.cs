@@ -3,7 +3,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>ENABLE (RFC 9051 §6.3.1). Unknown capabilities are ignored.</summary>
 internal static class Enable
 {
-    public static readonly ImapCommandSpec Spec = new("ENABLE", ImapStates.LoggedIn, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("ENABLE", ImapStates.LoggedIn, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

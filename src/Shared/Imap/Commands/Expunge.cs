@@ -10,7 +10,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Expunge
 {
     public static readonly ImapCommandSpec Spec =
-        new("EXPUNGE", ImapStates.Selected, ImapNews.All, Execute, ExecuteByUid);
+        new("EXPUNGE", ImapStates.Selected, ImapUpdates.All, Execute, ExecuteByUid);
 
     /// <summary>
     /// The retry limit for conflicts with sessions that remove the same messages. Each conflict means that another

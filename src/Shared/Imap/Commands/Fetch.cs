@@ -8,7 +8,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Fetch
 {
     public static readonly ImapCommandSpec Spec =
-        new("FETCH", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, SendsFetch: true)
+        new("FETCH", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid, SendsFetch: true)
         {
             ReadsView = true,
         };
@@ -127,7 +127,7 @@ internal static class Fetch
     {
         var view = session.Selection!.View;
         if (session.TryAdvance(
-            opened, ImapNews.WithoutRemovals, message => places.BinarySearch(view.IndexOf(message.Uid)) >= 0))
+            opened, ImapUpdates.WithoutRemovals, message => places.BinarySearch(view.IndexOf(message.Uid)) >= 0))
         {
             // With CONDSTORE, changed flags must be sent with UID and MODSEQ (RFC 7162 §3.1).
             var items = FetchItems.Attributes | (session.IsCondStore ? FetchItems.Uid | FetchItems.ModSeq : 0);

@@ -3,7 +3,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>GETQUOTA (RFC 2087 §4.2). STORAGE is measured in units of 1024 bytes.</summary>
 internal static class GetQuota
 {
-    public static readonly ImapCommandSpec Spec = new("GETQUOTA", ImapStates.LoggedIn, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("GETQUOTA", ImapStates.LoggedIn, ImapUpdates.None, Execute);
 
     public static void Show(ImapSession session, string text) => session.Ask(new ImapEffect.ShowQuota(), shown =>
     {

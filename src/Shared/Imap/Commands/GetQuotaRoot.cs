@@ -3,7 +3,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>GETQUOTAROOT (RFC 2087 §4.3). All folders of a user share one quota root.</summary>
 internal static class GetQuotaRoot
 {
-    public static readonly ImapCommandSpec Spec = new("GETQUOTAROOT", ImapStates.LoggedIn, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("GETQUOTAROOT", ImapStates.LoggedIn, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

@@ -6,7 +6,7 @@ internal static class Id
     /// <summary>The limit for field-value pairs in RFC 2971 §3.3.</summary>
     private const int PairsMost = 30;
 
-    public static readonly ImapCommandSpec Spec = new("ID", ImapStates.Any, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("ID", ImapStates.Any, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

@@ -4,7 +4,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Idle
 {
     public static readonly ImapCommandSpec Spec =
-        new("IDLE", ImapStates.LoggedIn, ImapNews.All, Execute) { Polls = true };
+        new("IDLE", ImapStates.LoggedIn, ImapUpdates.All, Execute) { Polls = true };
 
     /// <summary>Ends IDLE. Any line other than DONE also ends it, but gets BAD.</summary>
     public static void End(ImapSession session, ReadOnlySpan<byte> line)
@@ -45,7 +45,7 @@ internal static class Idle
         if (session.Selection is not null)
         {
             session.Ask(
-                new ImapEffect.Refresh(default), opened => session.TakeNews(opened, ImapNews.All), static () => { });
+                new ImapEffect.Refresh(default), opened => session.TakeNews(opened, ImapUpdates.All), static () => { });
         }
     }
 

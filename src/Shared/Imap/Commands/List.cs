@@ -9,7 +9,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// </summary>
 internal static class List
 {
-    public static readonly ImapCommandSpec Spec = new("LIST", ImapStates.LoggedIn, ImapNews.All, Execute);
+    public static readonly ImapCommandSpec Spec = new("LIST", ImapStates.LoggedIn, ImapUpdates.All, Execute);
 
     private const int PatternsMost = 1000;
 

@@ -3,7 +3,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>LOGIN. RFC 9051 §6.2.3. "LOGIN" SP userid SP password, both astring.</summary>
 internal static class Login
 {
-    public static readonly ImapCommandSpec Spec = new("LOGIN", ImapStates.NotAuthenticated, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("LOGIN", ImapStates.NotAuthenticated, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

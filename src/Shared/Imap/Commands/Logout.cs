@@ -3,7 +3,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>LOGOUT (RFC 9051 §6.1.3) sends BYE and then OK.</summary>
 internal static class Logout
 {
-    public static readonly ImapCommandSpec Spec = new("LOGOUT", ImapStates.Any, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("LOGOUT", ImapStates.Any, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

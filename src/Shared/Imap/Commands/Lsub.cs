@@ -5,7 +5,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// </summary>
 internal static class Lsub
 {
-    public static readonly ImapCommandSpec Spec = new("LSUB", ImapStates.LoggedIn, ImapNews.All, Execute);
+    public static readonly ImapCommandSpec Spec = new("LSUB", ImapStates.LoggedIn, ImapUpdates.All, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

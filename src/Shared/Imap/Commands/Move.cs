@@ -6,7 +6,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Move
 {
     public static readonly ImapCommandSpec Spec =
-        new("MOVE", ImapStates.Selected, ImapNews.All, Execute, ExecuteByUid);
+        new("MOVE", ImapStates.Selected, ImapUpdates.All, Execute, ExecuteByUid);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
         Copy.Put(session, ref arguments, isUid: false, isMove: true);

@@ -4,7 +4,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Noop
 {
     public static readonly ImapCommandSpec Spec =
-        new("NOOP", ImapStates.Any, ImapNews.All, Execute) { Polls = true };
+        new("NOOP", ImapStates.Any, ImapUpdates.All, Execute) { Polls = true };
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) => session.Ok("NOOP completed");
 }

@@ -9,7 +9,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// </summary>
 internal static class Rename
 {
-    public static readonly ImapCommandSpec Spec = new("RENAME", ImapStates.LoggedIn, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("RENAME", ImapStates.LoggedIn, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

@@ -9,7 +9,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Search
 {
     public static readonly ImapCommandSpec Spec =
-        new("SEARCH", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals)
+        new("SEARCH", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid, ImapUpdates.WithoutRemovals)
         {
             ReadsView = true,
         };

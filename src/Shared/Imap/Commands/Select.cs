@@ -5,7 +5,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>SELECT. RFC 9051 §6.3.2, with CONDSTORE and QRESYNC (RFC 7162 §3.1.8, §3.2.5).</summary>
 internal static class Select
 {
-    public static readonly ImapCommandSpec Spec = new("SELECT", ImapStates.LoggedIn, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("SELECT", ImapStates.LoggedIn, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
         Open(session, ref arguments, isReadOnly: false);

@@ -6,7 +6,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Sort
 {
     public static readonly ImapCommandSpec Spec =
-        new("SORT", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals)
+        new("SORT", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid, ImapUpdates.WithoutRemovals)
         {
             ReadsView = true,
         };

@@ -5,7 +5,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>STATUS. RFC 9051 §6.3.11.</summary>
 internal static class Status
 {
-    public static readonly ImapCommandSpec Spec = new("STATUS", ImapStates.LoggedIn, ImapNews.All, Execute);
+    public static readonly ImapCommandSpec Spec = new("STATUS", ImapStates.LoggedIn, ImapUpdates.All, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {

@@ -8,7 +8,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Store
 {
     public static readonly ImapCommandSpec Spec =
-        new("STORE", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid);
+        new("STORE", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
         Execute(session, ref arguments, isUid: false);
@@ -120,7 +120,7 @@ internal static class Store
     {
         if (opened.View is not { } after)
         {
-            _ = session.TakeNews(opened, ImapNews.All);
+            _ = session.TakeNews(opened, ImapUpdates.All);
             return;
         }
 
@@ -135,7 +135,7 @@ internal static class Store
         var keywords = store.Flags.KeywordsIn(after.Keywords);
         // .SILENT suppresses the response unless another session also changed the message (RFC 9051 §6.4.6).
         selection.Tell(
-            session, after, isUid ? ImapNews.All : ImapNews.WithoutRemovals,
+            session, after, isUid ? ImapUpdates.All : ImapUpdates.WithoutRemovals,
             message => asked.TryGetValue(message.Uid, out var known)
                 && (!isSilent || (IsAsExpected(known, message, store.Flags, keywords) && !session.IsCondStore)));
         if (!isSilent)

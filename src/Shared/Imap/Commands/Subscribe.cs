@@ -5,7 +5,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>SUBSCRIBE (RFC 9051 §6.3.7). The mailbox does not have to exist.</summary>
 internal static class Subscribe
 {
-    public static readonly ImapCommandSpec Spec = new("SUBSCRIBE", ImapStates.LoggedIn, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("SUBSCRIBE", ImapStates.LoggedIn, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
         Change(session, ref arguments, isSubscribed: true);

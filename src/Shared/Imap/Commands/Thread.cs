@@ -4,7 +4,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Thread
 {
     public static readonly ImapCommandSpec Spec =
-        new("THREAD", ImapStates.Selected, ImapNews.WithoutRemovals, Execute, ExecuteByUid, ImapNews.WithoutRemovals)
+        new("THREAD", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid, ImapUpdates.WithoutRemovals)
         {
             ReadsView = true,
         };

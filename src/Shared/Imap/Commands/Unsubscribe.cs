@@ -3,7 +3,7 @@ namespace MailCluster.Shared.Imap.Commands;
 /// <summary>UNSUBSCRIBE. RFC 9051 §6.3.8.</summary>
 internal static class Unsubscribe
 {
-    public static readonly ImapCommandSpec Spec = new("UNSUBSCRIBE", ImapStates.LoggedIn, ImapNews.None, Execute);
+    public static readonly ImapCommandSpec Spec = new("UNSUBSCRIBE", ImapStates.LoggedIn, ImapUpdates.None, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
         Subscribe.Change(session, ref arguments, isSubscribed: false);

@@ -1,0 +1,281 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Tracing;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Actors.Delivery;
+
+/// <summary>
+/// Delivers spool rows to their mailbox. For each row, the mailbox actor commits one unit that adds the message and
+/// removes the row atomically (I2). The failed rows of a visit are recorded together in one unit. Only the owning node
+/// can write that unit, so a node that has lost the shard cannot defer anything.
+/// </summary>
+internal sealed class SpoolSender(
+    MailboxRegion region,
+    ISpoolStore store,
+    SpoolNotifications tells,
+    SpoolOptions options,
+    TimeProvider time,
+    SpoolMetrics metrics,
+    MailTrace? trace,
+    SenderReports? reports,
+    Action<ImmutableArray<SpoolRow>> committed,
+    ILogger log)
+{
+    private const string Removed = "the mailbox was removed";
+    private const string Silent = "the mailbox did not answer in time";
+    private const string Refused = "the mailbox could not take the message";
+    private static readonly RemoteReply Delivered = new(0, "2.0.0", "Delivered to the mailbox");
+
+    /// <param name="works">
+    /// True if the mailbox has just accepted messages. Rows that are still in backoff are then delivered too.
+    /// </param>
+    /// <exception cref="StoreUnavailableException">The rows cannot be read.</exception>
+    public async Task<SpoolProtocol.Visited> VisitAsync(MailboxId mailbox, bool works)
+    {
+        var shard = ShardId.Of(mailbox);
+        var home = region.Homes.Find(shard);
+        if (home.Kind != HomeKind.Here)
+        {
+            return Elsewhere(mailbox);
+        }
+
+        var guard = new ShardEpoch(shard, home.Epoch);
+        var until = works ? DateTimeOffset.MaxValue : time.GetUtcNow();
+        var rows = await store.ListDueAsync(mailbox, until, options.VisitRowsMax, CancellationToken.None);
+        if (rows.IsEmpty)
+        {
+            await TellOfGoneAsync(mailbox);
+            return new(mailbox, VisitEnd.Empty, TimeSpan.Zero);
+        }
+
+        try
+        {
+            var since = time.GetTimestamp();
+            var prepared = await region.AskAsync<MailboxProtocol.Prepared>(
+                mailbox, new MailboxProtocol.Prepare(), options.VisitDeadline);
+            if (prepared.Readiness == MailboxReadiness.Gone)
+            {
+                return await ParkAsync(mailbox, rows, guard);
+            }
+
+            return await CarryAsync(mailbox, rows, options.VisitDeadline - time.GetElapsedTime(since), works, guard);
+        }
+        catch (AskFailedException failure)
+        {
+            return failure.Why is AskFailure.Stopped or AskFailure.NotHere or AskFailure.Interrupted
+                ? Elsewhere(mailbox)
+                : await DeferAsync(mailbox, rows, Text(failure.Why), guard);
+        }
+    }
+
+    public static TraceEvent EventOf(SpoolRow row, TraceKind kind, string reason) => new(
+        default, kind, row.Body, row.Mailbox, row.Octets, "", row.Envelope.Sender,
+        row.Remote?.ForwardedBy ?? row.Envelope.Recipient, row.Envelope.AuthenticatedUser ?? "",
+        row.Remote?.ForwardedBy is null ? reason : TraceForwarding.Reason(row.Envelope.Recipient, reason));
+
+    public void ReadFailed(Exception failure) => DeliveryLog.SpoolNotRead(log, failure);
+
+    /// <summary>Returns the result for a mailbox that another node owns and delivers to.</summary>
+    private SpoolProtocol.Visited Elsewhere(MailboxId mailbox) => new(mailbox, VisitEnd.Failed, options.SweepInterval);
+
+    /// <summary>
+    /// Notifies other nodes about rows that were delivered before this node learned that they wait for them.
+    /// </summary>
+    private async ValueTask TellOfGoneAsync(MailboxId mailbox)
+    {
+        foreach (var row in tells.ForeignRows(mailbox))
+        {
+            if (await store.FindAsync(row, CancellationToken.None) is null)
+            {
+                tells.Ended(mailbox, [row]);
+            }
+        }
+    }
+
+    private static string Text(AskFailure why) => why switch
+    {
+        AskFailure.DeadlinePassed => Silent,
+        AskFailure.MailboxFull => "too many requests are queued for the mailbox",
+        _ => "the mailbox could not be loaded",
+    };
+
+    private async Task<SpoolProtocol.Visited> CarryAsync(
+        MailboxId mailbox, ImmutableArray<SpoolRow> rows, TimeSpan patience, bool works, ShardEpoch guard)
+    {
+        var deliveries = new Deliver[rows.Length];
+        for (var i = 0; i < deliveries.Length; i++)
+        {
+            deliveries[i] = New(rows[i]);
+            deliveries[i].Begin();
+        }
+
+        var isLate = false;
+        using var deadline = time.CreateTimer(
+            _ =>
+            {
+                foreach (var delivery in deliveries)
+                {
+                    isLate |= delivery.TryGiveUp();
+                }
+            },
+            null,
+            patience < TimeSpan.Zero ? TimeSpan.Zero : patience,
+            Timeout.InfiniteTimeSpan);
+        var failed = ImmutableArray.CreateBuilder<SpoolRow>();
+        var (isOfStore, isElsewhere) = (false, false);
+        for (var i = 0; i < deliveries.Length; i++)
+        {
+            var outcome = await deliveries[i].Unit.Completion;
+            if (outcome == CommitOutcome.Committed)
+            {
+                tells.Ended(mailbox, [rows[i].Id]);
+                metrics.Attempted(SpoolVerdict.Delivered);
+                trace?.Add(EventOf(rows[i], TraceKind.Delivered, ""));
+                if (rows[i].Envelope.Wishes.WantsSuccess)
+                {
+                    await TellAsync(ReportedAction.Delivered, rows[i], Delivered);
+                }
+            }
+            else
+            {
+                failed.Add(rows[i]);
+                isOfStore |= outcome != CommitOutcome.Refused;
+                isElsewhere |= deliveries[i].IsElsewhere;
+            }
+        }
+
+        if (isElsewhere)
+        {
+            return Elsewhere(mailbox);
+        }
+
+        if (failed.Count > 0)
+        {
+            // A failing store cannot record the attempt either, and the mailbox is not at fault.
+            return isOfStore
+                ? new(mailbox, VisitEnd.Failed, options.MinBackoff)
+                : await DeferAsync(mailbox, failed.ToImmutable(), isLate ? Silent : Refused, guard);
+        }
+
+        var isLast = works && rows.Length < options.VisitRowsMax;
+        return new(mailbox, isLast ? VisitEnd.Empty : VisitEnd.More, TimeSpan.Zero);
+    }
+
+    private Deliver New(SpoolRow row) => new(
+        region,
+        [row.Mailbox],
+        new StoreOperation.TakeSpooled(row.Id),
+        new MailboxCommand.Deliver(
+            row.Body,
+            row.Octets,
+            row.WireOctets,
+            // Nodes of the previous version recorded the binary trait only in the envelope.
+            row.Traits | (row.Envelope.Body == SmtpBodyKind.BinaryMime ? MessageTraits.Binary : MessageTraits.None)));
+
+    private async Task<SpoolProtocol.Visited> DeferAsync(
+        MailboxId mailbox, ImmutableArray<SpoolRow> rows, string error, ShardEpoch guard)
+    {
+        var now = time.GetUtcNow();
+        var soonest = options.MaxBackoff;
+        var notes = new StoreOperation[rows.Length];
+        for (var i = 0; i < notes.Length; i++)
+        {
+            var row = rows[i];
+            var backoff = options.BackoffAfter(row.Attempts + 1);
+            var isOver = now - row.Queued >= options.Lifetime;
+            notes[i] = new StoreOperation.DeferSpooled(row.Id, row.Attempts + 1, isOver ? null : now + backoff, error);
+            soonest = backoff < soonest ? backoff : soonest;
+            if (isOver)
+            {
+                Parked(row, error);
+                await TellAsync(ReportedAction.Failed, row, new RemoteReply(0, "4.4.7", $"Given up: {error}"));
+            }
+            else
+            {
+                metrics.Attempted(SpoolVerdict.Deferred);
+                trace?.Add(EventOf(row, TraceKind.Waiting, error));
+            }
+        }
+
+        DeliveryLog.Deferred(log, mailbox.Value, rows.Length, error);
+        await NoteAsync(notes, guard);
+        return new(mailbox, VisitEnd.Failed, soonest);
+    }
+
+    /// <summary>
+    /// Gives up the rows of a deleted mailbox. Mailbox ids are never reused, so a retry cannot succeed.
+    /// </summary>
+    private async Task<SpoolProtocol.Visited> ParkAsync(
+        MailboxId mailbox, ImmutableArray<SpoolRow> rows, ShardEpoch guard)
+    {
+        var outcome = await NoteAsync(
+            [.. rows.Select(row => new StoreOperation.DeferSpooled(row.Id, row.Attempts + 1, null, Removed))], guard);
+        if (outcome != CommitOutcome.Committed)
+        {
+            return new(mailbox, VisitEnd.Failed, options.SweepInterval);
+        }
+
+        foreach (var row in rows)
+        {
+            Parked(row, Removed);
+            await TellAsync(ReportedAction.Failed, row, new RemoteReply(0, "5.1.1", $"Given up: {Removed}"));
+        }
+
+        return new(mailbox, VisitEnd.More, TimeSpan.Zero);
+    }
+
+    private async ValueTask TellAsync(ReportedAction action, SpoolRow row, RemoteReply reply)
+    {
+        if (reports is null)
+        {
+            return;
+        }
+
+        var report = await reports.WriteAsync(action, [new ReportedCopy(row, "", reply)]);
+        if (report.Operations.IsEmpty)
+        {
+            return;
+        }
+
+        var unit = new CommitUnit(1);
+        unit.Contribute(region.Committer, null, [.. report.Operations]);
+        if (await unit.Completion == CommitOutcome.Committed)
+        {
+            committed(report.Rows);
+        }
+    }
+
+    private void Parked(SpoolRow row, string error)
+    {
+        tells.Ended(row.Mailbox, [row.Id]);
+        metrics.Attempted(SpoolVerdict.Parked);
+        trace?.Add(EventOf(row, TraceKind.Waiting, $"given up: {error}"));
+        DeliveryLog.Parked(log, row.Id.Value, row.Mailbox.Value, error);
+    }
+
+    /// <summary>
+    /// Records failed attempts. If this write fails, the rows stay due, and the sweep interval limits how often they
+    /// are retried.
+    /// </summary>
+    private Task<CommitOutcome> NoteAsync(StoreOperation[] notes, ShardEpoch guard)
+    {
+        var unit = new CommitUnit(1);
+        if (guard.Epoch != 0)
+        {
+            unit.Guard(guard);
+        }
+
+        unit.Contribute(region.Committer, null, notes);
+        return unit.Completion;
+    }
+}

@@ -1,0 +1,40 @@
+using System.Collections.Concurrent;
+using MailCluster.Shared;
+
+namespace MailCluster.Actors.Mailboxes;
+
+/// <summary>Notifies listeners of changes to a mailbox. The mailbox's actor calls it after each commit.</summary>
+internal sealed class MailboxNotifications
+{
+    /// <summary>
+    /// Is sent in place of a MODSEQ, on the store writer's thread. A delivery can be acknowledged before the mailbox's
+    /// actor handles its commit, and views on this node must be marked stale by then (I11).
+    /// </summary>
+    public static readonly ModSeq Committed = new(0);
+
+    private readonly ConcurrentDictionary<MailboxId, Action<ModSeq>> _listeners = new();
+
+    public void Add(MailboxId mailbox, Action<ModSeq> listener) =>
+        _listeners.AddOrUpdate(mailbox, listener, (_, others) => others + listener);
+
+    public void Remove(MailboxId mailbox, Action<ModSeq> listener)
+    {
+        while (_listeners.TryGetValue(mailbox, out var all))
+        {
+            if ((Action<ModSeq>?)Delegate.Remove(all, listener) is { } rest
+                ? _listeners.TryUpdate(mailbox, rest, all)
+                : _listeners.TryRemove(KeyValuePair.Create(mailbox, all)))
+            {
+                return;
+            }
+        }
+    }
+
+    public void Tell(MailboxId mailbox, ModSeq modSeq)
+    {
+        if (_listeners.TryGetValue(mailbox, out var listeners))
+        {
+            listeners(modSeq);
+        }
+    }
+}

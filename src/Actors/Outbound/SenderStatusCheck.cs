@@ -1,0 +1,106 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Smtp;
+
+namespace MailCluster.Actors.Outbound;
+
+/// <summary>
+/// Decides before each attempt whether a queued message may be sent. Mail from a suspended or removed user, domain or
+/// tenant is deferred, not dropped, so it is still sent if the change is undone before the message expires.
+/// </summary>
+internal sealed class SenderStatusCheck(AccountDirectory directory)
+{
+    private static readonly RemoteReply Suspended =
+        new(0, "4.7.1", "The account that sends or forwards this message is suspended");
+
+    private static readonly RemoteReply Removed =
+        new(0, "4.7.1", "The address that sends or forwards this message has been removed");
+
+    private static readonly RemoteReply NotChecked =
+        new(0, "4.3.0", "The account that sends or forwards this message could not be checked");
+
+    /// <returns>The rows that may be sent, or the end of the attempt if nothing is to be sent now.</returns>
+    public async ValueTask<(ImmutableArray<SpoolRow> Allowed, SendEnd? End)> DeferBlockedAsync(
+        ImmutableArray<SpoolRow> rows, OutboundDispatcher courier)
+    {
+        var checks = new List<(SpoolRow Row, RemoteReply? Obstacle)>(rows.Length);
+        foreach (var row in rows)
+        {
+            checks.Add((row, await FindObstacleAsync(row)));
+        }
+
+        foreach (var blocked in checks.Where(static check => check.Obstacle is not null)
+            .GroupBy(static check => check.Obstacle!, static check => check.Row))
+        {
+            if (await courier.DeferAsync([.. blocked], "", blocked.Key) is SendEnd.Untouched notWritten)
+            {
+                return ([], notWritten);
+            }
+        }
+
+        ImmutableArray<SpoolRow> allowed =
+            [.. checks.Where(static check => check.Obstacle is null).Select(static check => check.Row)];
+        return (allowed, allowed.IsEmpty ? SendEnd.Deferred.Instance : null);
+    }
+
+    /// <returns>Why the row must wait; null if it may be sent.</returns>
+    public async ValueTask<RemoteReply?> FindObstacleAsync(SpoolRow row)
+    {
+        try
+        {
+            return await OfSenderAsync(row) ?? await OfForwarderAsync(row);
+        }
+        catch (StoreUnavailableException)
+        {
+            return NotChecked;
+        }
+    }
+
+    private static RemoteReply? ObstacleOf(RecipientVerdict verdict) => verdict switch
+    {
+        RecipientVerdict.Local => null,
+        RecipientVerdict.Disabled => Suspended,
+        RecipientVerdict.Unavailable => NotChecked,
+        _ => Removed,
+    };
+
+    private async ValueTask<RemoteReply?> OfSenderAsync(SpoolRow row)
+    {
+        var sender = row.Envelope.Sender;
+        if (row.Envelope.AuthenticatedUser is not { } user)
+        {
+            // A host in RelayFrom may use any address, so only the tenant of the sender's domain counts.
+            return row.Remote!.ForwardedBy is null && RecipientRoutes.PathOf(sender) is { Domain: { } domain }
+                && await directory.IsTenantSuspendedAsync(domain, CancellationToken.None) ? Suspended : null;
+        }
+
+        if (await directory.FindLoginAsync(user, CancellationToken.None) is { } account)
+        {
+            return account.Suspended ? Suspended : null;
+        }
+
+        // For an out-of-office reply, the user is the address that received the message, which may be an alias.
+        return sender.Length == 0 && RecipientRoutes.PathOf(user) is { } path
+            ? ObstacleOf(await directory.ResolveAsync(path.LocalPart, path.Domain, CancellationToken.None)) : Removed;
+    }
+
+    private async ValueTask<RemoteReply?> OfForwarderAsync(SpoolRow row)
+    {
+        if (row.Remote!.ForwardedBy is not { } alias || RecipientRoutes.PathOf(alias) is not { } path)
+        {
+            return null;
+        }
+
+        var verdict = await directory.ResolveAsync(path.LocalPart, path.Domain, CancellationToken.None);
+        if (verdict is not RecipientVerdict.Local local)
+        {
+            return verdict is RecipientVerdict.Unknown && SenderRewriting.IsRewritten(path.LocalPart)
+                ? null : ObstacleOf(verdict);
+        }
+
+        // Mail that was already accepted is still sent to a target that was only removed from the alias.
+        return local.Elsewhere.Any(target => target.Address == row.Envelope.Recipient)
+            ? null : ObstacleOf(await directory.FindBrokenLinkAsync(path, CancellationToken.None) ?? local);
+    }
+}

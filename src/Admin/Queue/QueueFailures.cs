@@ -1,0 +1,43 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Remote;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>
+/// Adds domain failures to queue entries. A failure to reach a domain is stored once, not in each of its entries.
+/// </summary>
+internal sealed class QueueFailures(IOutboundStore store, IRouteFinder routes)
+{
+    /// <summary>
+    /// Returns the domain failure that delays each row, by row id. Rows that are not delayed are omitted.
+    /// </summary>
+    public async Task<Dictionary<long, DomainTrouble>> FindAsync(
+        IEnumerable<SpoolRow> rows, CancellationToken cancellationToken)
+    {
+        var found = new Dictionary<long, DomainTrouble>();
+        foreach (var domain in rows.Where(WaitsForDomain).GroupBy(static row => row.Remote!.Queue.Domain))
+        {
+            if (await store.FindTroubleAsync(domain.Key, cancellationToken) is { } trouble)
+            {
+                foreach (var row in domain)
+                {
+                    found[row.Id.Value] = trouble;
+                }
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Returns the row with its domain's attempts, next attempt and last error merged in.</summary>
+    public static SpoolRow Apply(SpoolRow row, DomainTrouble? trouble) => trouble is null ? row : row with
+    {
+        Attempts = row.Attempts + trouble.Failures,
+        NextAttempt = row.NextAttempt > trouble.NextAttempt ? row.NextAttempt : trouble.NextAttempt,
+        LastError = trouble.Host.Length > 0 ? $"{trouble.Host}: {trouble.Answer}" : trouble.Answer,
+    };
+
+    private bool WaitsForDomain(SpoolRow row) =>
+        row is { IsParked: false, Remote: { IsHeld: false, HasFailed: false } remote }
+        && !routes.HasOwnRoute(remote.Queue);
+}

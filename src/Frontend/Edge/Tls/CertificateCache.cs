@@ -1,0 +1,195 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using MailCluster.Remote.Certificates;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Frontend.Edge.Tls;
+
+/// <param name="Names">
+/// The SNI names that select this certificate; "*.example.test" matches one label. If empty, the certificate's own
+/// names are used.
+/// </param>
+internal sealed record CertificateFiles(IReadOnlyList<string> Names, string CertificateFile, string KeyFile);
+
+/// <summary>
+/// Selects the server certificate by SNI. The first match wins, and the first certificate is the default. Renewed files
+/// are reloaded and used for new connections (<see cref="LoadedFiles{T}"/>).
+/// </summary>
+internal sealed class CertificateCache : IDisposable
+{
+    private readonly LoadedFiles<Entry>[] _entries;
+    private readonly string[] _files;
+
+    private sealed record Entry(IReadOnlyList<string> Names, X509Certificate2 Leaf, X509Certificate2Collection Chain)
+    {
+        private readonly Lock _gate = new();
+        private Task<SslServerAuthenticationOptions>? _options;
+
+        /// <summary>
+        /// Builds the options on the thread pool at the first handshake, and again after a failure. .NET reads all
+        /// system root certificates for this, which would take a fifth of the node's startup time.
+        /// </summary>
+        public Task<SslServerAuthenticationOptions> GetOptionsAsync()
+        {
+            lock (_gate)
+            {
+                return _options is { IsFaulted: false } ? _options : _options = Task.Run(() => OptionsFor(Leaf, Chain));
+            }
+        }
+    }
+
+    /// <param name="fallback">
+    /// The files of the self-signed certificate, which are created if needed; null to disable it.
+    /// </param>
+    public CertificateCache(
+        IReadOnlyList<CertificateFiles> files, CertificateFiles? fallback, string nodeName, TimeProvider time,
+        ILogger<CertificateCache> log)
+    {
+        if (files.Count == 0 && fallback is not null)
+        {
+            MakeSelfSigned(fallback, nodeName, time.GetUtcNow());
+            files = [fallback];
+        }
+
+        _files = [.. files.Select(static pair => pair.CertificateFile)];
+        _entries =
+        [
+            .. files.Select(pair => new LoadedFiles<Entry>(
+                [pair.CertificateFile, pair.KeyFile], () => Load(pair), time,
+                () => EdgeLog.CertificateReloaded(log, pair.CertificateFile),
+                problem => EdgeLog.CertificateBroken(log, problem))),
+        ];
+        Handshake = (_, hello, _, _) => new(Pick(hello.ServerName).GetOptionsAsync());
+    }
+
+    /// <summary>False if there is no certificate, so TLS cannot be offered.</summary>
+    public bool IsUsable => _entries.Length > 0;
+
+    public ServerOptionsSelectionCallback Handshake { get; }
+
+    /// <summary>The certificates that new connections currently get.</summary>
+    public IEnumerable<CertificateInUse> InUse => _files.Zip(_entries, static (file, entry) =>
+        CertificateInUse.Of(file, entry.Value.Leaf));
+
+    /// <summary>Returns why a node could not load these files, or null if it could.</summary>
+    public static string? FaultOf(CertificateFiles files)
+    {
+        try
+        {
+            Load(files).Leaf.Dispose();
+            return null;
+        }
+        catch (CertificateException e)
+        {
+            return e.Message;
+        }
+    }
+
+    public void Dispose() => Array.ForEach(_entries, static entry => entry.Dispose());
+
+    private Entry Pick(string name)
+    {
+        foreach (var entry in _entries)
+        {
+            if (entry.Value is var pair && pair.Names.Any(pattern => Covers(pattern, name)))
+            {
+                return pair;
+            }
+        }
+
+        return _entries[0].Value;
+    }
+
+    private static bool Covers(string pattern, string name) =>
+        pattern.StartsWith("*.", StringComparison.Ordinal)
+            ? name.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot
+                && name.AsSpan(dot).Equals(pattern.AsSpan(1), StringComparison.OrdinalIgnoreCase)
+            : name.Equals(pattern, StringComparison.OrdinalIgnoreCase);
+
+    private static Entry Load(CertificateFiles files)
+    {
+        try
+        {
+            var leaf = X509Certificate2.CreateFromPemFile(files.CertificateFile, files.KeyFile);
+            var chain = new X509Certificate2Collection();
+            chain.ImportFromPemFile(files.CertificateFile);
+            using var key = (AsymmetricAlgorithm?)leaf.GetRSAPrivateKey() ?? leaf.GetECDsaPrivateKey()
+                ?? throw new CryptographicException("Its key is neither RSA nor ECDSA.");
+            // Clients send A-labels in SNI (RFC 6066 §3).
+            IReadOnlyList<string> names =
+                [.. (files.Names.Count > 0 ? files.Names : NamesIn(leaf)).Select(DomainName.ToAscii)];
+            return new Entry(names, leaf, chain);
+        }
+        catch (Exception e) when (
+            e is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new CertificateException(
+                $"The certificate {files.CertificateFile} with the key {files.KeyFile} cannot be used: {e.Message}", e);
+        }
+    }
+
+    private static SslServerAuthenticationOptions OptionsFor(X509Certificate2 leaf, X509Certificate2Collection chain)
+    {
+        // Reload through PKCS#12, because not every TLS back end can use the key from CreateFromPemFile.
+        var copy = X509CertificateLoader.LoadPkcs12(leaf.Export(X509ContentType.Pkcs12), null);
+        return new()
+        {
+            ServerCertificateContext =
+                SslStreamCertificateContext.Create(copy, chain.Count > 1 ? chain : null, offline: true),
+            EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+            ClientCertificateRequired = false,
+            AllowRenegotiation = false,
+        };
+    }
+
+    private static IEnumerable<string> NamesIn(X509Certificate2 certificate) =>
+        certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(names => names.EnumerateDnsNames());
+
+    /// <summary>Uses ECDSA P-256, whose handshake costs a tenth as much as RSA-2048's.</summary>
+    private static void MakeSelfSigned(CertificateFiles files, string nodeName, DateTimeOffset now)
+    {
+        if (File.Exists(files.CertificateFile) && File.Exists(files.KeyFile))
+        {
+            return;
+        }
+
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest($"CN={nodeName}", key, HashAlgorithmName.SHA256);
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddDnsName(nodeName);
+        names.AddDnsName("localhost");
+        names.AddIpAddress(IPAddress.Loopback);
+        names.AddIpAddress(IPAddress.IPv6Loopback);
+        request.CertificateExtensions.Add(names.Build());
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
+        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], false));
+        using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddYears(10));
+        Directory.CreateDirectory(Path.GetDirectoryName(files.CertificateFile)!);
+        Directory.CreateDirectory(Path.GetDirectoryName(files.KeyFile)!);
+        WriteWhole(files.KeyFile, key.ExportPkcs8PrivateKeyPem(), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        WriteWhole(files.CertificateFile, certificate.ExportCertificatePem(),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+    }
+
+    /// <summary>Writes a temporary file and renames it, so that a crash never leaves a partial file.</summary>
+    private static void WriteWhole(string path, string text, UnixFileMode mode)
+    {
+        var beside = path + ".new";
+        File.Delete(beside);
+        using (var stream = new FileStream(beside, new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.Write,
+            UnixCreateMode = mode,
+        }))
+        {
+            stream.Write(System.Text.Encoding.ASCII.GetBytes(text + "\n"));
+        }
+
+        File.Move(beside, path, overwrite: true);
+    }
+}

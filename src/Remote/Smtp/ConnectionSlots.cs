@@ -1,0 +1,409 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace MailCluster.Remote.Smtp;
+
+internal enum SlotGrant
+{
+    /// <summary>The slot holds an open connection that can be reused.</summary>
+    Kept,
+
+    /// <summary>The slot is empty, and the caller may open a connection.</summary>
+    Empty,
+
+    /// <summary>No slot became free in time.</summary>
+    Busy,
+
+    /// <summary>The pool is shutting down and accepts no new deliveries.</summary>
+    Draining,
+}
+
+/// <param name="Connection">The connection to reuse. Null unless the grant is Kept.</param>
+internal readonly record struct Place(SlotGrant Grant, RemoteConnection? Connection);
+
+/// <summary>
+/// The outbound connection pool. It limits connections per host and per node, and keeps idle ones for reuse. A delivery
+/// takes a slot (a Place), which may hold an open connection, and then returns it. Waiting deliveries are served in
+/// order.
+/// </summary>
+internal sealed class ConnectionSlots : IAsyncDisposable
+{
+    private static readonly TimeSpan CheckIntervalMax = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckIntervalMin = TimeSpan.FromMilliseconds(20);
+
+    private readonly SmtpClientOptions _options;
+    private readonly RemoteMetrics _metrics;
+    private readonly TimeProvider _clock;
+    private readonly Lock _lock = new();
+    private readonly Dictionary<(string Name, int Port), HostSlots> _hosts = [];
+    private readonly HashSet<RemoteConnection> _open = [];
+    private readonly TaskCompletionSource _allFree = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ITimer _check;
+    private int _taken;
+    private int _waiting;
+    private bool _isDraining;
+    private bool _isOver;
+
+    public ConnectionSlots(SmtpClientOptions options, RemoteMetrics metrics, TimeProvider clock)
+    {
+        _options = options;
+        _metrics = metrics;
+        _clock = clock;
+        var interval = IntervalOf(options);
+        _check = clock.CreateTimer(static places => ((ConnectionSlots)places!).Check(), this, interval, interval);
+    }
+
+    public ValueTask<Place> TakeAsync(HostKey key, CancellationToken cancellationToken)
+    {
+        Waiter waiter;
+        RemoteConnection? unwanted = null;
+        lock (_lock)
+        {
+            if (_isDraining)
+            {
+                return ValueTask.FromResult(new Place(SlotGrant.Draining, null));
+            }
+
+            if (!_hosts.TryGetValue(key.Place, out var host))
+            {
+                _hosts.Add(key.Place, host = new HostSlots());
+            }
+
+            if (host.TryTakeIdle(key, out var kept))
+            {
+                return ValueTask.FromResult(new Place(SlotGrant.Kept, kept));
+            }
+
+            if (host.Taken < _options.ConnectionsPerHostMax && _taken < _options.ConnectionsMax)
+            {
+                host.Taken++;
+                _taken++;
+                return ValueTask.FromResult(new Place(SlotGrant.Empty, null));
+            }
+
+            if (_waiting >= _options.WaitingMax)
+            {
+                Forget(key.Place, host);
+                return ValueTask.FromResult(new Place(SlotGrant.Busy, null));
+            }
+
+            unwanted = host.Taken >= _options.ConnectionsPerHostMax ? host.TakeOldestIdle() : TakeOldestIdle();
+            waiter = new Waiter(key, _clock.GetTimestamp());
+            host.Waiters.Enqueue(waiter);
+            _waiting++;
+        }
+
+        if (unwanted is not null)
+        {
+            _ = GiveUpAsync(unwanted);
+        }
+
+        return WaitAsync(waiter, cancellationToken);
+    }
+
+    /// <summary>Registers a new connection, so that the periodic check enforces its timeouts.</summary>
+    public void Watch(RemoteConnection connection)
+    {
+        _metrics.OpenChanged(1);
+        bool isOver;
+        lock (_lock)
+        {
+            _open.Add(connection);
+            isOver = _isOver;
+        }
+
+        if (isOver)
+        {
+            connection.End(HostFault.Closed);
+        }
+    }
+
+    /// <summary>Closes a connection but keeps its slot, in which the caller may open another.</summary>
+    public void Close(RemoteConnection connection)
+    {
+        connection.Dispose();
+        bool wasOpen;
+        lock (_lock)
+        {
+            wasOpen = _open.Remove(connection);
+        }
+
+        if (wasOpen)
+        {
+            _metrics.OpenChanged(-1);
+        }
+    }
+
+    /// <summary>Returns a slot whose connection can be reused.</summary>
+    public void Return(RemoteConnection connection)
+    {
+        lock (_lock)
+        {
+            var host = _hosts[connection.Key.Place];
+            var next = NextWaiter(host);
+            if (next is not null && next.Key.Equals(connection.Key))
+            {
+                if (Grant(host, new Place(SlotGrant.Kept, connection)))
+                {
+                    return;
+                }
+            }
+            else if (next is null && !_isDraining && (_waiting == 0 || _taken < _options.ConnectionsMax))
+            {
+                connection.IdleSince = _clock.GetTimestamp();
+                host.Idle.Add(connection);
+                return;
+            }
+        }
+
+        _ = GiveUpAsync(connection);
+    }
+
+    /// <summary>Sends QUIT, closes the connection and frees its slot.</summary>
+    public async Task GiveUpAsync(RemoteConnection connection)
+    {
+        await connection.QuitAsync(_options.Times.Quit).ConfigureAwait(false);
+        Close(connection);
+        Free(connection.Key);
+    }
+
+    /// <summary>Frees a slot that no longer has a connection.</summary>
+    public void Free(HostKey key)
+    {
+        lock (_lock)
+        {
+            var host = _hosts[key.Place];
+            host.Taken--;
+            _taken--;
+            if (!TryGrantEmpty(host) && _waiting > 0)
+            {
+                GrantOldest();
+            }
+
+            Forget(key.Place, host);
+            if (_isDraining && _taken == 0)
+            {
+                _allFree.TrySetResult();
+            }
+        }
+    }
+
+    /// <summary>Stops granting slots, waits for running deliveries up to DrainMax, and then aborts the rest.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        List<RemoteConnection> idle = [];
+        lock (_lock)
+        {
+            if (_isDraining)
+            {
+                return;
+            }
+
+            _isDraining = true;
+            foreach (var host in _hosts.Values)
+            {
+                idle.AddRange(host.Idle);
+                host.Idle.Clear();
+                while (NextWaiter(host) is not null)
+                {
+                    Grant(host, new Place(SlotGrant.Draining, null));
+                }
+            }
+
+            if (_taken == 0)
+            {
+                _allFree.TrySetResult();
+            }
+        }
+
+        idle.ForEach(connection => _ = GiveUpAsync(connection));
+        try
+        {
+            await _allFree.Task.WaitAsync(_options.DrainMax, _clock).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            RemoteConnection[] rest;
+            lock (_lock)
+            {
+                _isOver = true;
+                rest = [.. _open];
+            }
+
+            Array.ForEach(rest, static connection => connection.End(HostFault.Closed));
+        }
+
+        await _check.DisposeAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>The check runs at a quarter of the shortest timeout, and at least once a second.</summary>
+    private static TimeSpan IntervalOf(SmtpClientOptions options)
+    {
+        var times = options.Times;
+        TimeSpan[] all =
+        [
+            options.IdleMax, options.FreeConnectionMax, times.Connect, times.Greeting, times.Hello, times.Mail,
+            times.Recipient, times.DataStart, times.DataBlock, times.DataEnd, times.Quit, CheckIntervalMax * 4,
+        ];
+        return TimeSpan.FromTicks(Math.Max(all.Min().Ticks / 4, CheckIntervalMin.Ticks));
+    }
+
+    private static async ValueTask<Place> WaitAsync(Waiter waiter, CancellationToken cancellationToken)
+    {
+        await using var cancellation = cancellationToken.UnsafeRegister(
+            static (waiter, token) => ((Waiter)waiter!).Got.TrySetCanceled(token), waiter).ConfigureAwait(false);
+        return await waiter.Got.Task.ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Aborts connections that have timed out, closes idle ones, and fails waiters that have waited too long.
+    /// </summary>
+    private void Check()
+    {
+        List<RemoteConnection>? late = null;
+        List<RemoteConnection>? idle = null;
+        var now = _clock.GetTimestamp();
+        lock (_lock)
+        {
+            foreach (var connection in _open)
+            {
+                if (connection.IsLate(now))
+                {
+                    (late ??= []).Add(connection);
+                }
+            }
+
+            foreach (var (name, host) in _hosts)
+            {
+                while (host.Idle is [var oldest, ..]
+                    && _clock.GetElapsedTime(oldest.IdleSince, now) >= _options.IdleMax)
+                {
+                    host.Idle.RemoveAt(0);
+                    (idle ??= []).Add(oldest);
+                }
+
+                while (NextWaiter(host) is { } waiter
+                    && _clock.GetElapsedTime(waiter.Since, now) >= _options.FreeConnectionMax)
+                {
+                    Grant(host, new Place(SlotGrant.Busy, null));
+                }
+
+                Forget(name, host);
+            }
+        }
+
+        late?.ForEach(static connection => connection.End(HostFault.TimedOut));
+        idle?.ForEach(connection => _ = GiveUpAsync(connection));
+    }
+
+    /// <summary>Returns the host's first waiter, after discarding cancelled ones.</summary>
+    private Waiter? NextWaiter(HostSlots host)
+    {
+        while (host.Waiters.TryPeek(out var waiter))
+        {
+            if (!waiter.Got.Task.IsCompleted)
+            {
+                return waiter;
+            }
+
+            host.Waiters.Dequeue();
+            _waiting--;
+        }
+
+        return null;
+    }
+
+    /// <returns>False if the waiter has just been cancelled.</returns>
+    private bool Grant(HostSlots host, Place place)
+    {
+        _waiting--;
+        return host.Waiters.Dequeue().Got.TrySetResult(place);
+    }
+
+    private bool TryGrantEmpty(HostSlots host)
+    {
+        while (host.Taken < _options.ConnectionsPerHostMax && _taken < _options.ConnectionsMax
+            && NextWaiter(host) is not null)
+        {
+            if (Grant(host, new Place(SlotGrant.Empty, null)))
+            {
+                host.Taken++;
+                _taken++;
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Gives a slot to the oldest waiter whose host is below its own limit. This is needed when the node's limit was
+    /// reached.
+    /// </summary>
+    private void GrantOldest()
+    {
+        var oldest = _hosts.Values
+            .Where(host => host.Taken < _options.ConnectionsPerHostMax && NextWaiter(host) is not null)
+            .MinBy(static host => host.Waiters.Peek().Since);
+        if (oldest is not null)
+        {
+            TryGrantEmpty(oldest);
+        }
+    }
+
+    private RemoteConnection? TakeOldestIdle() =>
+        _hosts.Values.Where(static host => host.Idle.Count > 0)
+            .MinBy(static host => host.Idle[0].IdleSince)?.TakeOldestIdle();
+
+    private void Forget((string Name, int Port) name, HostSlots host)
+    {
+        if (host.Taken == 0 && NextWaiter(host) is null)
+        {
+            _hosts.Remove(name);
+        }
+    }
+
+    private sealed record Waiter(HostKey Key, long Since)
+    {
+        public TaskCompletionSource<Place> Got { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+
+    private sealed class HostSlots
+    {
+        /// <summary>The number of slots in use, including idle connections.</summary>
+        public int Taken { get; set; }
+
+        /// <summary>The idle connections, the longest idle first.</summary>
+        public List<RemoteConnection> Idle { get; } = [];
+
+        public Queue<Waiter> Waiters { get; } = [];
+
+        /// <summary>Takes the most recently used connection, which the server is least likely to have closed.</summary>
+        public bool TryTakeIdle(HostKey key, [NotNullWhen(true)] out RemoteConnection? connection)
+        {
+            for (var i = Idle.Count - 1; i >= 0; i--)
+            {
+                if (Idle[i].Key.Equals(key))
+                {
+                    connection = Idle[i];
+                    Idle.RemoveAt(i);
+                    return true;
+                }
+            }
+
+            connection = null;
+            return false;
+        }
+
+        public RemoteConnection? TakeOldestIdle()
+        {
+            if (Idle.Count == 0)
+            {
+                return null;
+            }
+
+            var oldest = Idle[0];
+            Idle.RemoveAt(0);
+            return oldest;
+        }
+    }
+}
