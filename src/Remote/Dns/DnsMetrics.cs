@@ -46,7 +46,7 @@ internal enum StsFetch
 
 public sealed class DnsMetrics
 {
-    private static readonly string[] Types = ["mx", "a", "aaaa", "txt", "ptr", "tlsa"];
+    private static readonly string[] Types = ["mx", "a", "aaaa", "txt", "ptr", "tlsa", "srv"];
     private static readonly string[] Outcomes = ["found", "no_records", "no_such_name", "unavailable"];
     private static readonly string[] DaneOutcomes = ["usable", "unusable", "unavailable"];
     private static readonly string[] StsOutcomes = ["enforced", "left_out", "test_passed", "test_failed"];

@@ -74,7 +74,7 @@ public sealed class JudgingTests
     [Theory]
     [InlineData("Unknown check id: OXSMTP-EV-99", "--target", "127.0.0.1:1", "--only", "OXSMTP-EV-99")]
     [InlineData("--target: \"mx\" is not host:port.", "--target", "mx")]
-    [InlineData("--tarpit: 0 to 86400 seconds.", "--target", "127.0.0.1:1", "--tarpit", "-1")]
+    [InlineData("--tarpit: 0 to 86400 seconds", "--target", "127.0.0.1:1", "--tarpit", "-1")]
     public async Task A_wrong_command_line_is_told_from_a_verdict(string message, params string[] arguments)
     {
         var (code, _, error) = await RunAsync(arguments);
