@@ -79,9 +79,7 @@ fi
 if [ -z "$scenarios_only" ] && [ "$only" != peers ]; then
   mkdir -p "$state/data"
   start
-  sleep 5 # the figure of the idle program
-  pss=$(awk '/^Pss:/ { print $2 }' "/proc/$node/smaps_rollup")
-  printf '{"target":"mailcluster","case":"started","at":"%s","pss_kib":%s}\n' "$(date -u +%FT%TZ)" "$pss" | tee -a "$out"
+  sleep 5 # until the work of the start is done
   load/bench.py load/targets/mailcluster.json matrix --runs "$runs" --out "$out"
   if [ -z "$quick" ]; then
     for case in pop3:connect:0:2000 pop3:connect:1:2000 pop3:auth:0:2000 smtp:connect:0:2000 smtp:connect:0:10000 pop3:connect:1:10000; do

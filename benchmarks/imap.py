@@ -15,15 +15,14 @@ import tempfile, threading, time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "load"))
-import bench
+import bench, tables
 
 PROGRAM = os.path.join(HERE, "../src/Frontend/bin/Release/net10.0/mailcluster")
-BEGIN, END = "<!-- begin: written by benchmarks/imap.py -->", "<!-- end: written by benchmarks/imap.py -->"
 DOVECOT, OURS = "dovecot", "mailcluster"
 LARGE, LARGE_OCTETS = 1000, 30 * 1024
 TAG = b"z9"
-IDLE = "idle session, logged in"
-COMPRESSED = "the same after COMPRESS=DEFLATE"
+IDLE = "Idle session, logged in"
+COMPRESSED = "Idle session with COMPRESS=DEFLATE"
 # So many that they outweigh what a garbage collector gives back meanwhile; Dovecot has a process for each.
 IDLE_SESSIONS = {DOVECOT: 200, OURS: 5000}
 
@@ -232,19 +231,18 @@ def mix_at_once(b, number):
     mix(b, number, at_once=len(MIXED) * MIXED_SESSIONS)
 
 
-# title, dialogue, sessions of a run, share of Dovecot's that is to be reached
+# title, dialogue, sessions of a run
 CASES = [
-    ("login, SELECT, FETCH 1:* (FLAGS ENVELOPE) of {messages:,} messages", listing, 10, 1 / 3),
-    ("the same with BODY.PEEK[HEADER.FIELDS (…)] for ENVELOPE", header_fields, 5, None),
-    ("login, SELECT, BODY.PEEK[] of 1,000 messages of 30 KiB", first_sync, 20, 1 / 3),
-    ("the same by mbsync, which sends a FETCH for each", mbsync, 20, 1 / 3),
-    ("login, SELECT with QRESYNC in {messages:,} messages, 10 of them changed", resync, 100, 1 / 3),
-    ("login and LOGOUT", login, 200, None),
-    ("login, SELECT, two UID SEARCH TEXT in {messages:,} messages", search, 2, None),
-    ("login, SELECT, UID SORT (REVERSE DATE) of {messages:,} messages", sort, 5, None),
-    (f"a mix of {MIXED_COMMANDS:,} commands by {len(MIXED) * MIXED_SESSIONS} sessions on {len(MIXED)} mailboxes, "
-     "one at a time", mix, 5, 1 / 4),
-    ("the same with a command of each session under way", mix_at_once, 5, 1 / 4),
+    ("List {messages:,} messages (FLAGS, ENVELOPE)", listing, 10),
+    ("List {messages:,} messages (HEADER.FIELDS)", header_fields, 5),
+    ("Download 1,000 messages of 30 KiB with one FETCH", first_sync, 20),
+    ("Download 1,000 messages of 30 KiB with mbsync", mbsync, 20),
+    ("Find 10 changes in {messages:,} messages (QRESYNC)", resync, 100),
+    ("Log in and out", login, 200),
+    ("Search the text of {messages:,} messages twice", search, 2),
+    ("Sort {messages:,} messages by date", sort, 5),
+    (f"{MIXED_COMMANDS:,} mixed commands, one at a time", mix, 5),
+    (f"{MIXED_COMMANDS:,} mixed commands, {len(MIXED) * MIXED_SESSIONS} at a time", mix_at_once, 5),
 ]
 # Dialogues before anything is counted. A method is compiled for good after 256 calls and 256 more that are profiled,
 # and many run only once in a session.
@@ -304,13 +302,10 @@ def show(x):
     return "" if x is None else f"{x:,.0f}" if x >= 100 else f"{x:.3g}"
 
 
-def row(title, unit, found, most, figure=None):
+def row(title, unit, found):
     theirs, ours = found.get(DOVECOT), found.get(OURS)
     ratio = theirs / ours if theirs and ours else None
-    met = None if ours is None else ours <= figure if figure else ratio >= 1 / most if most and ratio else None
-    wanted = show(figure) if figure else f"{1 / most:.0f}×" if most else ""
-    return (f"| {title} | {unit} | {show(theirs)} | {show(ours)} | {f'{ratio:.1f}×' if ratio else ''} | {wanted} "
-            f"| {'' if met is None else 'yes' if met else '**no**'} |")
+    return f"| {title} | {unit} | {show(theirs)} | {show(ours)} | {f'{ratio:.1f}×' if ratio else ''} |"
 
 
 def main():
@@ -338,20 +333,20 @@ def main():
             with concurrent.futures.ThreadPoolExecutor() as threads:
                 list(threads.map(lambda b: prepare(b, o.messages), servers.values()))
             os.sched_setaffinity(0, {int(bench.CORE)})
-            first = "the first listing of 1,000 other messages"
+            first = "List 1,000 messages for the first time"
             for target, b in servers.items():
-                for _, work, sessions, _ in CASES:
+                for _, work, sessions in CASES:
                     for _ in range(WARM_UP.get(work, sessions)):
                         work(b, o.messages)
                     for _ in range(3):  # a first search is followed by the indexing of its folder
                         b.settle()
-                note(first, "CPU-ms", target, cost(b, lambda b, n: listing(b, n, 2), 1, LARGE))
+                note(first, "CPU ms", target, cost(b, lambda b, n: listing(b, n, 2), 1, LARGE))
             for _ in range(o.runs):
-                for title, work, sessions, _ in CASES:
+                for title, work, sessions in CASES:
                     for target, b in servers.items():
-                        note(title.format(messages=o.messages), "CPU-ms", target, cost(b, work, sessions, o.messages))
+                        note(title.format(messages=o.messages), "CPU ms", target, cost(b, work, sessions, o.messages))
             os.sched_setaffinity(0, range(os.cpu_count()))
-            for depth, title in ("auth", IDLE), ("idle", "the same in IDLE, INBOX selected"), ("compress", COMPRESSED):
+            for depth, title in ("auth", IDLE), ("idle", "Session in IDLE, INBOX selected"), ("compress", COMPRESSED):
                 for target in servers:
                     if target == OURS:
                         stop(process)
@@ -359,26 +354,19 @@ def main():
                     process = started or process
                     # A node gives memory back two or three seconds after it has become quiet.
                     held = b.idle("imap", depth, IDLE_SESSIONS[target], settle=6)
-                    note(title, "KiB of process memory", target, held["pss_per_conn_kib"])
+                    note(title, "KiB", target, held["pss_per_conn_kib"])
         finally:
             stop(process)
             if DOVECOT in servers:
                 subprocess.run([os.path.join(HERE, "peers/down.sh")], stdout=subprocess.DEVNULL)
 
     medians = {key: {t: statistics.median(values) for t, values in found.items()} for key, found in figures.items()}
-    most = {title.format(messages=o.messages): share for title, _, _, share in CASES}
-    order = [(title.format(messages=o.messages), "CPU-ms") for title, *_ in CASES]
-    order.insert(2, (first, "CPU-ms"))
+    order = [(title.format(messages=o.messages), "CPU ms") for title, *_ in CASES]
+    order.insert(2, (first, "CPU ms"))
     order += [key for key in medians if key not in order]
-    out = ["| work | unit | Dovecot | MailCluster | ratio | to reach | reached |", "|---|---|---|---|---|---|---|"]
-    out += [row(*key, medians[key], most.get(key[0]), {IDLE: 10, COMPRESSED: 64}.get(key[0]))
-            for key in order]
-    out += ["", f"Taken on {time.strftime('%Y-%m-%d', time.gmtime())}, medians of {o.runs} runs in turns."]
-    print("\n".join(out))
-    if o.write:
-        text = open(o.write).read()
-        head, rest = text.split(BEGIN, 1)
-        open(o.write, "w").write(head + BEGIN + "\n\n" + "\n".join(out) + "\n\n" + END + rest.split(END, 1)[1])
+    out = ["| Work | Unit | Dovecot | MailCluster | Ratio |", "|---|---|---|---|---|"]
+    out += [row(*key, medians[key]) for key in order]
+    tables.write(o.write, "imap.py", [*out, "", tables.caption(), f"Repeated work is the median of {o.runs} runs."])
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ import threading, time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "load"))
-import bench
+import bench, tables
 
 PROGRAM = os.path.join(HERE, "../src/Frontend/bin/Release/net10.0/mailcluster")
 PEERS = os.path.join(HERE, "peers")
@@ -221,11 +221,11 @@ def relay(o, directory, stack):
                               "messages_per_cpu_s": round(numbers[server.name] / cpu), "messages_per_s": round(rate)}),
                   flush=True)
     medians = {name: statistics.median(values) for name, values in found.items()}
-    print("\n| work | unit | Postfix | MailCluster | ratio | to reach |\n|---|---|---|---|---|---|")
+    print("\n| Work | Unit | Postfix | MailCluster | Ratio |\n|---|---|---|---|---|")
     ratio = f"{medians[POSTFIX] / medians[OURS]:.1f}×" if len(medians) == 2 else ""
     figures = " | ".join(f"{medians[name]:.3g}" if name in medians else "" for name in (POSTFIX, OURS))
     where = f", {o.domains:,} domains" if o.domains > 1 else ""
-    print(f"| relay of 1 KiB, {SESSIONS} sessions{where} | CPU-s per 1000 | {figures} | {ratio} | 10× |")
+    print(f"| Relay a 1 KiB message, {SESSIONS} SMTP clients{where} | CPU ms | {figures} | {ratio} |\n\n{tables.caption()}")
 
 
 class TimedSink(asyncio.Protocol):
@@ -382,14 +382,16 @@ async def waiting(o, directory, stack):
     restarts = {name: await restart(node) for name, node in nodes.items()}
     await asyncio.sleep(o.rest)
     again = memory(nodes["full"].process.pid) - memory(nodes["empty"].process.pid)
-    queue = f"{o.messages:,} messages for {o.domains:,} dead domains"
+    queue = f"{o.messages:,} messages for {o.domains:,} unreachable domains"
     print(f"""
-| with {queue} in the queue | to reach | measured |
-|---|---|---|
-| memory beyond a node without them | 200 MB | {more * 1.048576:.0f} MB; {again * 1.048576:.0f} MB after a restart |
-| p99 of mail for a living domain, {o.rate} a second | 1.2× | {p99["empty"]:.1f} → {p99["full"]:.1f} ms, \
-{p99["full"] / p99["empty"]:.2f}× |
-| restart: until the ready file / the first 250 | 2 s | {restarts["full"]} (empty: {restarts["empty"]}) |""")
+| With {queue} queued | Result |
+|---|---|
+| Additional memory | {more * 1.048576:.0f} MB |
+| Additional memory after a restart | {again * 1.048576:.0f} MB |
+| Relay time for a reachable domain at {o.rate} messages/s, p99 | {p99["full"]:.1f} ms (empty queue: {p99["empty"]:.1f} ms) |
+| Restart: time until ready / until the first message is accepted | {restarts["full"]} (empty queue: {restarts["empty"]}) |
+
+{tables.caption()}""")
 
 
 def main():

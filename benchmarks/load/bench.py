@@ -265,7 +265,7 @@ class Bench:
         self.settle()
         cpu = self.m.cpu() - c0 - self.poll_cost() * polls
         return self.emit({"case": name, "driver": "mload", "sessions": sessions, "messages": r["msgs"], "size": length, "per_session": per_session,
-                          "rcpts": rcpts, "starttls": int(tls), "rate": rate, "failed": r["failed"], "err": r["err"], "accept_s": r["wall_s"],
+                          "rcpts": rcpts, "starttls": int(tls), "negotiated": r["negotiated"], "rate": rate, "failed": r["failed"], "err": r["err"], "accept_s": r["wall_s"],
                           "accepted_per_s": r["msgs_per_s"], "delivered_s": round(t - w0, 3), "delivered_per_s": round(n / (t - w0), 1),
                           "missing": missing, "cpu_accept_s": round(acc, 3), "cpu_s": round(cpu, 3), "cpu_s_per_1000": round(cpu / max(1, n) * 1000, 3),
                           "message_ms": r.get("message_ms"), "session_ms": r.get("session_ms"), "driver_cpu_s": r["driver_cpu_s"], "late": r["late"]})
@@ -290,7 +290,7 @@ class Bench:
         r = self.mload(mode, port, "-n", n, *a)
         cpu = self.m.cpu() - c0
         ok = max(1, r["sessions_ok"])
-        return self.emit({"case": case, "driver": "mload", "conc": r["conc"], "tls": r["tls"], "sessions": r["sessions_ok"], "failed": r["failed"],
+        return self.emit({"case": case, "driver": "mload", "conc": r["conc"], "tls": r["tls"], "negotiated": r["negotiated"], "sessions": r["sessions_ok"], "failed": r["failed"],
                           "err": r["err"], "wall_s": r["wall_s"], "sessions_per_s": r["sessions_per_s"], "msgs_per_s": r["msgs_per_s"],
                           "cmds_per_s": r["cmds_per_s"], "mib_in_per_s": round(r["bytes_in"] / r["wall_s"] / 2**20, 2), "rate": r["rate"],
                           "cpu_s_per_1000": round(cpu / ok * 1000, 3), "server_core_use": round(cpu / r["wall_s"], 3), "driver_cpu_s": r["driver_cpu_s"],

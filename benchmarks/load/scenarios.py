@@ -7,6 +7,7 @@ its processes have to run in its control group (cgrun.sh, peers/up.sh). A run en
 its processor time includes the way into the mailboxes; then every mailbox is compared with the ledger, which is not counted.
 """
 import argparse, datetime, json, os, re, signal, statistics, subprocess, sys, tempfile
+import tables
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.join(HERE, "../..")
@@ -17,13 +18,26 @@ SETTLING = "120s"
 SCENARIOS = ["compare-inbound", "compare-readers", "compare-mixed"]
 CEILING = "compare-ceiling"
 PEER, OURS = "postfix-dovecot", "mailcluster"
-BEGIN, END = "<!-- begin: written by benchmarks/load/scenarios.py -->", "<!-- end: written by benchmarks/load/scenarios.py -->"
+NAMES = {PEER: "Postfix + Dovecot", OURS: "MailCluster"}
 
 
 def busy():
     """Seconds that all processors worked, and seconds that the hypervisor took."""
     fields = [int(x) / HZ for x in open("/proc/stat").readline().split()[1:9]]
     return sum(fields) - fields[3] - fields[4] - fields[7], fields[7]
+
+
+def negotiated(target):
+    """What the server agrees on with OpenSSL's default offer; "mailcluster load" uses the same library."""
+    found = set()
+    for port, options in ("smtp", ["-starttls", "smtp"]), ("pop3", ["-starttls", "pop3"]), ("pop3s", []):
+        text = subprocess.run(["openssl", "s_client", "-connect", f"{target['host']}:{target[port]}", *options],
+                              input="", capture_output=True, text=True, timeout=30).stdout
+        version, cipher = re.search(r"New, (\S+), Cipher is (\S+)", text).groups()
+        group = re.search(r"(?:Temp Key|Negotiated TLS1.3 group): (?:ECDH, )?([\w-]+)", text)[1]
+        kind, bits = re.search(r"Peer signature type: (\S+)", text)[1], re.search(r"public key is (\d+)", text)[1]
+        found.add(f"{version}, {cipher}, key exchange {group}, certificate key {kind} {'P-' * (kind == 'ECDSA')}{bits}")
+    return sorted(found)
 
 
 class Run:
@@ -66,7 +80,7 @@ class Run:
         return {"target": self.target["name"], "scenario": self.scenario,
                 "at": datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ"), "run_s": len(self.seconds),
                 "noisy": int(others > 0.25 * wall or stolen > 0.1 * wall), "other_cpu_s": round(max(0, others), 2),
-                "bottlenecks": self.end["bottlenecks"], **more}
+                "bottlenecks": self.end["bottlenecks"], "negotiated": self.target["negotiated"], **more}
 
 
 def emit(record, out):
@@ -118,6 +132,9 @@ def ceiling(target, folder, out, options):
 
 def run(given):
     target = json.load(open(given.file))
+    target["negotiated"] = negotiated(target)
+    # A background job of a shell ignores SIGINT, and so would the load generator, which ceiling() stops with it.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     with tempfile.TemporaryDirectory(prefix="mailcluster-scenarios-", dir="/var/tmp") as folder:
         short = ["--duration", "6s"]
         # What a program does only once, as compiling itself, is not what it is compared by.
@@ -129,10 +146,8 @@ def run(given):
         ceiling(target, folder, given.out, ["--duration", "24s"] if given.quick else [])
 
 
-TITLES = {"compare-inbound": "mail in: 60 a second on kept connections, 20 a second on their own",
-          "compare-readers": "60 POP3 sessions a second, ten messages read in each",
-          "compare-mixed": "45 messages in and 30 sessions a second that read and remove, 100 connections idle"}
-WORDS = {"relays": "message of a relay", "strangers": "message of a stranger, connection and all", "readers": "POP3 session"}
+TITLES = {"compare-inbound": "Inbound", "compare-readers": "Retrieval", "compare-mixed": "Mixed"}
+WORDS = {"relays": "message on an open connection", "strangers": "message on a new connection", "readers": "POP3 session"}
 
 
 def show(x):
@@ -152,38 +167,30 @@ def rows(records):
 
     out = []
     for scenario, title in TITLES.items():
-        out.append(line(f"**{title}**: CPU", "CPU-s per 1000 messages and sessions", scenario, lambda r: r["cpu_s_per_1000"]))
+        out.append(line(f"{title}: CPU time per message or session", "CPU ms", scenario, lambda r: r["cpu_s_per_1000"]))
         names = [name for name in WORDS if any(name in r["clients"] for r in of(OURS, scenario) + of(PEER, scenario))]
         for name in names:
-            out.append(line(WORDS[name], "done a second", scenario,
-                            lambda r: r["clients"][name]["done"] / r["run_s"], bigger=True).rsplit("|", 2)[0] + "| |")
-            for key, text in (("p50", "p50"), ("p99", "p99"), ("p999", "p99.9")):
-                out.append(line(f"the same, {text}", "ms", scenario, lambda r: r["clients"][name][key]))
-        out.append(line("failed", "of all", scenario, lambda r: sum(c["failed"] for c in r["clients"].values())))
-        out.append(line("memory at most", "MiB", scenario, lambda r: r["memory_mib"]))
-        out.append(line("after the last reply: until nothing was left to do (2 s of quiet included)", "s", scenario, lambda r: r["rest_s"]).rsplit("|", 2)[0] + "| |")
-    out.append(line("**ceiling**: highest step that was answered, 4 KiB on 50 connections", "messages/s", CEILING, lambda r: r["held"], True))
-    out.append(line("first step that was not", "messages/s", CEILING, lambda r: r["lost"]).rsplit("|", 2)[0] + "| |")
+            for key, text in (("p50", "median"), ("p99", "p99")):
+                out.append(line(f"{title}: {WORDS[name]}, {text}", "ms", scenario, lambda r: r["clients"][name][key]))
+        out.append(line(f"{title}: failed messages and sessions", "count", scenario, lambda r: sum(c["failed"] for c in r["clients"].values())))
+        out.append(line(f"{title}: peak memory", "MiB", scenario, lambda r: r["memory_mib"]))
+    out.append(line("Rising rate: highest step sustained", "messages/s", CEILING, lambda r: r["held"], True))
+    out.append(line("Rising rate: first step not sustained", "messages/s", CEILING, lambda r: r["lost"]).rsplit("|", 2)[0] + "| |")
     return out
 
 
 def report(given):
     records = [json.loads(line) for line in open(given.file)]
-    out = ["| what | unit | Postfix + Dovecot | MailCluster | ratio |", "|---|---|---|---|---|", *rows(records), ""]
-    for target, name in ((PEER, "Postfix + Dovecot"), (OURS, "MailCluster")):
-        own = [r["verdict"] for r in records if r["target"] == target]
-        wrong = sum(v["findings"] for v in own)
-        out.append(f"Ledger of {name}: {sum(v['acknowledged'] for v in own):,} messages acknowledged in {len(own)} runs, "
-                   + ("all there exactly once or removed by their reader." if wrong == 0 else f"**{wrong:,} findings**."))
+    out = ["| Measurement | Unit | Postfix + Dovecot | MailCluster | Ratio |", "|---|---|---|---|---|", *rows(records)]
+    for title, key in ("acknowledged", "acknowledged"), ("lost, duplicated or damaged", "findings"):
+        peer, ours = (sum(r["verdict"][key] for r in records if r["target"] == target) for target in (PEER, OURS))
+        out.append(f"| All scenarios: messages {title} | count | {peer:,} | {ours:,} | |")
+    out += ["", tables.caption(max(r["at"] for r in records)[:10]),
+            *tables.tls_lines((NAMES[r["target"]], each) for r in records for each in r["negotiated"])]
+    tables.write(given.document, "load/scenarios.py", out)
     noisy = sum(r["noisy"] for r in records)
     behind = sum(bool(r["bottlenecks"]) for r in records if r["scenario"] != CEILING)
-    out += ["", f"Taken on {max(r['at'] for r in records)[:10]}, {len(records)} runs, of which {noisy} were disturbed by other work on the machine"
-            + (" and are left aside where a calm one exists" if noisy else "")
-            + f"; the generator was late or short of its core in {behind}."]
-    text = open(given.document).read()
-    head, rest = text.split(BEGIN, 1)
-    open(given.document, "w").write(head + BEGIN + "\n\n" + "\n".join(out) + "\n\n" + END + rest.split(END, 1)[1])
-    print("\n".join(out))
+    print(f"\nOther work on the machine disturbed {noisy} of {len(records)} runs. The load generator fell behind in {behind}.")
 
 
 def main():
