@@ -6,10 +6,14 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests;
 
-/// <summary>What every simulated run stands on: Akka's actors in virtual time, in an order that a seed draws.</summary>
+/// <summary>
+/// Tests the basis of every simulated run: Akka actors in virtual time, in an order determined by a seed.
+/// </summary>
 public sealed class SeededSchedulerTests
 {
-    /// <summary>Changes with what actors and Akka do in a turn; never between two runs of one build.</summary>
+    /// <summary>
+    /// The expected trace hash. It changes when the actors or Akka change, but never between runs of one build.
+    /// </summary>
     private const ulong PlayedBefore = 12110631002098270315;
 
     [Fact]
@@ -61,7 +65,7 @@ public sealed class SeededSchedulerTests
         Assert.Equal(TimeSpan.FromHours(3), scheduler.Time.Now);
     }
 
-    /// <summary>Actors that are asked, fail, are restarted, set timers, wait for a store and end.</summary>
+    /// <summary>Runs actors that answer requests, fail, restart, set timers, wait for a store and stop.</summary>
     private static (ulong Trace, string Events) Play(ulong seed)
     {
         var scheduler = new SeededScheduler(seed);

@@ -36,7 +36,7 @@ public sealed class AccountDirectoryTests : IDisposable
     public async Task A_user_is_found_in_any_case_and_with_a_tag(string localPart, string domain) =>
         await LeadsToAsync(localPart, domain, _alice);
 
-    /// <summary>Bounces of a list that a user keeps: each names the member it could not reach (VERP).</summary>
+    /// <summary>A mailing list's bounce addresses (VERP) contain the whole address of the member.</summary>
     [Fact]
     public async Task A_tag_may_be_longer_than_any_name()
     {

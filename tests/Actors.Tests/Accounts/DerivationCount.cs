@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 namespace MailCluster.Actors.Tests.Accounts;
 
 /// <summary>
-/// Counts what mailcluster.accounts.derivation.duration records: the passwords that were really derived.
+/// Counts the password hashes actually computed, using the metric mailcluster.accounts.derivation.duration.
 /// </summary>
 internal sealed class DerivationCount : IMeterFactory
 {

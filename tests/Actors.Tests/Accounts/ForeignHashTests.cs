@@ -4,10 +4,10 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.Accounts;
 
-/// <summary>Hashes that other programs made: Dovecot's doveadm pw 2.3, and vectors that were published.</summary>
+/// <summary>Tests password hashes from Dovecot's doveadm pw 2.3 and from published test vectors.</summary>
 public sealed class ForeignHashTests
 {
-    /// <summary>With letters beyond US-ASCII, a comma and a space.</summary>
+    /// <summary>A password with non-ASCII letters, a comma and a space.</summary>
     private const string Word = "Grüße, Wörld";
 
     public static TheoryData<string, string> OfDovecot => Read("foreign-hashes.txt");
@@ -71,7 +71,7 @@ public sealed class ForeignHashTests
         Assert.Contains(reason, fault, StringComparison.Ordinal);
     }
 
-    /// <summary>Two words a line, the second with its spaces.</summary>
+    /// <summary>Reads two fields per line. The second may contain spaces.</summary>
     private static TheoryData<string, string> Read(string file) =>
         new(File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Accounts", file))
             .Where(line => !line.StartsWith('#'))

@@ -5,7 +5,7 @@ using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Actors.Tests.Accounts;
 
-/// <summary>A directory in lists, which counts its look-ups and can be away.</summary>
+/// <summary>An in-memory directory that counts its lookups and can be made unavailable.</summary>
 internal sealed class ListedDirectory : IDirectoryStore
 {
     private readonly SortedDictionary<string, DomainRecord> _domains = new(StringComparer.Ordinal);
@@ -18,7 +18,7 @@ internal sealed class ListedDirectory : IDirectoryStore
 
     public bool IsAway { get; set; }
 
-    /// <summary>Completes each look-up of an account that begins from now on; null: at once.</summary>
+    /// <summary>If set, new account lookups wait for it. Otherwise they complete immediately.</summary>
     public TaskCompletionSource? Gate { get; set; }
 
     public ValueTask<TenantRecord?> FindTenantAsync(TenantId tenant, CancellationToken cancellationToken) =>

@@ -97,7 +97,7 @@ public sealed class PasswordVerifierTests : IDisposable
         Assert.Equal(isFound, keys is SaslAnswer.Keys { Identity: not null });
     }
 
-    /// <summary>Keys of version 0.3.0 and before have the password as it was typed only.</summary>
+    /// <summary>SCRAM credentials from version 0.3.0 and earlier cover only the password as typed.</summary>
     [Fact]
     public async Task The_first_login_completes_keys_that_lack_the_normal_form()
     {
@@ -112,7 +112,7 @@ public sealed class PasswordVerifierTests : IDisposable
         Assert.IsType<SaslAnswer.PasswordAccepted>(await CheckAsync(Alice, "m3"));
     }
 
-    /// <summary>Of "secret"; SCRAM has nothing to compare with until then.</summary>
+    /// <summary>The hashes are of "secret". SCRAM cannot work until the first password login.</summary>
     [Theory]
     [InlineData("{SHA256}K7gNU3sdo+OL0wNhqoVWhr3g6s1xYv72ol/pe/Unols=")]
     [InlineData("$argon2id$v=19$m=64,t=2,p=1$xtEEHAeesOBXpEQgvrltoQ$d8XKbljVhCmQemQY0y08rH+0t0AQnKRrqPqE/wEldUc")]
@@ -194,7 +194,7 @@ public sealed class PasswordVerifierTests : IDisposable
         Assert.Null(suspended.Identity);
     }
 
-    /// <summary>Who it is has been shown elsewhere: no password of ours is needed, and none is derived.</summary>
+    /// <summary>The user was authenticated externally, so no password is needed or hashed.</summary>
     [Fact]
     public async Task An_account_is_found_by_its_address_alone_unless_it_is_suspended()
     {

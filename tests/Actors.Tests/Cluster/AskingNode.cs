@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Actors.Tests.Cluster;
 
-/// <summary>A node that answers how often it was asked, after a time.</summary>
+/// <summary>A node that replies, after a delay, with the number of requests it has received.</summary>
 internal sealed class AskingNode
 {
     public AskingNode(SimulatedNetwork network, SeededScheduler scheduler, NodePeer self, ShardAsksOptions? options)
@@ -36,7 +36,7 @@ internal sealed class AskingNode
 
     public TimeSpan AnswerTime { get; set; }
 
-    /// <summary>Asks that came to this node as a home, from itself too.</summary>
+    /// <summary>The number of requests that this node handled as the owner, including its own.</summary>
     public int Handled { get; private set; }
 
     public int AnsweredHere { get; private set; }

@@ -79,7 +79,7 @@ public sealed class ClusterDeliveryTests
     [InlineData(5000)]
     public void An_answer_that_stays_away_makes_neither_a_second_copy_nor_a_451(int latency)
     {
-        // 1.5 s: the home commits while the acceptor waits, or after it has given up. 5 s: the spool is first.
+        // At 1.5 s, the owner commits before or after the acceptor gives up. At 5 s, the spool commits first.
         var run = new MailClusterRun();
         run.Network.Latency = TimeSpan.FromMilliseconds(latency);
         run.Database.SlowLoads[Alice] = TimeSpan.FromMilliseconds(1500);
@@ -107,7 +107,7 @@ public sealed class ClusterDeliveryTests
             await run.WaitAsync(TimeSpan.FromMinutes(2));
             Assert.False(verdict.IsCompleted);
 
-            // Reads are back first: that the body is not there yet is no answer either.
+            // Reads recover first. A body that is still missing does not prove that it will not be written.
             run.Database.IsUnreadable = false;
             await run.WaitAsync(TimeSpan.FromSeconds(2));
             Assert.False(verdict.IsCompleted);
@@ -261,7 +261,7 @@ public sealed class ClusterDeliveryTests
         var shard = ShardId.Of(Alice);
         run.Scheduler.Run(async () =>
         {
-            // The table names it, as the others read, and the mailbox is not open there yet.
+            // The table already names this node as the owner, but it has not opened the shard yet.
             run.One.Homes.Moving(Alice, 1);
             var verdict = run.Two.DeliverAsync(Alice);
             await run.WaitAsync(TimeSpan.FromMilliseconds(200));
@@ -290,7 +290,7 @@ public sealed class ClusterDeliveryTests
                     await run.WaitAsync(TimeSpan.FromMilliseconds(1));
                 }
 
-                // The home is told and has the unit in its lane, or has not.
+                // The owner has been notified, and may or may not have queued the unit.
                 await run.WaitAsync(TimeSpan.FromMilliseconds(4));
                 var dead = run.One;
                 run.Kill(dead, durable);
@@ -337,7 +337,7 @@ public sealed class ClusterDeliveryTests
             run.Own(Alice, run.Three);
             var shard = MailCluster.Shared.Cluster.ShardId.Of(Alice);
 
-            // It missed the change, as one that was stopped: its table says what it said.
+            // The old owner missed the change, as a paused node would, so its table is stale.
             stale.Set(shard, new(HomeKind.Here, 1, run.One.Self));
             var numbers = run.Database.Rows(Alice).Select(row => new MessageNumber(row.Number)).ToArray();
             Assert.False(await run.One.DeleteAsync(Alice, numbers[0]));
@@ -361,7 +361,7 @@ public sealed class ClusterDeliveryTests
             await run.WaitAsync(TimeSpan.FromSeconds(2));
             Assert.False(opening.IsCompleted);
 
-            // Nobody has claimed it: what it has loaded is true still.
+            // No other node claimed the shard, so the loaded state is still valid.
             var loads = run.Database.Loads;
             run.One.Homes.HasLease = true;
             Assert.Single((await opening)!.Messages);

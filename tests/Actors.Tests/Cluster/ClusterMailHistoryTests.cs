@@ -7,8 +7,8 @@ using static MailCluster.Actors.Tests.Cluster.MailClusterRun;
 namespace MailCluster.Actors.Tests.Cluster;
 
 /// <summary>
-/// Random histories of three nodes under load: what was acknowledged is there once, what was removed is gone and
-/// nothing else, numbers rise.
+/// Runs random histories on three nodes under load. Acknowledged messages must exist exactly once, only removed
+/// messages may disappear, and message numbers must increase.
 /// </summary>
 public sealed class ClusterMailHistoryTests
 {
@@ -73,7 +73,7 @@ public sealed class ClusterMailHistoryTests
         {
             Run.Network.Jitter = TimeSpan.FromMilliseconds(2);
 
-            // Longer than a move takes beside it, so that one which waits for nothing is seen.
+            // Commits take longer than the rest of a move, which exposes a move that does not wait for them.
             Run.Database.CommitTime = TimeSpan.FromMilliseconds(15);
             Run.Scheduler.Run(async () =>
             {
@@ -157,7 +157,7 @@ public sealed class ClusterMailHistoryTests
         }
 
         /// <summary>
-        /// What a session that begins now has to see: delivered and acknowledged, and not marked by anyone.
+        /// Returns the messages that a new session must see: delivered, acknowledged and not marked for deletion.
         /// </summary>
         private HashSet<long> Expected(MailboxId mailbox)
         {
@@ -186,7 +186,7 @@ public sealed class ClusterMailHistoryTests
             }
         }
 
-        /// <summary>Default: the node died before it answered.</summary>
+        /// <summary>Returns the default value if the node dies before it replies.</summary>
         private async Task<T?> OrDeathAsync<T>(MailNode node, Task<T> answer)
         {
             await Task.WhenAny(answer, node.Died);

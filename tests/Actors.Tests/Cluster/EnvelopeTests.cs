@@ -5,7 +5,7 @@ using Xunit;
 namespace MailCluster.Actors.Tests.Cluster;
 
 /// <summary>
-/// The octets of every envelope of mailboxes and the spool: frozen, since nodes of two versions speak to each other.
+/// Freezes the bytes of every mailbox and spool envelope, because nodes of different versions exchange them.
 /// </summary>
 public sealed class EnvelopeTests
 {

@@ -5,7 +5,7 @@ using static MailCluster.Actors.Tests.Cluster.MailClusterRun;
 
 namespace MailCluster.Actors.Tests.Cluster;
 
-/// <summary>Messages of other servers that come to a node which is not their home.</summary>
+/// <summary>Tests imported messages that arrive at a node that does not own their mailbox.</summary>
 public sealed class ForwardedImportTests
 {
     [Fact]
@@ -59,7 +59,7 @@ public sealed class ForwardedImportTests
             await run.MoveAsync(Alice, run.Three);
             Assert.Equal(ImportVerdict.NotHere, await run.Two.Importer.ImportAsync(Message(run, "a"), before));
 
-            // Who has not heard of it yet asks there, and is told.
+            // A node with a stale table asks the old owner, which replies that it no longer owns the mailbox.
             run.Two.Homes.There(Alice, run.One.Self, 1);
             Assert.Equal(ImportVerdict.NotHere, await run.Two.Importer.ImportAsync(Message(run, "a"), before));
             Assert.Empty(run.Database.Rows(Alice));

@@ -9,8 +9,8 @@ using MailCluster.Testing.Cluster;
 namespace MailCluster.Actors.Tests.Cluster;
 
 /// <summary>
-/// Three nodes over one database, in virtual time under one seed. Who is home of what is said by the test, which plays
-/// membership; the database's fence knows it before any node does.
+/// Three nodes sharing one database, in virtual time with one seed. The test takes the place of membership and assigns
+/// the shard owners. The database's fencing check learns of each change before any node does.
 /// </summary>
 internal sealed class MailClusterRun
 {
@@ -22,7 +22,9 @@ internal sealed class MailClusterRun
     private readonly MaildropLinkOptions? _options;
     private long _incarnations;
 
-    /// <param name="isForwarding">False: what is for another home goes through the spool, however small.</param>
+    /// <param name="isForwarding">
+    /// If false, even small messages for another node's mailboxes go through the spool.
+    /// </param>
     public MailClusterRun(ulong seed = 1, MaildropLinkOptions? options = null, bool isForwarding = true)
     {
         DeliveryOptions = isForwarding ? new() : new() { ForwardedHeadMax = -1 };
@@ -71,7 +73,7 @@ internal sealed class MailClusterRun
         Nodes.ForEach(Learn);
     }
 
-    /// <summary>A planned move, as membership makes it; the others learn of it one after the other.</summary>
+    /// <summary>Performs a planned move, as membership does. The other nodes learn of it one after another.</summary>
     public async Task MoveAsync(MailboxId mailbox, MailNode to)
     {
         var shard = ShardId.Of(mailbox);
@@ -95,7 +97,7 @@ internal sealed class MailClusterRun
         Nodes.ForEach(Learn);
     }
 
-    /// <summary>The process ends; its links notice at once, membership after a lease.</summary>
+    /// <summary>Kills a node's process. Its links notice immediately, and membership when its lease expires.</summary>
     public void Kill(MailNode node, int durable = 0)
     {
         node.Homes.HasLease = false;
@@ -105,7 +107,7 @@ internal sealed class MailClusterRun
         node.Die();
     }
 
-    /// <summary>Another node has its shards from now on.</summary>
+    /// <summary>Gives a dead node's shards to another node.</summary>
     public void Claim(MailNode dead, MailNode by)
     {
         foreach (var (shard, (owner, epoch)) in _owners.ToArray())
@@ -119,7 +121,7 @@ internal sealed class MailClusterRun
         }
     }
 
-    /// <summary>A process under the name of one that ended.</summary>
+    /// <summary>Starts a new process under the name of a dead node.</summary>
     public MailNode Restart(MailNode dead)
     {
         var node = Start(dead.Self.Id.Value);

@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Actors.Tests.Cluster;
 
-/// <summary>One start of one node: its actors over the common database, and what it knows of homes.</summary>
+/// <summary>One incarnation of a node: its actors on the shared database, and its view of shard ownership.</summary>
 internal sealed class MailNode
 {
     private readonly SimulatedMailDatabase _database;

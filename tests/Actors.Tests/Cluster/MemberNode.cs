@@ -8,7 +8,9 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.Cluster;
 
-/// <summary>One process of a <see cref="MembershipRun"/>: a member with residents that keep books.</summary>
+/// <summary>
+/// One process of a <see cref="MembershipRun"/>. It is a cluster member that records the shard changes it receives.
+/// </summary>
 internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
 {
     private readonly MembershipRun _run;
@@ -38,7 +40,7 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
 
     public bool IsRunning { get; set; } = true;
 
-    /// <summary>What residents take to leave.</summary>
+    /// <summary>How long the node's actors take to leave a shard.</summary>
     public TimeSpan LeaveTime { get; set; } = TimeSpan.FromMilliseconds(5);
 
     public ImmutableArray<NodeRow> Expected { get; private set; } = [];
@@ -51,7 +53,7 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
 
     public int Moves { get; private set; }
 
-    /// <summary>What residents have been told, in order.</summary>
+    /// <summary>The shard notifications received, in order.</summary>
     public List<string> Told { get; } = [];
 
     public async Task JoinAsync()
@@ -81,7 +83,7 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
         Store.Resume();
     }
 
-    /// <summary>By what residents know.</summary>
+    /// <summary>Whether the node has the shard, according to the notifications.</summary>
     public bool Has(ShardId shard) => _residents.ContainsKey(shard);
 
     public void NodesChanged(ImmutableArray<NodeRow> nodes)

@@ -3,8 +3,8 @@ using Xunit;
 namespace MailCluster.Actors.Tests.Cluster;
 
 /// <summary>
-/// Many seeds of everything at once. At every change and every millisecond <see cref="MembershipRun"/> checks that no
-/// shard has two homes and that whoever serves one may write to it.
+/// Runs many seeds with all kinds of fault at once. At every change and every millisecond, <see cref="MembershipRun"/>
+/// checks that no shard has two owners and that a node that serves a shard may write to it.
 /// </summary>
 public sealed class MembershipChaosTests
 {

@@ -8,8 +8,8 @@ using Xunit;
 namespace MailCluster.Actors.Tests.Cluster;
 
 /// <summary>
-/// Nodes over one simulated database in virtual time. At every change and every millisecond no shard has two homes;
-/// for how long each had none is kept.
+/// Nodes sharing one simulated database, in virtual time. At every change and every millisecond it checks that no shard
+/// has two owners. It also records how long shards have no owner.
 /// </summary>
 internal sealed class MembershipRun : IDisposable
 {
@@ -46,7 +46,7 @@ internal sealed class MembershipRun : IDisposable
 
     public IEnumerable<MemberNode> Running => Nodes.Where(node => node.IsRunning);
 
-    /// <summary>The longest that a shard was nowhere since <see cref="Forget"/>.</summary>
+    /// <summary>The longest time that any shard had no owner since <see cref="Forget"/>.</summary>
     public TimeSpan Homeless { get; private set; }
 
     public bool HasHomes => Enumerable.Range(0, Database.ShardCount).All(shard => HomeOf(shard) is not null);
@@ -70,12 +70,12 @@ internal sealed class MembershipRun : IDisposable
             }
             catch (Exception failure) when (failure is StoreUnavailableException or NodeNameTakenException)
             {
-                // As who runs the program would: start it again.
+                // Try again, as a service manager would restart the program.
             }
         }
     }
 
-    /// <summary>So many nodes that have what is theirs.</summary>
+    /// <summary>Starts the given number of nodes and waits until they have their shards.</summary>
     public void StartAll(int count)
     {
         for (var i = 0; i < count; i++)
@@ -95,7 +95,9 @@ internal sealed class MembershipRun : IDisposable
         Verify();
     }
 
-    /// <summary>Nothing that residents or invariants complained of was caught by the loop.</summary>
+    /// <summary>
+    /// Asserts that no invariant failed, including failures that a node's main loop caught and only logged.
+    /// </summary>
     public void Verify()
     {
         foreach (var node in Nodes)
@@ -119,7 +121,7 @@ internal sealed class MembershipRun : IDisposable
         Verify();
     }
 
-    /// <summary>Every shard has a home, and nodes that run differ by one group at most.</summary>
+    /// <summary>Whether every shard has an owner, and the running nodes differ by at most one shard group.</summary>
     public bool IsBalanced()
     {
         var counts = Running.Select(Count).ToArray();
@@ -138,7 +140,7 @@ internal sealed class MembershipRun : IDisposable
         Array.Clear(_homelessSince);
     }
 
-    /// <summary>False: no invariant is looked at.</summary>
+    /// <summary>Set to false to suspend the invariant checks.</summary>
     public bool IsChecking { get; set; } = true;
 
     public void Check()

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.Cluster;
 
-/// <summary>The life of nodes, in virtual time.</summary>
+/// <summary>Tests how nodes join, leave and fail, in virtual time.</summary>
 public sealed class MembershipTests
 {
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(20);
@@ -42,7 +42,7 @@ public sealed class MembershipTests
         run.StartAll(2);
         var (first, second) = (run.Nodes[0].Members.Homes.Self, run.Nodes[1].Members.Homes.Self);
 
-        // The answer to the first node was lost long ago; it knows of a later report, which says that all is well.
+        // A stale report arrives after the first node has already reported that all nodes are reachable.
         run.Begin(() => run.Nodes[0].Store.ReportAsync(first, [second.Id], CancellationToken.None));
         run.Advance(5);
 
@@ -308,7 +308,7 @@ public sealed class MembershipTests
         run.Start("n4");
         run.Until(run.IsBalanced, s_patience);
 
-        // Until everybody has looked, two may think that they have a shard; what they write, the fence judges.
+        // Until all nodes reread the table, two may claim the same shard. Fencing decides whose writes count.
         run.IsChecking = false;
         restore();
         run.Advance(0.5);

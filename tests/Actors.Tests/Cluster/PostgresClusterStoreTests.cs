@@ -13,7 +13,7 @@ using Xunit;
 namespace MailCluster.Actors.Tests.Cluster;
 
 /// <summary>
-/// Each sentence of the cluster's design on a real server. Time is set in the table, never waited for.
+/// Tests each rule of the cluster design on a real server. Tests set times in the table instead of waiting.
 /// </summary>
 public sealed class PostgresClusterStoreTests : IAsyncLifetime
 {
@@ -119,13 +119,13 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
             [new ShardGroup(0), new ShardGroup(127)], taken.Select(row => ShardGroup.Of(row.Shard)).Distinct().Order(
                 Comparer<ShardGroup>.Create((one, other) => one.Number.CompareTo(other.Number))));
 
-        // Again, as after a lost answer: the same; another gets nothing of it, nor of one that is in part another's.
+        // A retry after a lost reply gets the same rows. Another node gets none, even if the group is partly free.
         Assert.Equal(taken.Order(ByShard), (await store.TakeAsync(a, [new(0), new(127)], s_none)).Order(ByShard));
         Assert.Empty(await store.TakeAsync(b, [new(0)], s_none));
         await store.ReleaseAsync(a, [new(Shard(3), 1)], s_none);
         Assert.Empty(await store.TakeAsync(b, [new(0)], s_none));
 
-        // Late, under an epoch that is over.
+        // A late release with an outdated epoch has no effect.
         Assert.Empty(await store.ReleaseAsync(a, [new(Shard(3), 1)], s_none));
         int[] numbers = [0, 1, 2, 4, 5, 6, 7];
         var rest = numbers.Select(number => new ShardEpoch(Shard(number), 1));
@@ -171,7 +171,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     [Fact]
     public async Task Beside_nodes_of_the_version_before_nothing_is_migrated_and_later_they_cannot_come_back()
     {
-        // As the version before left it: its schema, and a node that runs.
+        // Recreate the previous version's schema, with one node running.
         await _engine.ExecuteAsync(OldSpool.UndoPostgresIndex + OldSpool.Undo);
         await _engine.ExecuteAsync(
             "DROP TABLE message_cache, trace_block, traffic; DROP INDEX domain_tenant, account_tenant; ALTER TABLE tenant "
@@ -194,7 +194,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
         Assert.Equal(17, (await OpenAsync()).Migrations);
         Assert.Equal(24, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
-        // What the version before writes when it joins or joins again.
+        // This is what the previous version writes when it joins or rejoins.
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(
             () => Connect().JoinAsync(new("old", "old:7000", "0", 1), s_lease, s_none));
         Assert.Contains("node_speaks_akka", late.Message, StringComparison.Ordinal);
@@ -434,7 +434,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     private static ImmutableArray<ShardEpoch> Group(int number, long epoch) =>
         [.. new ShardGroup(number).Shards.Select(shard => new ShardEpoch(shard, epoch))];
 
-    /// <summary>The first row of each.</summary>
+    /// <summary>Returns the first shard row of each group.</summary>
     private static IEnumerable<ShardRow> GroupsOf(ClusterTable table, params int[] numbers) =>
         numbers.Select(number => table.Shards[number * ShardGroup.Size]);
 
@@ -446,7 +446,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
         await command.ExecuteNonQueryAsync();
     }
 
-    /// <summary>As the mail store's batch does, without writes.</summary>
+    /// <summary>Runs the fencing check of a mail store batch, without any writes.</summary>
     private static async Task CheckFenceAsync(NpgsqlConnection connection, NodePeer node, ShardEpoch guard)
     {
         await using var transaction = await connection.BeginTransactionAsync();
@@ -501,7 +501,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
         CultureInfo.InvariantCulture,
         $"UPDATE node SET lease_until = clock_timestamp() - interval '2 seconds' WHERE id = {peer.Id.Value}"));
 
-    /// <summary>A connection such as the mail store of that incarnation has.</summary>
+    /// <summary>Opens a connection that looks like one from the mail store of that incarnation.</summary>
     private async Task<NpgsqlConnection> BackendAsync(NodePeer peer)
     {
         var connection = new NpgsqlConnection(new NpgsqlConnectionStringBuilder(await _engine.ConnectionAsync())

@@ -29,7 +29,7 @@ public sealed class RemoteMaildropTests
             Assert.True(await run.Two.DeleteAsync(Alice, opened.Messages[0].Number));
             Assert.Equal(opened.Messages[1].Number.Value, Assert.Single(run.Database.Rows(Alice)).Number);
 
-            // As by a session that had marked it too.
+            // Delete it again, like a second session that had also marked it.
             Assert.True(await run.Three.DeleteAsync(Alice, opened.Messages[0].Number));
             Assert.Equal(2, opened.Messages.Length);
             Assert.Single((await run.Two.OpenAsync(Alice))!.Messages);
@@ -62,7 +62,7 @@ public sealed class RemoteMaildropTests
             var perMessage = run.Network.ArrivedOctets[(int)LinkLane.Bulk] / (double)Many;
             Assert.InRange(perMessage, 4, 20);
 
-            // Who comes later takes no stream as long as nothing has changed.
+            // A later session needs no new transfer as long as nothing has changed.
             var before = run.Network.Arrived[(int)LinkLane.Bulk];
             Assert.Same(opened[0], await run.Two.OpenAsync(Large));
             Assert.Equal(before, run.Network.Arrived[(int)LinkLane.Bulk]);
@@ -245,7 +245,7 @@ public sealed class RemoteMaildropTests
         return run;
     }
 
-    /// <summary>As mail comes in: some seconds apart, of different sizes.</summary>
+    /// <summary>Adds messages that look realistic: a few seconds apart and of different sizes.</summary>
     private static void Add(MailClusterRun run, MailboxId mailbox) => run.Database.Add(mailbox,
     [
         .. Enumerable.Range(1, Many).Select(i => new MessageEntry(

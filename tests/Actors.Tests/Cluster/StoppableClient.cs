@@ -4,7 +4,7 @@ using Npgsql;
 
 namespace MailCluster.Actors.Tests.Cluster;
 
-/// <summary>A process of its own with one connection (psql), which can be made to stand still (SIGSTOP).</summary>
+/// <summary>A psql process with one connection, which can be paused with SIGSTOP.</summary>
 internal sealed class StoppableClient : IDisposable
 {
     private readonly Process _process;
@@ -27,7 +27,7 @@ internal sealed class StoppableClient : IDisposable
         _process = Process.Start(start)!;
     }
 
-    /// <summary>Returns when it was done.</summary>
+    /// <summary>Runs the statements and waits for them to finish.</summary>
     public async Task SayAsync(string statements)
     {
         await _process.StandardInput.WriteLineAsync(statements);
@@ -48,7 +48,7 @@ internal sealed class StoppableClient : IDisposable
 
     public void Continue() => Signal("-CONT");
 
-    /// <summary>Says this last and waits for its end, however it ends.</summary>
+    /// <summary>Sends the final statements and waits for the process to exit, with any result.</summary>
     public async Task EndAsync(string statements)
     {
         try
@@ -58,7 +58,7 @@ internal sealed class StoppableClient : IDisposable
         }
         catch (IOException)
         {
-            // It has ended already.
+            // The process has already exited.
         }
 
         await _process.WaitForExitAsync();

@@ -4,7 +4,7 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Tests.Delivery;
 
-/// <summary>Transactions with one recipient per mailbox.</summary>
+/// <summary>Builds transactions with one recipient per mailbox.</summary>
 internal static class Envelopes
 {
     public static SmtpTransaction To(params ReadOnlySpan<MailboxId> mailboxes)

@@ -109,7 +109,7 @@ public sealed class MessageImporterTests
                 await run.DeliverAsync(Alice);
                 break;
             case 2:
-                // Just what the next numbers may be.
+                // Import an id that may collide with the next message numbers.
                 await run.ImportAsync($"k{step}", $"{last + random.Next(-2, 6)}");
                 break;
             case 3:
@@ -119,7 +119,7 @@ public sealed class MessageImporterTests
                 await run.DeleteOrFailAsync(Alice);
                 break;
             default:
-                // Long enough to be passivated, or not at all.
+                // Either wait until the mailbox is passivated, or do not wait at all.
                 await run.WaitAsync(TimeSpan.FromMinutes(random.Next(2) * 10));
                 break;
         }

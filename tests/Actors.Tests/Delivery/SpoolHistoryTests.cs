@@ -8,9 +8,9 @@ using static MailCluster.Actors.Tests.Mailboxes.MailboxRun;
 namespace MailCluster.Actors.Tests.Delivery;
 
 /// <summary>
-/// Random histories of deliveries to mailboxes that become slow, unreadable and broken, on a store that fails, and of
-/// processes that die: I1 (what was acknowledged is there), I2 (exactly once). A failing seed is in the message;
-/// MAILCLUSTER_SEED runs that one alone.
+/// Runs random histories of deliveries with slow, unreadable and broken mailboxes, a failing store and process crashes.
+/// It checks I1 (no acknowledged message is lost) and I2 (exactly once). A failure prints its seed, and
+/// MAILCLUSTER_SEED reruns it.
 /// </summary>
 [Trait("Requirement", "OXSMTP-EV-18")]
 public sealed class SpoolHistoryTests
@@ -48,7 +48,7 @@ public sealed class SpoolHistoryTests
         private readonly Random _random = new(seed);
         private readonly Dictionary<BodyId, MailboxId[]> _sent = [];
 
-        // Null: the process died before it answered.
+        // A null verdict means that the process died before it replied.
         private readonly Dictionary<BodyId, AcceptVerdict?> _answers = [];
         private TaskCompletionSource _crash = new();
 

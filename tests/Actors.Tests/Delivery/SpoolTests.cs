@@ -95,7 +95,7 @@ public sealed class SpoolTests
             Assert.Equal(AcceptVerdict.Committed, await verdict);
             Assert.Equal(TimeSpan.FromSeconds(5), run.Scheduler.Time.Now);
 
-            // Hurried before: the commit is waited for, the delivery is not.
+            // If the session is already out of time, it waits for the commit but not for the delivery.
             Assert.Equal(AcceptVerdict.Committed, await run.AcceptAsync(Delay, hurry.Token, Alice));
             Assert.Equal(2, run.Store.Spool.Rows.Count);
         });
@@ -117,7 +117,7 @@ public sealed class SpoolTests
             await Task.WhenAll(first, second);
             Assert.Equal(Delay, run.Scheduler.Time.Now);
 
-            // Their places are free again.
+            // The waiting slots are free again.
             var third = run.DeliverAsync(Alice);
             await run.WaitAsync(TimeSpan.FromSeconds(10));
             Assert.False(third.IsCompleted);
@@ -248,7 +248,7 @@ public sealed class SpoolTests
             Assert.InRange(gaps[i], backoff - 1, backoff + 7);
         }
 
-        // Few enough for weeks: no more than one note each.
+        // The attempts are infrequent enough to continue for weeks, and each is recorded at most once.
         Assert.InRange(attempts.Count, 35, 50);
     }
 
@@ -321,7 +321,9 @@ public sealed class SpoolTests
         new SpoolEnvelope("", "a@example.test", SmtpBodyKind.SevenBit, false, null),
         run.Scheduler.Time.GetUtcNow(), 0, run.Scheduler.Time.GetUtcNow(), null);
 
-    /// <summary>Each mailbox has so many messages, no body twice, and nothing was refused by the store.</summary>
+    /// <summary>
+    /// Asserts the message count of each mailbox, that no body is duplicated, and that the store rejected nothing.
+    /// </summary>
     private static void CheckOnce(MailboxRun run, params ReadOnlySpan<(MailboxId Mailbox, int Messages)> expected)
     {
         foreach (var (mailbox, messages) in expected)

@@ -14,7 +14,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.Delivery;
 
-/// <summary>The same actors on the thread pool over the real store, with a crash in between.</summary>
+/// <summary>Runs the delivery actors on the thread pool with the real store, including a crash.</summary>
 public sealed class SqliteDeliveryTests : IAsyncLifetime
 {
     private static readonly byte[] Head = Encoding.ASCII.GetBytes("Subject: x\r\n\r\nhello\r\n");

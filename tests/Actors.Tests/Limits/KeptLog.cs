@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Tests.Limits;
 
-/// <summary>What was logged, and a call for each as it comes.</summary>
+/// <summary>Records log messages and invokes a callback for each.</summary>
 internal sealed class KeptLog : ILoggerFactory, ILogger
 {
     public List<(int Id, LogLevel Level, string Text)> Lines { get; } = [];

@@ -6,8 +6,9 @@ using static MailCluster.Actors.Tests.Limits.LimitsRun;
 namespace MailCluster.Actors.Tests.Limits;
 
 /// <summary>
-/// Random histories of connections and messages of three sources on two bindings, with homes that fail, back off and
-/// forget, against a model that counts (I6). A failing seed is in the message; MAILCLUSTER_SEED runs that one alone.
+/// Runs random connections and messages from three IP addresses on two listeners, and compares the results with a
+/// counting model (I6). The limit actors fail, back off and drop idle entries. A failure prints its seed, and
+/// MAILCLUSTER_SEED reruns it.
 /// </summary>
 [Trait("Requirement", "OXSMTP-EV-16")]
 [Trait("Requirement", "OXSMTP-EV-08")]
@@ -59,7 +60,7 @@ public sealed class LimitHistoryTests
 
         public long Restarts => _run.Restarts;
 
-        /// <summary>How often there were fewer homes than before.</summary>
+        /// <summary>How often the number of tracked IP addresses decreased.</summary>
         public int Forgotten { get; private set; }
 
         public int Unreachable { get; private set; }
@@ -132,7 +133,7 @@ public sealed class LimitHistoryTests
                         $"refused with {counts.Held} permits of {Limit}");
                     return false;
                 default:
-                    // The late grant counts until its release is handled, which back-off puts off for 10 s at most.
+                    // The late grant counts until its release is handled, which backoff delays by up to 10 s.
                     Unreachable++;
                     counts.ReleasedAt = Now + 10;
                     return false;
@@ -155,7 +156,7 @@ public sealed class LimitHistoryTests
                         counts.MayHaveTaken.Count(at => Now - at < 71) >= PerMinute, $"exceeded too early at {Now}");
                     break;
                 default:
-                    // If only the answer was late, it is counted when the home is back.
+                    // If only the reply was late, the message is counted when the actor recovers.
                     Unreachable++;
                     counts.MayHaveTaken.Add(Now);
                     break;
@@ -163,7 +164,7 @@ public sealed class LimitHistoryTests
         }
 
         /// <summary>
-        /// Windows are lost with their instance. What is answered in the same instant may be from before it.
+        /// A restart loses the actor's rate windows. A reply in the same instant may predate the restart.
         /// </summary>
         private void NoteRestart(string line)
         {

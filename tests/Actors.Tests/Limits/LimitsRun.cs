@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace MailCluster.Actors.Tests.Limits;
 
-/// <summary>Source limits in virtual time under one seed, with all that their metrics say.</summary>
+/// <summary>Runs the per-IP limits in virtual time with one seed, and collects their metrics.</summary>
 internal sealed class LimitsRun : IDisposable
 {
     public const string Gateway = "gateway";
@@ -62,7 +62,7 @@ internal sealed class LimitsRun : IDisposable
 
     public long Debts => Gauge("mailcluster.limits.debts");
 
-    /// <summary>Asks about connections, whatever the verdict.</summary>
+    /// <summary>The number of admission requests, regardless of their verdict.</summary>
     public long Admissions => _sums.Where(sum => sum.Key.StartsWith(
         "mailcluster.limits.asks admission", StringComparison.Ordinal)).Sum(sum => sum.Value);
 
@@ -78,14 +78,14 @@ internal sealed class LimitsRun : IDisposable
     public RateVerdict Take(RateKey key, int perMinute, string binding = Gateway) =>
         Scheduler.Run(() => Limits.TakeMessageAsync(binding, key, perMinute).AsTask());
 
-    /// <summary>The home of the source fails in its next turn that reads the clock, which is this one.</summary>
+    /// <summary>Sends a request that makes the actor for this IP address fail when it reads the clock.</summary>
     public RateVerdict Break(SourceKey source)
     {
         Time.Faults = 1;
         return Take(RateKey.Of(source), 1);
     }
 
-    /// <summary>Homes do nothing until <see cref="GoOn"/>, as when they are too busy.</summary>
+    /// <summary>Stalls the limit actors until <see cref="GoOn"/>, as if they were overloaded.</summary>
     public void Hold() => _isHolding = true;
 
     public void GoOn()
@@ -131,7 +131,7 @@ internal sealed class LimitsRun : IDisposable
         _sums[name] = instrument.IsObservable ? value : _sums.GetValueOrDefault(name) + value;
     }
 
-    /// <summary>Virtual time that fails in the turns of homes when it is told to.</summary>
+    /// <summary>A virtual clock that throws inside the limit actors on demand.</summary>
     public sealed class FaultyTime(VirtualTime time) : TimeProvider
     {
         public int Faults { get; set; }

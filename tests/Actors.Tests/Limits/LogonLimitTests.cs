@@ -8,7 +8,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.Limits;
 
-/// <summary>Failed logins at the homes of their sources and names, in virtual time.</summary>
+/// <summary>Tests how failed logins are counted per IP address and user name, in virtual time.</summary>
 public sealed class LogonLimitTests : IDisposable
 {
     private static readonly LogonName Alice = LogonName.Of("alice@example.test");

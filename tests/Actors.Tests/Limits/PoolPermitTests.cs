@@ -9,7 +9,7 @@ using static MailCluster.Actors.Tests.Limits.LimitsRun;
 
 namespace MailCluster.Actors.Tests.Limits;
 
-/// <summary>I6 on real threads.</summary>
+/// <summary>Checks the connection limit (I6) on real threads.</summary>
 [Trait("Requirement", "OXSMTP-EV-16")]
 public sealed class PoolPermitTests
 {

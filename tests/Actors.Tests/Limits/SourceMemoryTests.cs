@@ -9,7 +9,7 @@ using static MailCluster.Actors.Tests.Limits.LimitsRun;
 
 namespace MailCluster.Actors.Tests.Limits;
 
-/// <summary>What a flood from many sources can cost, on the real pool.</summary>
+/// <summary>Measures the memory cost of a flood from many IP addresses, on the real thread pool.</summary>
 [Collection(nameof(SourceMemoryTests))]
 public sealed class SourceMemoryTests
 {
@@ -18,7 +18,7 @@ public sealed class SourceMemoryTests
     [Fact]
     public async Task A_home_with_a_window_takes_at_most_500_octets_and_one_with_a_permit_1100()
     {
-        // Off the stack of the test before, which still holds what it made.
+        // Leave the previous test's stack, which still references that test's objects.
         await Task.Yield();
         using var system = PoolActors.Start();
         using var meters = new QuietMeters();
@@ -45,7 +45,7 @@ public sealed class SourceMemoryTests
     [Fact]
     public async Task A_million_debts_take_at_most_64_octets_each_and_no_more_come()
     {
-        // Off the stack of the test before, which still holds what it made.
+        // Leave the previous test's stack, which still references that test's objects.
         await Task.Yield();
         using var system = PoolActors.Start();
         using var meters = new QuietMeters();

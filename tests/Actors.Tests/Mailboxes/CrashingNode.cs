@@ -8,7 +8,7 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Tests.Mailboxes;
 
-/// <summary>The connection is gone with the process behind it.</summary>
+/// <summary>Thrown to a client when the process that it is connected to has crashed.</summary>
 internal sealed class CrashedException : Exception
 {
     public CrashedException()
@@ -17,7 +17,7 @@ internal sealed class CrashedException : Exception
     }
 }
 
-/// <summary>One start of a process: once it has died, its clients hear nothing but that.</summary>
+/// <summary>One incarnation of a process. After it crashes, all of its clients' calls fail.</summary>
 internal sealed class CrashingNode(MailboxRun run)
 {
     private readonly TaskCompletionSource _crashed = new();

@@ -50,7 +50,9 @@ public sealed class MailboxActorTests
         });
     }
 
-    /// <summary>Otherwise messages would have a flag without a name, and the next keyword its place.</summary>
+    /// <summary>
+    /// Otherwise messages would have a keyword bit without a name, and the next keyword would reuse that bit.
+    /// </summary>
     [Fact]
     public void A_keyword_whose_first_message_found_no_room_is_named_with_the_next()
     {

@@ -7,9 +7,9 @@ using static MailCluster.Actors.Tests.Mailboxes.MailboxRun;
 namespace MailCluster.Actors.Tests.Mailboxes;
 
 /// <summary>
-/// Random histories of deliveries, removals, failures and broken turns over three mailboxes, checked against what was
-/// answered: I2 (exactly once), I4 (ids rise and are never given again), I5 (nothing unmarked goes). A failing seed is
-/// in the message; MAILCLUSTER_SEED runs that one alone.
+/// Runs random deliveries, removals, store failures and actor crashes on three mailboxes, and checks the store against
+/// the replies: I2 (exactly once), I4 (ids increase and are never reused) and I5 (only marked messages are removed). A
+/// failure prints its seed, and MAILCLUSTER_SEED reruns it.
 /// </summary>
 public sealed class MailboxHistoryTests
 {
@@ -85,7 +85,7 @@ public sealed class MailboxHistoryTests
                 }
                 catch (AskFailedException)
                 {
-                    // Nobody knows; the store is asked at the end.
+                    // The outcome is unknown. The store is checked at the end.
                 }
             }
         }
@@ -147,7 +147,7 @@ public sealed class MailboxHistoryTests
                         run.Store.Resume();
                         break;
                     case 5:
-                        // Long enough for some to passivate.
+                        // Wait long enough for some mailboxes to passivate.
                         await run.WaitAsync(TimeSpan.FromSeconds(_random.Next(3)));
                         break;
                 }

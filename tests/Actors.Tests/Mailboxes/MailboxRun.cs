@@ -16,7 +16,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Actors.Tests.Mailboxes;
 
-/// <summary>Mailboxes over a simulated store, all in virtual time under one seed.</summary>
+/// <summary>Runs mailbox actors on a simulated store, in virtual time with one seed.</summary>
 internal sealed class MailboxRun : IDisposable
 {
     public static readonly MailboxId Alice = new(1);
@@ -52,7 +52,7 @@ internal sealed class MailboxRun : IDisposable
 
     public SimulatedQuotas Quotas { get; }
 
-    /// <summary>Null: nothing is traced.</summary>
+    /// <summary>Null if tracing is off.</summary>
     public MailTrace? Trace { get; }
 
     public uint MessageOctets { get; set; } = 100;
@@ -69,7 +69,7 @@ internal sealed class MailboxRun : IDisposable
 
     public BodyId LastBody { get; private set; }
 
-    /// <summary>A new process on the same store; of the one before nothing is written any more.</summary>
+    /// <summary>Starts a new process on the same store. The previous process writes nothing more.</summary>
     [MemberNotNull(nameof(Region), nameof(Maildrops), nameof(Spool), nameof(Acceptor), nameof(Importer))]
     public void Start()
     {
@@ -127,7 +127,7 @@ internal sealed class MailboxRun : IDisposable
     public Task<bool> DeleteAsync(MailboxId mailbox, params ReadOnlySpan<MessageNumber> numbers) =>
         Maildrops.DeleteAsync(mailbox, [.. numbers], CancellationToken.None).AsTask();
 
-    /// <summary>Removes the first message. False when that did not happen, for whatever reason.</summary>
+    /// <summary>Removes the first message. Returns false if that failed for any reason.</summary>
     public async Task<bool> DeleteOrFailAsync(MailboxId mailbox)
     {
         try

@@ -69,7 +69,7 @@ public sealed class MailboxStateTests
             var refused = 0;
             for (var step = 0; step < 300; step++)
             {
-                // The clock stands still, so that the next numbers are known and ids can be just these.
+                // The clock is frozen, so the next numbers are predictable and imported ids can collide with them.
                 var foreign = random.Next(2) == 0 ? $"{state.LastNumber.Value + random.Next(-3, 8)}" : null;
                 var decision = MailboxDecider.Decide(
                     state, Command with { Origin = new MessageOrigin(Now, MessageAttributes.None, foreign) }, Now);
@@ -143,8 +143,7 @@ public sealed class MailboxStateTests
         Assert.True(snapshot.Messages == entries);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1000 * 400);
 
-        // A new generation is one array more: 32 octets a message for the state, 32 for those who still read the old
-        // one.
+        // A new generation costs one more array: 32 bytes per message for the state, and 32 for readers of the old one.
         before = GC.GetAllocatedBytesForCurrentThread();
         Assert.Equal(Messages + 1000, state.Snapshot().Messages.Length);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, ((Messages + 1000) * 32) + 4096);

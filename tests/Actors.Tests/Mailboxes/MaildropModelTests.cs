@@ -13,10 +13,10 @@ using Xunit;
 namespace MailCluster.Actors.Tests.Mailboxes;
 
 /// <summary>
-/// Real POP3 sessions over real mailbox actors beside a model: deliveries, concurrent sessions that list, read, mark,
-/// quit, break off or time out, stores that fail, processes that crash before or after a commit and start again.
-/// Unique-ids rise and are never given again (I4), no message goes that was not marked (I5), none is lost (I1). The
-/// seed is printed; MAILCLUSTER_SEED replays it.
+/// Compares real POP3 sessions on real mailbox actors with a model. Concurrent sessions list, read, mark, quit,
+/// disconnect or time out, while mail arrives, the store fails, and processes crash before or after a commit. Unique
+/// ids must increase and never be reused (I4), only marked messages may be removed (I5), and none may be lost (I1). The
+/// seed is printed, and MAILCLUSTER_SEED replays it.
 /// </summary>
 public sealed class MaildropModelTests(ITestOutputHelper output)
 {
@@ -100,11 +100,11 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
                 }
                 catch (Exception gone) when (gone is CrashedException or AskFailedException)
                 {
-                    // The connection is gone with its process, or nobody knows what came of it.
+                    // The process crashed, or the outcome is unknown.
                 }
                 catch
                 {
-                    // The others end as well, and the run with what is wrong.
+                    // Stop the other clients too, and fail the run with this exception.
                     _step = steps;
                     throw;
                 }
@@ -126,7 +126,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
                 _delivered++;
                 foreach (var mailbox in to)
                 {
-                    // It may have been read and removed before we heard of it.
+                    // The message may have been read and removed before its delivery was acknowledged.
                     _models[mailbox].Kept.Add(body);
                     _models[mailbox].Kept.ExceptWith(_models[mailbox].MayBeGone);
                 }
@@ -159,7 +159,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
             await EndAsync(node, client, model);
         }
 
-        /// <summary>Anything a client may say, numbers of no message among it.</summary>
+        /// <summary>Sends a random command, which may use a message number that does not exist.</summary>
         private void Command(Client client, IReadOnlyList<SimulatedRow> rows)
         {
             var number = _random.Next(-1, client.Count + 2);
@@ -188,7 +188,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
                     client.TimeOut();
                     break;
                 case 1:
-                    // Cut off in the middle.
+                    // The client disconnects in the middle of the session.
                     break;
                 default:
                     if (client.Quit() is not { } update)
@@ -237,7 +237,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
             }
         }
 
-        /// <summary>What was being written is there up to some place, and nobody hears of it.</summary>
+        /// <summary>Crashes the process. Only some pending writes survive, and no client gets a reply.</summary>
         private void Crash(MailboxRun run)
         {
             _crashes++;
@@ -262,7 +262,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>What is known of one mailbox from the outside.</summary>
+    /// <summary>What clients know about one mailbox.</summary>
     private sealed class Model
     {
         private readonly Dictionary<long, BodyId> _bodies = [];
@@ -273,7 +273,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
 
         public HashSet<BodyId> Sent { get; } = [];
 
-        /// <summary>Acknowledged, and nobody has quit with it marked.</summary>
+        /// <summary>The acknowledged messages that no session had marked when it sent QUIT.</summary>
         public HashSet<BodyId> Kept { get; } = [];
 
         public HashSet<BodyId> MayBeGone { get; } = [];
@@ -307,7 +307,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
             }
         }
 
-        /// <summary>Looks only at what is new, so that a long history stays cheap.</summary>
+        /// <summary>Checks only new rows, so that a long history stays cheap.</summary>
         public void CheckStored(
             IReadOnlyList<SimulatedRow> rows, IReadOnlyList<long> given, IReadOnlyList<long> removed)
         {
@@ -330,7 +330,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>One connection: a real session, and what it must say.</summary>
+    /// <summary>One connection: a real session and the replies expected from it.</summary>
     private sealed class Client
     {
             private static readonly Pop3SessionOptions Options = new() { LoginType = LoginType.PlainTextLogin };
@@ -379,7 +379,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
             _marked.Clear();
         }
 
-        /// <summary>What a command says while nothing is marked.</summary>
+        /// <summary>Sends RSET and returns the reply to the command, with no message marked.</summary>
         public string AfterReset(string line)
         {
             Say("RSET");
@@ -423,7 +423,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
             Assert.StartsWith("-ERR", Reply(), StringComparison.Ordinal);
         }
 
-        /// <summary>What it wants removed; null: nothing.</summary>
+        /// <summary>Sends QUIT and returns the requested removals, or null if there are none.</summary>
         public Pop3Effect.Update? Quit()
         {
             Say("QUIT");

@@ -9,7 +9,7 @@ using static MailCluster.Actors.Tests.Mailboxes.MailboxRun;
 
 namespace MailCluster.Actors.Tests.Mailboxes;
 
-/// <summary>Quotas, their notices and retention, in virtual time.</summary>
+/// <summary>Tests quotas, quota notices and retention, in virtual time.</summary>
 public sealed class QuotaTests
 {
     private const int Seeds = 100;
@@ -240,7 +240,7 @@ public sealed class QuotaTests
         {
             for (var step = 0; step < 60; step++)
             {
-                // Some of it at once, some after the other; what a crash ends is never answered.
+                // Some operations overlap and some run in sequence. One that a crash interrupts is never answered.
                 var done = random.Next(8) switch
                 {
                     < 5 => run.DeliverAsync(random.Next(2) == 0 ? [Alice] : [Alice, Bob]),
@@ -316,7 +316,7 @@ public sealed class QuotaTests
             Assert.Equal(AcceptVerdict.Committed, await run.DeliverAsync(Alice));
         }
 
-        // The notice is nobody's to wait for.
+        // The quota notice is delivered in the background.
         await run.WaitAsync(TimeSpan.FromMilliseconds(50));
     }
 
@@ -328,7 +328,7 @@ public sealed class QuotaTests
         }
         catch (AskFailedException)
         {
-            // Nobody knows; the store is asked at the end.
+            // The outcome is unknown. The store is checked at the end.
         }
     }
 

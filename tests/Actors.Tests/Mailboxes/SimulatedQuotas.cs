@@ -6,7 +6,7 @@ using MailCluster.Testing.Cluster;
 
 namespace MailCluster.Actors.Tests.Mailboxes;
 
-/// <summary>The limits of all mailboxes are the tenant's; what they hold is read from the simulated store.</summary>
+/// <summary>Applies the tenant's limits to all mailboxes, and reads their usage from the simulated store.</summary>
 internal sealed class SimulatedQuotas(SimulatedMailDatabase store) : IQuotaStore
 {
     private MailboxLimits _limits = MailboxLimits.Inherited;

@@ -5,7 +5,7 @@ using Xunit;
 namespace MailCluster.Actors.Tests.Mailboxes;
 
 /// <summary>
-/// What many sessions of one large mailbox cost (`benchmarks maildrop` measures the same on the real store).
+/// Measures the cost of many sessions on one large mailbox. `benchmarks maildrop` does the same on the real store.
 /// </summary>
 public sealed class SnapshotSharingTests
 {

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.Outbound;
 
-/// <summary>The outbound queue when domains are busy, parts fail, or an operator steps in.</summary>
+/// <summary>Tests the outbound queue when domains are busy, components fail, or an operator intervenes.</summary>
 public sealed class OutboundFaultTests : IDisposable
 {
     private static readonly RecipientEnd NotNow = new(RecipientFate.Deferred, new RemoteReply(451, "4.7.1", "Later"));

@@ -5,8 +5,8 @@ using Xunit;
 namespace MailCluster.Actors.Tests.Outbound;
 
 /// <summary>
-/// Random histories of hosts that fail and of processes that die: every recipient of an accepted message is reached, or
-/// its sender is told. A failing seed is in the message; MAILCLUSTER_SEED runs that one alone.
+/// Runs random histories of failing remote servers and process crashes. Every recipient of an accepted message must
+/// receive it, or the sender must get a bounce. A failure prints its seed, and MAILCLUSTER_SEED reruns it.
 /// </summary>
 public sealed class OutboundHistoryTests
 {
@@ -94,7 +94,7 @@ public sealed class OutboundHistoryTests
                 $"{address} is lost");
         }
 
-        // What a host had when the process died may come once more.
+        // A message that a server had accepted just before the crash may be sent again.
         Assert.True(run.Hosts.Repeated <= crashes * 10, $"{run.Hosts.Repeated} copies came again");
     }
 }

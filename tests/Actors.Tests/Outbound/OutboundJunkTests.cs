@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.Outbound;
 
-/// <summary>What a filter has quarantined, or DMARC calls junk, does not leave by itself and is not lost.</summary>
+/// <summary>Mail that a milter quarantines or DMARC marks as junk is neither sent out automatically nor lost.</summary>
 public sealed class OutboundJunkTests : IDisposable
 {
     private readonly OutboundRun _run = new() { Traits = MessageTraits.Junk };

@@ -24,7 +24,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace MailCluster.Actors.Tests.Outbound;
 
 /// <summary>
-/// One node that sends to hosts elsewhere, over a simulated store, in virtual time under one seed. Alice has a mailbox.
+/// One node that delivers to remote servers, on a simulated store in virtual time with one seed. Alice has a local
+/// mailbox.
 /// </summary>
 internal sealed class OutboundRun : IDisposable
 {
@@ -33,7 +34,7 @@ internal sealed class OutboundRun : IDisposable
     private static readonly byte[] Text = Encoding.ASCII.GetBytes(
         $"Return-Path: <{Alice}>\r\nSubject: hello\r\nMessage-ID: <1@example.test>\r\n\r\nhello\r\n");
 
-    /// <summary>Runs are days long.</summary>
+    /// <summary>Long intervals, because a run covers days of virtual time.</summary>
     private static readonly SpoolOptions QuietSpool = new()
     {
         MinBackoff = TimeSpan.FromMinutes(1), SweepInterval = TimeSpan.FromMinutes(10),
@@ -81,19 +82,19 @@ internal sealed class OutboundRun : IDisposable
 
     public QuietMeters Meters => _meters;
 
-    /// <summary>NOTIFY= of the recipients of the next messages.</summary>
+    /// <summary>The NOTIFY= parameter for the recipients of later messages.</summary>
     public NotifyOn Notify { get; set; }
 
-    /// <summary>Traits that the next messages get.</summary>
+    /// <summary>The traits of later messages.</summary>
     public MessageTraits Traits { get; set; }
 
-    /// <summary>So many of the next reads of a body for a report fail.</summary>
+    /// <summary>The number of upcoming body reads for a bounce that fail.</summary>
     public int BodyReadsToFail { get; set; }
 
-    /// <summary>The store says that the bodies of those reads do not exist.</summary>
+    /// <summary>Whether those reads fail because the body does not exist.</summary>
     public bool AreBodiesLost { get; set; }
 
-    /// <summary>A new process on the same store; of the one before nothing is written any more.</summary>
+    /// <summary>Starts a new process on the same store. The previous process writes nothing more.</summary>
     [MemberNotNull(nameof(Acceptor), nameof(Queue), nameof(Routes), nameof(Tells))]
     public void Start()
     {
@@ -102,7 +103,7 @@ internal sealed class OutboundRun : IDisposable
         StartAnother();
     }
 
-    /// <summary>A new process on the same store, while the one before ends what it has begun.</summary>
+    /// <summary>Starts a new process on the same store, while the previous one finishes its work in progress.</summary>
     [MemberNotNull(nameof(Acceptor), nameof(Queue), nameof(Routes), nameof(Tells))]
     public void StartAnother()
     {
@@ -136,11 +137,11 @@ internal sealed class OutboundRun : IDisposable
             metrics, NullLoggerFactory.Instance, Trace, limits);
     }
 
-    /// <summary>From Alice, as a client would send it.</summary>
+    /// <summary>Submits a message from Alice, as a mail client would.</summary>
     public Task<AcceptVerdict> SendAsync(params string[] addresses) =>
         SendAsync(new SmtpPath("alice", "example.test"), User, addresses);
 
-    /// <param name="user">Null: a stranger at the gateway.</param>
+    /// <param name="user">The authenticated user, or null for an unauthenticated client at the gateway.</param>
     public async Task<AcceptVerdict> SendAsync(SmtpPath from, SaslIdentity? user, params string[] addresses)
     {
         var recipients = new List<SmtpRecipient>();
@@ -160,7 +161,7 @@ internal sealed class OutboundRun : IDisposable
             TimeSpan.Zero, CancellationToken.None);
     }
 
-    /// <summary>What reports that are in the store say, one text each.</summary>
+    /// <summary>Returns the text of each DSN in the store.</summary>
     public ImmutableArray<string> Reports() =>
     [
         .. Store.Ended.SelectMany(unit => unit.Operations).OfType<StoreOperation.InsertBody>()
@@ -170,7 +171,7 @@ internal sealed class OutboundRun : IDisposable
 
     public void Dispose() => _meters.Dispose();
 
-    /// <summary>The simulated store keeps no octets.</summary>
+    /// <summary>Supplies message bodies, because the simulated store does not keep their bytes.</summary>
     private sealed class Bodies(IBodyStore store, OutboundRun run) : IBodyStore
     {
         public BodyId NextId() => store.NextId();

@@ -315,7 +315,7 @@ public sealed class OutboundTests : IDisposable
         Assert.Equal(!isHis, verdict is RecipientVerdict.ForeignSender);
     }
 
-    /// <summary>A message for each of "name0@a.test" and on, by a user of the tenant.</summary>
+    /// <summary>Sends one message each to "name0@a.test", "name1@a.test" and so on, as a user of the tenant.</summary>
     private static void SendAs(OutboundRun run, long tenant, int count, string name)
     {
         var user = run.User with { Tenant = new TenantId(tenant) };

@@ -5,19 +5,21 @@ using MailCluster.Testing;
 
 namespace MailCluster.Actors.Tests.Outbound;
 
-/// <summary>Hosts elsewhere that take, put off and refuse what a test says, and remember what they took.</summary>
+/// <summary>
+/// Fake remote servers that accept, defer or reject mail as the test specifies, and record what they accepted.
+/// </summary>
 internal sealed class RemoteHosts(SeededScheduler scheduler) : IRemoteTransport
 {
     private readonly Dictionary<string, int> _taken = [];
     private int _process;
 
-    /// <summary>Of one attempt, by address; null: taken.</summary>
+    /// <summary>Decides the result of one attempt for an address. Null means accepted.</summary>
     public Func<string, RecipientEnd?> Judge { get; set; } = static _ => null;
 
-    /// <summary>Domains whose hosts cannot be reached.</summary>
+    /// <summary>The domains whose servers are unreachable.</summary>
     public HashSet<string> Silent { get; } = [];
 
-    /// <summary>There is no connection to spare.</summary>
+    /// <summary>Simulates a connection pool with no free connection.</summary>
     public bool IsFull { get; set; }
 
     public TimeSpan Time { get; set; } = TimeSpan.FromMilliseconds(20);
@@ -29,19 +31,19 @@ internal sealed class RemoteHosts(SeededScheduler scheduler) : IRemoteTransport
 
     public int MostUnderWay { get; private set; }
 
-    /// <summary>How often an address got its message.</summary>
+    /// <summary>Returns how many times an address received its message.</summary>
     public int Taken(string address) => _taken.GetValueOrDefault(address);
 
-    /// <summary>Copies beyond the first: of processes that died after a host had the message.</summary>
+    /// <summary>The number of duplicates, caused by a process dying after a server had accepted the message.</summary>
     public int Repeated => _taken.Values.Sum(static count => count - 1);
 
     /// <summary>Tenants whose own smart host cannot be reached.</summary>
     public HashSet<long> BrokenRelays { get; } = [];
 
-    /// <summary>How long it takes to give up on a host; null: <see cref="Time"/>.</summary>
+    /// <summary>How long it takes to give up on a server. Defaults to <see cref="Time"/>.</summary>
     public TimeSpan? Timeout { get; set; }
 
-    /// <summary>Tenants whose own smart host takes mail, also for silent domains.</summary>
+    /// <summary>Tenants whose own smart host accepts mail, even for unreachable domains.</summary>
     public HashSet<long> WorkingRelays { get; } = [];
 
     public bool HasOwnRoute(QueueKey queue) =>
@@ -63,7 +65,7 @@ internal sealed class RemoteHosts(SeededScheduler scheduler) : IRemoteTransport
         await Task.Delay(isDown ? Timeout ?? Time : Time, scheduler.Time, CancellationToken.None);
         if (process != _process)
         {
-            // Of a process that is dead: nobody hears of it.
+            // The process is dead, so this transfer never completes.
             return await new TaskCompletionSource<TransferEnd>().Task;
         }
 

@@ -47,7 +47,7 @@ public sealed class RemoteReplyTests : IDisposable
         Assert.Equal(1, _run.Hosts.Taken("carol@a.test"));
     }
 
-    /// <summary>With two domains the failures wait for each other in the store.</summary>
+    /// <summary>With two domains, the first failure is stored until the second is known.</summary>
     [Theory]
     [InlineData("bob@a.test")]
     [InlineData("bob@a.test", "carol@b.test")]

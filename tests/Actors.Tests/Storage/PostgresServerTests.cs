@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.Storage;
 
-/// <summary>What tests of outages rely on.</summary>
+/// <summary>Tests the PostgreSQL fixture features that the outage tests rely on.</summary>
 public sealed class PostgresServerTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of replies while a user is away.</summary>
+/// <summary>Tests the out-of-office reply contract that every store must meet.</summary>
 public abstract class AutoReplySuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private static readonly DateTimeOffset Now = StoreSteps.Received;
@@ -56,7 +56,7 @@ public abstract class AutoReplySuite(IStoreEngine engine) : StoreSuite(engine)
         var alice = await Store.AddUserAsync();
         for (var week = 0; week < 3; week++)
         {
-            // Each time those of the week before are forgotten.
+            // The senders of the previous round have expired by now.
             var now = Now + (2 * week * Week);
             var turns = await Task.WhenAll(Enumerable.Range(0, 40).Select(
                 at => Task.Run(() => TakeAsync(alice, $"sender{at % 4}@remote.test", now))));

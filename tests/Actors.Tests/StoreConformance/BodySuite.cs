@@ -4,8 +4,9 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of bodies: staged in pieces, read in pieces, swept when nothing refers to
-/// them.</summary>
+/// <summary>
+/// Tests how every store handles message bodies: staged in chunks, read in chunks, and deleted when unreferenced.
+/// </summary>
 public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
 {
     public static TheoryData<int, int> Sizes => new()
@@ -45,7 +46,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
             await Store.Bodies.ReadAsync(body.Body, octets.Length + 1, new byte[8], CancellationToken.None));
     }
 
-    /// <summary>A message is looked at before it is accepted.</summary>
+    /// <summary>Filters inspect a message before it is accepted.</summary>
     [Fact]
     public async Task What_is_staged_reads_back_before_the_body_is_live()
     {
@@ -129,7 +130,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
             expected.AddRange([.. Enumerable.Repeat((byte)'-', gap), .. written]);
         }
 
-        // The second time a store may have them in memory.
+        // The second read may come from the store's cache.
         for (var round = 0; round < 2; round++)
         {
             var read = Enumerable.Repeat((byte)'-', expected.Count).ToArray();

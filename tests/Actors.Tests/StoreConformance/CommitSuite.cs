@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of commits (I1, I3, I4, I5).</summary>
+/// <summary>Tests the commit guarantees of every store (I1, I3, I4, I5).</summary>
 public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     [Fact]

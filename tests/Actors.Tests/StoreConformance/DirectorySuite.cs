@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of tenants, domains, users and aliases.</summary>
+/// <summary>Tests how every store handles tenants, domains, users and aliases.</summary>
 public abstract class DirectorySuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private static readonly ScramKeys Keys = new([1, 2, 3], 4096, [4, 5], [6, 7, 8]);

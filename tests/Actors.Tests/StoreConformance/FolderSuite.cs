@@ -7,7 +7,7 @@ using Xunit;
 namespace MailCluster.Actors.Tests.StoreConformance;
 
 /// <summary>
-/// What every store promises of folders: changes are found since a MODSEQ, and nothing is counted twice.
+/// Tests how every store handles folders: changes since a MODSEQ are found, and nothing is counted twice.
 /// </summary>
 public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
 {
@@ -140,7 +140,7 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
         var view = (await Store.Folders.LoadAsync(alice, FolderId.Inbox, Token))!;
         Assert.Equal([MessageAttributes.Seen, MessageAttributes.Flagged], view.Messages().Select(one => one.Flags));
 
-        // As it is already: its MODSEQ stays.
+        // Setting the flags that a message already has does not change its MODSEQ.
         await Store.CommitAsync(Flags(alice, 7, MessageAttributes.Seen, 0, 1));
         Assert.Equal(6, (await Store.Folders.LoadAsync(alice, FolderId.Inbox, Token))![0].ModSeq.Value);
         Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(Flags(alice, 3, MessageAttributes.Draft, 0, 1)));
@@ -170,7 +170,7 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Empty(await Store.Removed.ListMessagesAsync(alice, default, 10, Token));
         Assert.Equal("first", await Store.TextAsync(body.Body));
 
-        // Its place is taken by nobody else: the same again names what is not there.
+        // Repeating the move is rejected, because the original message is gone.
         Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(
             StoreSteps.Message(alice, 3, body, 2, 5) with { Folder = Second },
             StoreSteps.Removal(alice, 5, 1) with { IsMove = true }));
@@ -217,7 +217,7 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Null(await Store.Folders.LoadAsync(alice, Second, Token));
         Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(new StoreOperation.DeleteFolder(alice, Second)));
 
-        // What it had given is not given again (I4).
+        // Numbers that were already assigned are not reused (I4).
         Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(StoreSteps.Message(alice, 1, body, 1, 2)));
         var image = (await Store.Mailboxes.LoadAsync(alice, Token))!;
         Assert.True(image.LastNumber.Value >= 1 && image.NextFolder.Value == 3 && image.NextUidValidity.Value >= 10);
@@ -243,7 +243,7 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
         var views = new[] { await Store.Folders.LoadAsync(alice, FolderId.Inbox, Token) }.ToList();
         for (var step = 1; step <= 300; step++)
         {
-            // A read beside the commit must not leave an old answer behind.
+            // A read that overlaps the commit must not leave a stale result in the cache.
             await Task.WhenAll(
                 Store.CommitAsync(AnyWrite(alice, step, random)),
                 Store.Folders.ListAsync(alice, withCounts: false, Token).AsTask());
@@ -266,7 +266,7 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.InRange(views[^1]!.Count, 30, 150);
     }
 
-    /// <summary>Some name messages that are not there, and are refused.</summary>
+    /// <summary>Returns a random write. Some refer to missing messages and are rejected.</summary>
     private StoreOperation[] AnyWrite(MailboxId mailbox, int step, Random random)
     {
         var (body, modSeq, earlier) = (Store.Body("text"), step + 1, step - random.Next(1, 8));

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of messages from other servers.</summary>
+/// <summary>Tests how every store handles imported messages.</summary>
 public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private const string Foreign = "000000016b0179d1";
@@ -79,7 +79,7 @@ public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(CommitOutcome.Committed, await ImportAsync(alice, 1, "a"));
         Assert.Equal(CommitOutcome.Refused, await ImportAsync(alice, 2, "a"));
 
-        // Refused for another reason: no mark stays.
+        // An import that is rejected for another reason leaves no import mark.
         Assert.Equal(CommitOutcome.Refused, await ImportAsync(alice, 1, "b"));
         await CrashAsync();
 

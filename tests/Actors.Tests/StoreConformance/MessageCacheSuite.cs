@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of what is kept of messages' texts.</summary>
+/// <summary>Tests every store's cache of data parsed from messages.</summary>
 public abstract class MessageCacheSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private static readonly TimeSpan UnreferencedFor = TimeSpan.FromDays(1);

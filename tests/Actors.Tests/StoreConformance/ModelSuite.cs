@@ -8,8 +8,8 @@ using Xunit;
 namespace MailCluster.Actors.Tests.StoreConformance;
 
 /// <summary>
-/// Random deliveries, removals, faults, sweeps and crashes beside a model of what must be there.
-/// MAILCLUSTER_TEST_SEED replays one run.
+/// Compares a store with a model under random deliveries, removals, faults, sweeps and crashes. MAILCLUSTER_TEST_SEED
+/// replays one run.
 /// </summary>
 public abstract class ModelSuite(IStoreEngine engine) : StoreSuite(engine)
 {
@@ -54,7 +54,7 @@ public abstract class ModelSuite(IStoreEngine engine) : StoreSuite(engine)
         }
     }
 
-    // Several units in flight at once, as the mailboxes of a node have them.
+    // Several units are in flight at once, as they are on a real node.
     private async Task PlayAsync(Random random)
     {
         var commits = new List<(Task<CommitOutcome> Outcome, CommitOutcome Expected)>();
@@ -131,7 +131,7 @@ public abstract class ModelSuite(IStoreEngine engine) : StoreSuite(engine)
             new StoreOperation.TakeSpooled(row.Id), StoreSteps.Message(row.Mailbox, number + 1, body, uid, modSeq + 1));
     }
 
-    // The row is gone: the message that would come with it must not.
+    // The spool row does not exist, so the message in the same unit must not be stored.
     private Task<CommitOutcome> ArriveTwice(Random random)
     {
         var user = _users[random.Next(Users)];
@@ -156,7 +156,7 @@ public abstract class ModelSuite(IStoreEngine engine) : StoreSuite(engine)
         return Store.CommitAsync(StoreSteps.Removal(user, modSeq + 1, gone));
     }
 
-    // The last recipient is at fault: what the first ones wrote has to go again.
+    // The last recipient is invalid, so the writes for the earlier ones must be rolled back.
     private Task<CommitOutcome> DeliverTwice(Random random)
     {
         var body = Store.Body("never seen");

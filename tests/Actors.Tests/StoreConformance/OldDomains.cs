@@ -4,12 +4,12 @@ using Xunit;
 namespace MailCluster.Actors.Tests.StoreConformance;
 
 /// <summary>
-/// Domains as versions up to 0.3.0 wrote them: each spelling of a name with an umlaut was a domain of its own, and only
-/// letters of US-ASCII were folded.
+/// Domains as versions up to 0.3.0 stored them. Each spelling of an internationalized name was a separate domain, and
+/// only ASCII letters were case-folded.
 /// </summary>
 internal static class OldDomains
 {
-    /// <summary>Turns what <see cref="AddOldDomainsAsync"/> added into that.</summary>
+    /// <summary>Converts the rows added by <see cref="AddOldDomainsAsync"/> to the old format.</summary>
     public const string Statement =
         """
         UPDATE domain SET name = 'xn--bcher-kva.example', folded = 'xn--bcher-kva.example' WHERE name = 'b.test';
@@ -36,7 +36,7 @@ internal static class OldDomains
             Assert.Equal(
                 "bob@xn--bcher-kva.example", (await directory.FindAccountAsync("bob", domain, token))?.Address);
 
-            // Two mailboxes of one name: each is found by its own.
+            // The same user exists under two spellings. Each is found by its own spelling.
             Assert.Equal(
                 domain.ToLowerInvariant(), (await directory.FindAccountAsync("both", domain, token))?.DomainName);
         }

@@ -5,10 +5,10 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>The spool before there were copies for hosts elsewhere, in both engines.</summary>
+/// <summary>Recreates the spool schema from before outbound delivery, in both engines.</summary>
 internal static class OldSpool
 {
-    /// <summary>Takes back what was added to the schema since.</summary>
+    /// <summary>Undoes the later schema changes.</summary>
     public const string Undo =
         """
         DROP TABLE auto_replied; DROP TABLE auto_reply; DROP TABLE signing_key; DROP TABLE sent_recipients;
@@ -66,22 +66,22 @@ internal static class OldSpool
         ALTER TABLE folder DROP COLUMN wire_octets;
         """;
 
-    /// <summary>A kind of cached text that nobody reads any more.</summary>
+    /// <summary>A kind of cached text that is no longer used.</summary>
     private const CachedText OldHead = (CachedText)7;
 
     private const string Columns =
         "tenant, shard, local, body, octets, wire_octets, sender, recipient, mailbox, body_type, smtputf8, "
         + "authenticated_user, queued, attempts, next_attempt, last_error, traits";
 
-    /// <summary>Another copy for the same mailbox, written as a node of the version before writes it.</summary>
+    /// <summary>Inserts another copy for the same mailbox, as a node of the previous version does.</summary>
     private const string Write =
         $"INSERT INTO spool (id, {Columns}) SELECT max(id) + 1, {Columns} FROM spool GROUP BY {Columns}";
 
     /// <summary>
-    /// A store of that schema opens with all that waits in it, and a node that has not been updated yet may write
-    /// beside this version.
+    /// Asserts that a store with the old schema opens with all of its queued mail, and that a node of the old version
+    /// can still write to it.
     /// </summary>
-    /// <param name="execute">Statements in the database, beside the store.</param>
+    /// <param name="execute">Runs SQL directly in the database, bypassing the store.</param>
     public static async Task AssertOpensWholeAsync(
         Func<Task<IMailStore>> open, Func<string, Task> execute, string undoIndex)
     {

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of copies that wait for hosts elsewhere.</summary>
+/// <summary>Tests how every store handles the outbound queue.</summary>
 public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private static readonly DateTimeOffset Start = StoreSteps.Received;
@@ -101,7 +101,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
                 operations.Add(Insert(Row(queue, body) with { NextAttempt = first + TimeSpan.FromSeconds(1) }));
                 operations.Add(Insert(Row(queue, body) with { NextAttempt = first }));
 
-                // Earlier, but nobody may send them.
+                // These are due earlier, but they are held.
                 operations.Add(Insert(Row(queue, body, SpoolMarks.HeldByLimit) with { NextAttempt = Start }));
                 operations.Add(Insert(Row(queue, body, SpoolMarks.HeldByOperator) with { NextAttempt = Start }));
                 expected.Add(new QueueDue(queue, first));
@@ -150,7 +150,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(10_000, found.Select(due => due.Queue).Distinct().Count());
         Assert.Equal(10_000, found.Count);
 
-        // As the store reads the first hundred, and the ten rows of the first that are due first.
+        // Use the store's queries for the first 100 queues, and for the first 10 due rows of one queue.
         var first = found[0].Queue;
         object[] firstPage = [-1L, "", 0L, 100L];
         object[] nextPage = [(long)first.Shard, first.Domain, first.Tenant.Value + 1, 100L];
@@ -183,7 +183,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
         await Store.CommitAsync(body, Insert(Row(Queue, body)));
         for (var at = 0; at < 5; at++)
         {
-            // Told before, and not late yet.
+            // Add rows whose delay was already reported, and rows that are not late yet.
             await Store.CommitAsync([.. Enumerable.Range(0, 500).SelectMany(_ => (StoreOperation[])[
                 Insert(Row(Queue, body, SpoolMarks.DelayTold) with { Queued = Start - TimeSpan.FromHours(9) }),
                 Insert(Row(Queue, body))])]);
@@ -215,12 +215,12 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
         await Store.CommitAsync(Take(local));
         await AssertSweptAsync(0, body);
 
-        // Sent on: another row takes the place of this one.
+        // When the message is forwarded, a new row replaces this one.
         var forwarded = Row(new QueueKey("onward.test", Queue.Tenant), body);
         Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(Take(remote), Insert(forwarded)));
         await AssertSweptAsync(0, body);
 
-        // A report of what could not be sent has a body of its own.
+        // A bounce has its own body.
         var report = Store.Body("report");
         var reported = Row(new QueueKey("sender.test", default), report);
         Assert.Equal(
@@ -435,7 +435,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
 
     private static StoreOperation.MarkSpooled Mark(SpoolId id, SpoolMarks marks) => new(id, marks);
 
-    /// <summary>A day later so many bodies go, and this one does not.</summary>
+    /// <summary>Asserts that a sweep one day later deletes the given number of bodies but keeps this one.</summary>
     private async Task AssertSweptAsync(int gone, StoreOperation.InsertBody kept)
     {
         Time.Move(TimeSpan.FromHours(25));

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of passwords from elsewhere, app passwords and imports.</summary>
+/// <summary>Tests how every store handles imported password hashes, app passwords and user imports.</summary>
 public abstract class PasswordSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private const string Hash = "{SHA}eT95VATeO73XWi54vxmzMlGFywQ=";

@@ -13,14 +13,14 @@ using Xunit;
 namespace MailCluster.Actors.Tests.StoreConformance;
 
 /// <summary>
-/// PostgreSQL, a database of its own on the assembly's server. A crash ends the node's connections on the server's
-/// side, as a node's death does; the next open is another start of the node, and the one before is fenced.
+/// A PostgreSQL store with its own database on the assembly's server. A crash terminates the node's connections on the
+/// server, as a node's death does. The next open is a new incarnation, and the previous one is fenced.
 /// </summary>
 public sealed class PostgresEngine : IStoreEngine
 {
     public const string Template = "mailcluster_template";
 
-    // Tests share the machine with others: a server that is slow is not away.
+    // The test machine may be busy, so a slow server must not be treated as unavailable.
     private static readonly PostgresStoreOptions Patient = new() { Silence = TimeSpan.FromSeconds(30) };
 
     private readonly QuietMeters _meters = new();
@@ -28,7 +28,7 @@ public sealed class PostgresEngine : IStoreEngine
     private string? _connection;
     private NodePeer _node;
 
-    /// <param name="server">Null: the one of the assembly.</param>
+    /// <param name="server">The server to use, or null for the assembly's shared one.</param>
     public PostgresEngine(PostgresServer? server = null)
     {
         Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
@@ -41,13 +41,13 @@ public sealed class PostgresEngine : IStoreEngine
 
     public Func<PostgresStoreOptions, PostgresStoreOptions> Configure { get; set; } = options => options;
 
-    /// <summary>Another way to the database, such as through a proxy.</summary>
+    /// <summary>Rewrites the connection string, for example to go through a proxy.</summary>
     public Func<string, string> Route { get; set; } = connection => connection;
 
-    /// <summary>What the store logs.</summary>
+    /// <summary>The store's log messages.</summary>
     public CollectedLog Log { get; } = new();
 
-    /// <summary>Of the last open.</summary>
+    /// <summary>The incarnation that last opened the store.</summary>
     public NodePeer Node => _node;
 
     public string ColumnsQuery =>
@@ -60,7 +60,7 @@ public sealed class PostgresEngine : IStoreEngine
 
     public async Task<IMailStore> OpenAsync(TimeProvider time) => await OpenPostgresAsync(time);
 
-    /// <param name="node">The same name is the same node in another start.</param>
+    /// <param name="node">The node's name. Using a name again restarts that node.</param>
     public async Task<PostgresMailStore> OpenPostgresAsync(TimeProvider time, string node = "a")
     {
         var database = await PostgresDatabase.OpenAsync(
@@ -71,7 +71,7 @@ public sealed class PostgresEngine : IStoreEngine
             CancellationToken.None);
     }
 
-    /// <summary>A node that is up, as membership would have it.</summary>
+    /// <summary>Registers a node as up, as membership would.</summary>
     public async Task<NodePeer> JoinAsync(string name)
     {
         await using var source = NpgsqlDataSource.Create(await ConnectionAsync());
@@ -86,7 +86,7 @@ public sealed class PostgresEngine : IStoreEngine
         return new NodePeer(new NodeId(row.GetInt32(0)), new Incarnation(row.GetInt64(1)));
     }
 
-    /// <summary>One statement in the database, beside the store.</summary>
+    /// <summary>Runs one statement directly in the database, bypassing the store.</summary>
     public async Task<object?> ExecuteAsync(string statement)
     {
         var target = new NpgsqlConnectionStringBuilder(await ConnectionAsync());
@@ -119,7 +119,9 @@ public sealed class PostgresEngine : IStoreEngine
     public Task<int> SweepAsync(IMailStore store) =>
         ((PostgresMailStore)store).Sweeper.SweepAsync(CancellationToken.None);
 
-    /// <summary>Rows that the plan gives from step to step or throws away, with values that it did not know.</summary>
+    /// <summary>
+    /// Returns the number of rows that the steps of the statement's generic plan produce or filter out.
+    /// </summary>
     public async Task<long> CostAsync(string sql, params object[] values)
     {
         var types = string.Join(", ", values.Select(value => value is string ? "text" : "bigint"));
@@ -159,7 +161,7 @@ public sealed class PostgresEngine : IStoreEngine
     private string Id() => _node.Id.Value.ToString(CultureInfo.InvariantCulture);
 }
 
-/// <summary>Lines of a log, for the message of a test that fails.</summary>
+/// <summary>Collects log lines for the failure message of a test.</summary>
 public sealed class CollectedLog : ILoggerFactory, ILogger
 {
     private readonly ConcurrentQueue<string> _lines = [];

@@ -8,7 +8,9 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>A node writes only what is its own, under the epoch under which it decided (I3).</summary>
+/// <summary>
+/// A node may write only to shards that it owns, and only in the epoch in which it prepared the write (I3).
+/// </summary>
 public sealed class PostgresFenceTests : IAsyncLifetime
 {
     private readonly PostgresEngine _engine = new()
@@ -20,7 +22,7 @@ public sealed class PostgresFenceTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        // Under this one nobody sees what was committed while he waited; the store must not have it.
+        // Repeatable read hides commits made while waiting for a lock, so the store must override this default.
         var database = new NpgsqlConnectionStringBuilder(await _engine.ConnectionAsync()).Database;
         await ExecuteAsync($"ALTER DATABASE {database} SET default_transaction_isolation = 'repeatable read'");
         _store = await _engine.OpenPostgresAsync(TimeProvider.System);

@@ -10,8 +10,8 @@ using Xunit;
 namespace MailCluster.Actors.Tests.StoreConformance;
 
 /// <summary>
-/// A database that was set back, by a restored dump or by a standby that was behind: no node goes on with it by itself
-/// (I4).
+/// Nodes must refuse a database that was rolled back by a restored dump or a lagging standby, until an operator accepts
+/// it (I4).
 /// </summary>
 public sealed class PostgresHistoryTests : IDisposable
 {
@@ -41,7 +41,7 @@ public sealed class PostgresHistoryTests : IDisposable
             await store.DeliverAsync(alice, given, uid: 2);
         }
 
-        // Another start, and nothing is missing.
+        // A restart succeeds, because nothing is missing yet.
         await (await OpenAsync(engine)).DisposeAsync();
         NpgsqlConnection.ClearAllPools();
         await engine.Server.RestoreAsync(name, dump);
@@ -51,7 +51,7 @@ public sealed class PostgresHistoryTests : IDisposable
         Assert.Contains("lost commits", refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain(PostgresServer.Password, refused.Message, StringComparison.Ordinal);
 
-        // As in the dump, the node is up and its lease runs.
+        // According to the restored rows, the node is up and its lease is still valid.
         var alive = await Assert.ThrowsAsync<StoreOpenException>(() => AcceptAsync(connection));
         Assert.Contains("nodes are still running: a.", alive.Message, StringComparison.Ordinal);
         await engine.ExecuteAsync("UPDATE node SET lease_until = clock_timestamp()");
@@ -78,7 +78,7 @@ public sealed class PostgresHistoryTests : IDisposable
         using var other = new PostgresEngine();
         await (await OpenAsync(engine)).DisposeAsync();
 
-        // Both are copies of one template; a database that somebody made has an identity of its own.
+        // Both databases are copies of one template. A separately created one would have its own id.
         await other.ExecuteAsync("UPDATE history SET id = 'ffffffffffffffffffffffffffffffff'");
         var connection = await other.ConnectionAsync();
         var refused = await Assert.ThrowsAsync<StoreOpenException>(() => CheckAsync(connection));
@@ -89,7 +89,7 @@ public sealed class PostgresHistoryTests : IDisposable
         refused = await Assert.ThrowsAsync<StoreOpenException>(() => CheckAsync(connection));
         Assert.Contains("lost commits", refused.Message, StringComparison.Ordinal);
 
-        // Accepted at one database or the other: what the directory remembers is of the past.
+        // Once a restore is accepted in either database, the state saved in the data directory no longer counts.
         await other.ExecuteAsync("UPDATE node SET lease_until = clock_timestamp()");
         _ = await AcceptAsync(await other.ConnectionAsync());
         _ = await CheckAsync(await other.ConnectionAsync());

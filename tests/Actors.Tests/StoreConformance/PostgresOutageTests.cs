@@ -8,7 +8,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>Lost answers, dead servers: no unit is told what is not so (I1, I2).</summary>
+/// <summary>Commit outcomes stay truthful when replies are lost or the server dies (I1, I2).</summary>
 public sealed class PostgresOutageTests
 {
     private const string Mark = "the mark of the one message";

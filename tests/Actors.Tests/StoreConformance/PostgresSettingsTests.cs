@@ -11,12 +11,14 @@ using Xunit;
 namespace MailCluster.Actors.Tests.StoreConformance;
 
 /// <summary>
-/// What an administrator has set for the database or the user, and poolers between. The fence under another isolation
-/// level is in <see cref="PostgresFenceTests"/>.
+/// Tests the store with connection poolers and with an administrator's settings for the database or user.
+/// <see cref="PostgresFenceTests"/> covers fencing under another isolation level.
 /// </summary>
 public sealed class PostgresSettingsTests : IDisposable
 {
-    /// <summary>What is set, and what a session of the store has all the same.</summary>
+    /// <summary>
+    /// Settings that the store overrides: the administrator's value, and the value in the store's sessions.
+    /// </summary>
     private static readonly (string Name, string Set, string Held)[] s_held =
     [
         ("default_transaction_isolation", "serializable", "read committed"), ("synchronous_commit", "off", "on"),
@@ -25,7 +27,7 @@ public sealed class PostgresSettingsTests : IDisposable
         ("client_encoding", "LATIN1", "UTF8"), ("application_name", "other", "mailcluster/test"),
     ];
 
-    /// <summary>What makes no difference to the store.</summary>
+    /// <summary>Settings that do not affect the store.</summary>
     private static readonly string[] s_left =
     [
         "standard_conforming_strings = off", "bytea_output = 'escape'", "datestyle = 'SQL, DMY'",
@@ -93,7 +95,7 @@ public sealed class PostgresSettingsTests : IDisposable
         await PostgresFenceTests.WaitAsync(async () => await store.CommitAsync() == CommitOutcome.Committed);
         await store.DeliverAsync(alice, 2);
 
-        // A read may still meet a session that was ended.
+        // A read may still pick a connection that was terminated.
         await PostgresFenceTests.WaitAsync(async () =>
         {
             try
@@ -153,7 +155,7 @@ public sealed class PostgresSettingsTests : IDisposable
     private static Task<PostgresDatabase> OpenAsync(string connection) =>
         PostgresDatabase.OpenAsync(connection, TimeProvider.System, NullLoggerFactory.Instance, Token);
 
-    /// <summary>For the store's user in this test's database, in sessions that begin from now on.</summary>
+    /// <summary>Applies a setting to new sessions of the store's user in this test's database.</summary>
     private async Task SetAsync(string setting)
     {
         var database = new NpgsqlConnectionStringBuilder(await _engine.ConnectionAsync()).Database;

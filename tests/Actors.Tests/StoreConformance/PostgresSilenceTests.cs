@@ -10,7 +10,9 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>A server that neither answers nor refuses, as one without power, is before the one that works.</summary>
+/// <summary>
+/// Tests a connection string whose first server is silent, like a host without power, and whose second works.
+/// </summary>
 public sealed class PostgresSilenceTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -75,8 +77,8 @@ public sealed class PostgresSilenceTests
     }
 
     /// <summary>
-    /// As membership does: each attempt has the deadline, and is followed by the next. On a busy machine the first may
-    /// miss it; a search that always begins with the silent server misses them all.
+    /// Retries with a deadline per attempt, as membership does. The first attempt may time out on a busy machine, but a
+    /// store that always tries the silent server first would time out every time.
     /// </summary>
     private static async Task<T> AskAsync<T>(TimeSpan deadline, Func<CancellationToken, Task<T>> ask)
     {

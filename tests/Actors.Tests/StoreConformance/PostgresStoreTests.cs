@@ -11,7 +11,9 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What only a store of several nodes has: lanes, another node's changes, a server to be found.</summary>
+/// <summary>
+/// Tests features of the multi-node store only: commit queues, other nodes' changes and server selection.
+/// </summary>
 public sealed class PostgresStoreTests : IDisposable
 {
     private readonly PostgresEngine _engine = new();
@@ -215,7 +217,7 @@ public sealed class PostgresStoreTests : IDisposable
             Assert.False(opening.IsCompleted);
         }
 
-        // What a delivery asks for, and how long it waits.
+        // Take the lock that a delivery needs, with a delivery's timeout.
         await _engine.ExecuteAsync(
             "BEGIN; SET LOCAL lock_timeout = 1500; LOCK TABLE spool IN ROW EXCLUSIVE MODE; COMMIT");
         await vacuum.RollbackAsync(Token);
@@ -326,7 +328,7 @@ public sealed class PostgresStoreTests : IDisposable
         Assert.DoesNotContain("secret", refused.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Does something at each pause, which then takes no time.</summary>
+    /// <summary>A clock that runs an action at each delay instead of waiting.</summary>
     private sealed class ActingTime(Action act) : TimeProvider
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)

@@ -19,7 +19,7 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
             "DO $$ BEGIN EXECUTE format('ALTER DATABASE %1$I SET gin_fuzzy_search_limit = 1; "
             + "ALTER DATABASE %1$I SET enable_bitmapscan = off', current_database()); END $$");
 
-        // A search that looks at the rows instead of the index would call it.
+        // A search that scans the rows instead of using the index would call this function.
         await engine.ExecuteAsync(
             "CREATE OR REPLACE FUNCTION text_tokens(mailbox bigint, terms bytea) RETURNS tsvector "
             + "LANGUAGE plpgsql IMMUTABLE STRICT COST 10000 AS 'BEGIN RAISE division_by_zero; END'");
@@ -56,7 +56,7 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
         var bodies = await DeliverAsync(64, alice);
         await using var other = await ((PostgresEngine)Engine).OpenPostgresAsync(Time, "b");
 
-        // Both are stopped at a row in the middle, where each would hold rows that the other needs next.
+        // Block both at a row in the middle, where each would hold rows that the other needs next.
         await using var holder = await BeginAsync(
             $"INSERT INTO indexed_text VALUES ({alice.Value}, {bodies[32].Value}, '', 1)");
         var forwards = Store.TextIndex.AddAsync(alice, [.. bodies.Select(Hello)], Token);
@@ -90,7 +90,7 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
 
     private static IndexedText Hello(BodyId body) => new(body, TextTerms.Of(["hello"]));
 
-    /// <summary>A transaction that keeps the locks of the statement, and is rolled back when it is closed.</summary>
+    /// <summary>Begins a transaction that holds the statement's locks until it is closed and rolled back.</summary>
     private async Task<NpgsqlConnection> BeginAsync(FormattableString statement)
     {
         var connection = new NpgsqlConnection(
@@ -102,7 +102,7 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
         return connection;
     }
 
-    /// <summary>Returns when each of them waits for a lock in the database.</summary>
+    /// <summary>Completes when all of the tasks are waiting for a database lock.</summary>
     private Task UntilWaitingAsync(params Task[] tasks) => PostgresFenceTests.WaitAsync(async () =>
     {
         Assert.DoesNotContain(tasks, task => task.IsCompleted);

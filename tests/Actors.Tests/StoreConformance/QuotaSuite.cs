@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of limits and of what is measured against them.</summary>
+/// <summary>Tests how every store handles quotas and the usage that counts against them.</summary>
 public abstract class QuotaSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private static readonly LimitTarget Tenant = new LimitTarget.Tenant("DEMO");
@@ -166,7 +166,7 @@ public abstract class QuotaSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Empty((await CandidatesAsync(10, old)).Candidates);
         Assert.Single((await CandidatesAsync(3, old)).Candidates);
 
-        // What arrived since the list was made may be older: the date is not raised over it.
+        // A message added after the listing may be older, so the oldest date must not be raised past it.
         await InsertAsync(mailbox, 8, old.AddDays(-50));
         await Store.CommitAsync(raise);
         await CrashAsync();

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>A download that continues on a reader thread of the embedded store.</summary>
+/// <summary>Tests downloads that continue on a reader thread of the embedded store.</summary>
 public sealed class ReadersTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -39,7 +39,9 @@ public sealed class ReadersTests : IDisposable
         await Assert.ThrowsAsync<StoreUnavailableException>(() => store.Bodies.ExistsAsync(new(1), Token).AsTask());
     }
 
-    /// <summary>Reads until one continues on the reader's thread; a read may be over before it is awaited.</summary>
+    /// <summary>
+    /// Repeats a read until one continues on the reader thread, because a read may finish before it is awaited.
+    /// </summary>
     private static async Task<bool> OnReaderAsync(IMailStore store, Func<Task<bool>> then)
     {
         var alice = await store.AddUserAsync();

@@ -17,7 +17,7 @@ public sealed class RecentBodiesTests
             random.NextBytes(bodies[id]);
             recent.Keep(new BodyId(id), bodies[id], isWhole: true);
 
-            // The oldest that is left is the next to be overwritten.
+            // The oldest remaining body is the next to be overwritten.
             int count;
             while (!recent.TryRead(new BodyId(oldest), 0, room, out count))
             {

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of what was removed and can be brought back (I2, I4, I5, I9).</summary>
+/// <summary>Tests how every store keeps and restores removed data (I2, I4, I5, I9).</summary>
 public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     public static readonly RemovedKeeping Kept = new(TimeSpan.FromDays(3), TimeSpan.FromDays(10), 10_000);
@@ -27,7 +27,7 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(StoreSteps.Received, removed.Received);
         Assert.Empty(await Store.Removed.ListMessagesAsync(alice, removed.Number, 10, Token));
 
-        // Removed once, and nothing else with it.
+        // A message cannot be removed twice.
         Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(StoreSteps.Removal(alice, 5, 1)));
         Time.Move(TimeSpan.FromDays(2));
         Assert.Equal(0, await Engine.SweepAsync(Store));
@@ -124,7 +124,7 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(DirectoryChange.AlreadyExists, await RestoreAsync());
         await Store.Directory.RemoveAliasAsync("alice", "example.test", Token);
 
-        // The one who went last, then the one before.
+        // The most recently removed user of that name is restored first.
         Time.Move(TimeSpan.FromSeconds(1));
         Assert.Equal(DirectoryChange.Done, await RestoreAsync());
         Assert.Equal(other, (await Store.Directory.FindAccountAsync("ALICE", "example.test", Token))!.Id.Mailbox);
@@ -152,7 +152,7 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(alice, back.Id.Mailbox);
         Assert.Equal(1, Assert.Single(await Store.NumbersAsync(alice)));
 
-        // Numbers go on.
+        // Message numbers continue where they left off.
         var again = Store.Body("x");
         Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(again, StoreSteps.Message(alice, 1, again)));
         await Store.DeliverAsync(alice, 2, "next");

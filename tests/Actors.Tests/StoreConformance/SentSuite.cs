@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of the limits of users who send elsewhere.</summary>
+/// <summary>Tests how every store enforces the outbound sending limits of users.</summary>
 public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private static readonly DateTimeOffset Hour = new(2026, 2, 3, 4, 0, 0, TimeSpan.Zero);
@@ -53,7 +53,7 @@ public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)
         var holder = new CommitUnit(2);
         Assert.True(holder.Contribute(Store.Committer, null));
 
-        // These stand behind it and are written at once.
+        // These units queue behind the incomplete one and are then committed as one batch.
         Task<CommitOutcome>[] units =
         [
             SendAsync(alice, 6), SendAsync(alice, 5), SendAsync(bob, 10), Store.CommitAsync(Insert(body)),
@@ -87,7 +87,7 @@ public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)
         await Store.CommitAsync(body, Insert(body));
         var outcomes = await Task.WhenAll(Enumerable.Range(0, 200).Select(at => Task.Run(async () =>
         {
-            // To many domains: on PostgreSQL these go through all lanes.
+            // Send to many domains, so that PostgreSQL uses all of its commit queues.
             var user = at % 2 == 0 ? alice : bob;
             var outcome = await Store.CommitAsync(
                 Insert(body, $"d{at}.test"), Count(user, Hour, 3, perHour: user == alice ? 100 : 0, perDay: 50));

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of the keys that sign mail.</summary>
+/// <summary>Tests how every store handles DKIM signing keys.</summary>
 public abstract class SigningKeySuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private const string Umlaut = "xn--bcher-kva.example";

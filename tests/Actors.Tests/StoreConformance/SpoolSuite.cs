@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of what waits for its mailbox (I1, I2).</summary>
+/// <summary>Tests how every store handles mail that is spooled for local mailboxes (I1, I2).</summary>
 public abstract class SpoolSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private static readonly SpoolEnvelope Envelope =
@@ -157,7 +157,7 @@ public abstract class SpoolSuite(IStoreEngine engine) : StoreSuite(engine)
             users.Add(mailbox);
             for (var row = 0; row <= user; row++)
             {
-                // Every other mailbox has one row that is due, among others that are not.
+                // Every second mailbox has one row that is due, among others that are not.
                 var isDue = user % 2 == 0 && row == user / 2;
                 operations.Add(Insert(Row(mailbox, body) with
                 {

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>The embedded store as one file, and back (I1, I4).</summary>
+/// <summary>Tests backing up the embedded store to one file and restoring it (I1, I4).</summary>
 public sealed class SqliteBackupTests : IAsyncLifetime
 {
     private readonly SqliteEngine _engine = new();
@@ -37,7 +37,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
     [Fact]
     public async Task A_backup_is_the_moment_it_began_while_mail_goes_on()
     {
-        // More than one step of the copy.
+        // Add enough data that the copy takes more than one step.
         for (var number = 1; number <= 300; number++)
         {
             await _store.DeliverAsync(_alice, number, new string('x', 60_000));
@@ -50,7 +50,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
             Assert.InRange(done, 1, all);
             steps++;
 
-            // On another thread, as other clients' mail is.
+            // Deliver on another thread, as a real client's mail would be.
             var delivered = Task.Run(() => _store.DeliverAsync(_alice, ++given, $"during {steps}"));
             Assert.True(delivered.Wait(TimeSpan.FromMinutes(1)));
         });
@@ -65,7 +65,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
         Assert.Equal(300, (await restored.NumbersAsync(_alice)).Length);
         Assert.Equal(300 + steps, (await _store.NumbersAsync(_alice)).Length);
 
-        // What was given after the backup is not given again.
+        // Numbers that were assigned after the backup are not reused.
         var image = (await restored.Mailboxes.LoadAsync(_alice, CancellationToken.None))!;
         Assert.True(image.LastNumber.Value > given);
     }
@@ -109,7 +109,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
             Directory.GetFiles(elsewhere), path => Path.GetFileName(path).StartsWith("mailcluster.db",
                 StringComparison.Ordinal));
 
-        // A backup that is stopped leaves what was there before.
+        // A cancelled backup leaves the previous file intact.
         var kept = System.IO.File.ReadAllBytes(File);
         Assert.Throws<OperationCanceledException>(
             () => SqliteBackup.Write(_engine.DataDirectory, File, true, (_, _) => { }, new(canceled: true)));
@@ -163,7 +163,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
         }
         catch (IOException)
         {
-            // Full.
+            // The disk is now full.
         }
     }
 

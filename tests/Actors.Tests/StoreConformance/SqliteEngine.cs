@@ -6,8 +6,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>SQLite in a temporary directory. A crash is a copy of its files while it runs: what a dead process
-/// leaves.</summary>
+/// <summary>A SQLite store in a temporary directory. A crash is simulated by copying its files while it runs.</summary>
 public sealed class SqliteEngine : IStoreEngine
 {
     private readonly QuietMeters _meters = new();
@@ -34,7 +33,7 @@ public sealed class SqliteEngine : IStoreEngine
         _generation++;
         Directory.CreateDirectory(DataDirectory);
 
-        // The log last, and not the index: it is rebuilt from the log as after a power loss.
+        // Copy the log last and skip its index, which SQLite rebuilds as it does after a power loss.
         foreach (var name in (string[])["mailcluster.db", "mailcluster.db-wal"])
         {
             File.Copy(Path.Combine(from, name), Path.Combine(DataDirectory, name));

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>A backup that is put back under the data directory (I4).</summary>
+/// <summary>Tests what happens when a backup is copied back into the data directory (I4).</summary>
 public sealed class SqliteHistoryTests : IDisposable
 {
     private readonly SqliteEngine _engine = new();
@@ -142,7 +142,7 @@ public sealed class SqliteHistoryTests : IDisposable
         return alice;
     }
 
-    /// <returns>The number that was given last.</returns>
+    /// <returns>The last message number assigned.</returns>
     private async Task<long> SecondDayAsync(MailboxId alice)
     {
         await using var store = await _engine.OpenAsync(TimeProvider.System);

@@ -5,14 +5,14 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>The write-ahead log: which library writes it, and how it is copied and cut back.</summary>
+/// <summary>Tests the write-ahead log: which library writes it, and how it is checkpointed and truncated.</summary>
 public sealed class SqliteLogTests : IDisposable
 {
     private const long LogOctetsMax = 1024 * 1024;
 
     private readonly SqliteEngine _engine = new()
     {
-        // What waits for another user of the file waits for longer than any test runs.
+        // The busy timeout is longer than any test, so a wait for another connection shows up as a hang.
         Configure = options => options with
         {
             CheckpointFromOctets = 256 * 1024,
@@ -88,7 +88,7 @@ public sealed class SqliteLogTests : IDisposable
                 await StageAsync();
             }
 
-            // Several times what makes the store copy its log.
+            // Write several times the checkpoint threshold.
             for (var more = 0; more < 20; more++)
             {
                 await StageAsync();

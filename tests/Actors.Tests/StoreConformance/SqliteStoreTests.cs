@@ -8,8 +8,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What only the embedded store has: a directory that is locked, a file that may be damaged, a disk that
-/// is full.</summary>
+/// <summary>Tests cases specific to the embedded store: a locked directory, a damaged file and a full disk.</summary>
 public sealed class SqliteStoreTests : IDisposable
 {
     private readonly SqliteEngine _engine = new();
@@ -210,7 +209,7 @@ public sealed class SqliteStoreTests : IDisposable
             longest = Math.Max(longest, new FileInfo(DatabasePath + "-wal").Length);
         }
 
-        // 50 MB went through it.
+        // The log stayed small although 50 MB passed through it.
         Assert.InRange(longest, 1, 8 * 1024 * 1024);
     }
 
@@ -240,7 +239,7 @@ public sealed class SqliteStoreTests : IDisposable
         Assert.True(held.Contribute(store.Committer, null));
         Assert.Equal(CommitOutcome.Committed, await held.Completion);
 
-        // Room is given back right after the end is told.
+        // The queue frees the space just after it reports the outcome.
         while (await store.CommitAsync(store.Body(new string('y', 2000))) is var outcome
             && outcome != CommitOutcome.Committed)
         {
@@ -285,7 +284,7 @@ public sealed class SqliteStoreTests : IDisposable
             Assert.Equal(CommitOutcome.Committed, outcome);
         }
 
-        // Only the folder that has changed has to be loaded anew.
+        // Only the folder that changed has to be reloaded.
         Assert.Null(await store.Folders.ReadChangesAsync(alice, inbox!, CancellationToken.None));
         Assert.NotNull(await store.Folders.ReadChangesAsync(alice, quiet!, CancellationToken.None));
         var kept = Scalar("SELECT count(*) FROM tombstone");
@@ -373,7 +372,7 @@ public sealed class SqliteStoreTests : IDisposable
             Assert.Equal(Enumerable.Range(1, last).Select(number => (long)number), await store.NumbersAsync(alice));
             File.Delete(ballast);
 
-            // The store tries by itself: nobody may send mail to a node that says it takes none.
+            // The store must retry on its own, because clients may send nothing to a node that reports a fault.
             while (store.Fault is not null)
             {
                 Assert.Equal(last, (await store.NumbersAsync(alice)).Length);

@@ -40,7 +40,7 @@ public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
         var before = engine.Reads;
         await purge.SweepAsync(Token);
 
-        // The tenants, the users and the removed users.
+        // There is one read each for the tenants, the users and the removed users.
         Assert.Equal(before + 3, engine.Reads);
     }
 

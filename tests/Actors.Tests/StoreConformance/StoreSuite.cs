@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>A new database for each test, with a clock to move.</summary>
+/// <summary>Gives each test a new database and a clock that it can advance.</summary>
 public abstract class StoreSuite(IStoreEngine engine) : IAsyncLifetime
 {
     protected static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -9,36 +9,35 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>Makes stores of one engine; the suites know nothing else of it.</summary>
+/// <summary>Creates stores of one engine. The suites use the engine only through this interface.</summary>
 public interface IStoreEngine : IDisposable
 {
-    /// <summary>Opens the one database of this engine, anew or again.</summary>
+    /// <summary>Opens this engine's database, creating it on the first call.</summary>
     Task<IMailStore> OpenAsync(TimeProvider time);
 
-    /// <summary>The database as a power loss would leave it now, for the next open.</summary>
+    /// <summary>Simulates a power loss. The next open sees what would have survived.</summary>
     void Crash();
 
-    /// <summary>Octets that the engine holds outside the managed heap.</summary>
+    /// <summary>The bytes that the engine has allocated outside the managed heap.</summary>
     long NativeOctets { get; }
 
     /// <summary>
-    /// What a statement of the store looks at, in rows or steps of the engine: the same each time, whatever the machine
-    /// does beside it.
+    /// Returns the cost of a statement in rows or engine steps. Unlike a timing, it does not depend on machine load.
     /// </summary>
-    /// <param name="values">Numbers (long) and text.</param>
+    /// <param name="values">The parameter values, each a long or a string.</param>
     Task<long> CostAsync(string sql, params object[] values);
 
     /// <summary>A query that lists every column of the schema as "table.column".</summary>
     string ColumnsQuery { get; }
 
-    /// <summary>Runs one statement beside the store. Returns the first column of each row, as text.</summary>
+    /// <summary>Runs one statement directly in the database. Returns the first column of each row, as text.</summary>
     Task<string[]> QueryAsync(string sql);
 
-    /// <summary>Deletes what is due. Returns how many bodies went.</summary>
+    /// <summary>Deletes expired data and returns the number of bodies deleted.</summary>
     Task<int> SweepAsync(IMailStore store);
 }
 
-/// <summary>A clock that tests move.</summary>
+/// <summary>A clock that tests advance manually.</summary>
 public sealed class MovedTime : TimeProvider
 {
     private TimeSpan _by;
@@ -55,7 +54,7 @@ public sealed class MovedTime : TimeProvider
     public void Move(TimeSpan by) => _by += by;
 }
 
-/// <summary>Hands out meters that nobody listens to.</summary>
+/// <summary>Creates meters that have no listener.</summary>
 public sealed class QuietMeters : IMeterFactory
 {
     private readonly List<Meter> _meters = [];
@@ -72,7 +71,7 @@ public sealed class QuietMeters : IMeterFactory
     public void Dispose() => _meters.ForEach(meter => meter.Dispose());
 }
 
-/// <summary>What a mailbox actor does, in one line each.</summary>
+/// <summary>One-line helpers for the store operations that a mailbox actor performs.</summary>
 public static class StoreSteps
 {
     public static readonly DateTimeOffset Received = new(2026, 2, 3, 4, 5, 6, TimeSpan.Zero);
@@ -106,7 +105,7 @@ public static class StoreSteps
     public static StoreOperation.DeleteMessages Removal(MailboxId mailbox, long modSeq, params long[] numbers) => new(
         mailbox, FolderId.Inbox, [.. numbers.Select(number => new MessageNumber(number))], new ModSeq(modSeq));
 
-    /// <summary>A copy for a host elsewhere, due when it was received.</summary>
+    /// <summary>Creates an outbound spool row that is due at the time it was received.</summary>
     public static SpoolRow Remote(
         this IMailStore store, QueueKey queue, StoreOperation.InsertBody body, SpoolMarks marks = SpoolMarks.None) =>
         new(

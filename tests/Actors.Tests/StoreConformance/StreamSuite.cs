@@ -5,14 +5,14 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>Memory is measured for the whole process: this suite runs alone.</summary>
+/// <summary>Memory is measured for the whole process, so this suite runs alone.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class Alone
 {
     public const string Name = "store: alone";
 }
 
-/// <summary>What every store promises of memory (I8): none grows with a message.</summary>
+/// <summary>Checks that no store's memory use grows with the size of a message (I8).</summary>
 public abstract class StreamSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     [Fact]
@@ -29,7 +29,7 @@ public abstract class StreamSuite(IStoreEngine engine) : StoreSuite(engine)
 
         var highest = await StreamAsync(alice, 2, chunks, chunk, buffer, random);
 
-        // The page caches start cold: they are part of what the large message adds.
+        // The page caches start cold, so their growth is included in the measurement.
         Assert.InRange(highest.Managed - managed, long.MinValue, 4 * 1024 * 1024);
         Assert.InRange(highest.Native - native, long.MinValue, 4 * 1024 * 1024);
     }

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of customers.</summary>
+/// <summary>Tests how every store handles tenants.</summary>
 public abstract class TenantSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private readonly QuietMeters _meters = new();

@@ -9,7 +9,7 @@ using static MailCluster.Actors.Storage.IndexVerdict;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of its index of texts.</summary>
+/// <summary>Tests every store's full-text index.</summary>
 public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private long _number;
@@ -135,7 +135,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal([NotIndexed, Candidate, NotIndexed], await AfterSweepAsync());
         Assert.Equal([NotIndexed, NotIndexed, NotIndexed], await AfterRemovalAsync(bob, 3));
 
-        // Whatever the store numbers its rows by, the next one inherits nothing.
+        // Even if the store reuses row ids, the next message must not inherit any terms.
         var next = Assert.Single(await DeliverAsync(1, bob));
         await AddAsync(bob, (body, "hello"), (next, "world"));
         Assert.Equal([NotIndexed, RuledOut], await FindAsync(bob, "hello", body, next));
@@ -200,7 +200,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal([NotIndexed], (await FindAsync(alice, "hello", bodies)).Distinct());
         Assert.Empty(await Store.MessageCache.ReadAsync(signature, signed, Token));
 
-        // On and off again between two sweeps.
+        // Turn the index on and off again between two sweeps.
         await SetIndexAsync(isOn: true);
         await AddAsync(bob, (ofBob[0], "hello"));
         await SetIndexAsync(isOn: false);
@@ -269,10 +269,10 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
 
     protected abstract Task RunSqlAsync(string statements);
 
-    /// <summary>Drops what its migration has made, and runs the statement.</summary>
+    /// <summary>Drops the objects created by the index migration, then runs the statement.</summary>
     protected abstract Task UndoIndexAsync(string statement);
 
-    /// <summary>Bodies, with a message for each time that a mailbox is named; numbers count on from 1.</summary>
+    /// <summary>Creates bodies and delivers each once per listed mailbox. Message numbers start at 1.</summary>
     protected async Task<BodyId[]> DeliverAsync(int count, params MailboxId[] mailboxes)
     {
         StoreOperation.InsertBody[] bodies = [.. Enumerable.Range(0, count).Select(_ => Store.Body("text"))];

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
 
-/// <summary>What every store promises of the message trace, by who writes it and who asks.</summary>
+/// <summary>Tests every store's message trace through its writer and its queries.</summary>
 public abstract class TraceSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private readonly QuietMeters _meters = new();

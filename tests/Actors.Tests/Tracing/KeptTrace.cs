@@ -6,14 +6,14 @@ using MailCluster.Shared.Tracing;
 
 namespace MailCluster.Actors.Tests.Tracing;
 
-/// <summary>A trace in memory, which can be away.</summary>
+/// <summary>An in-memory trace store that can be made unavailable.</summary>
 internal sealed class KeptTrace : ITraceStore
 {
     private readonly SortedDictionary<long, TraceBlock> _blocks = [];
 
     public bool IsAway { get; set; }
 
-    /// <summary>In the order in which they were added.</summary>
+    /// <summary>The events, in the order in which they were added.</summary>
     public TraceEvent[] Events
     {
         get

@@ -6,7 +6,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Tests.Limits.Cluster;
 
-/// <summary>Links of a node that has a bug: what it sends is altered, or (null) forgotten.</summary>
+/// <summary>Simulates a buggy node: outgoing envelopes are altered, or dropped if the function returns null.</summary>
 internal sealed class AlteredLinks(INodeLinks links, Func<Envelope, Envelope?> alter) : INodeLinks
 {
     public bool TrySend(NodePeer to, IMessage frame, LinkLane lane = LinkLane.Asks) =>

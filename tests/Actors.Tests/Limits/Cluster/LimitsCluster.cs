@@ -9,8 +9,8 @@ using MailCluster.Testing.Cluster;
 namespace MailCluster.Actors.Tests.Limits.Cluster;
 
 /// <summary>
-/// Three nodes, the home of a source among them, and what membership does with it, in virtual time. What nodes learn
-/// of homes and of each other comes late, each at its own time.
+/// Three nodes in virtual time, one of which owns the limits of a client IP address, with simulated membership changes.
+/// Each node learns about owners and other nodes after its own delay.
 /// </summary>
 internal sealed class LimitsCluster : IDisposable
 {
@@ -54,7 +54,7 @@ internal sealed class LimitsCluster : IDisposable
 
     public SimulatedNetwork Network { get; }
 
-    /// <summary>By number; the newest start of each.</summary>
+    /// <summary>The latest incarnation of each node, by node number.</summary>
     public LimitsNode[] All { get; }
 
     public LimitsNode Owner { get; private set; }
@@ -66,7 +66,9 @@ internal sealed class LimitsCluster : IDisposable
     public Task WaitAsync(TimeSpan upTo) =>
         Task.Delay(TimeSpan.FromTicks(_random.NextInt64(upTo.Ticks + 1)), Scheduler.Time);
 
-    /// <summary>A planned move. When one of both dies in the middle, the end of its lease says what is.</summary>
+    /// <summary>
+    /// Performs a planned move. If either node dies during it, ownership is settled when its lease expires.
+    /// </summary>
     public async Task MoveAsync(LimitsNode to)
     {
         var from = Owner;
@@ -83,7 +85,7 @@ internal sealed class LimitsCluster : IDisposable
         {
             if (from.IsUp)
             {
-                // The hand-over is refused: the target is not alive.
+                // The handover is rejected because the target is not alive.
                 from.Homes.Set(HomeKind.Here, _epoch, from.Self);
             }
 
@@ -103,7 +105,7 @@ internal sealed class LimitsCluster : IDisposable
         await Task.Delay(TimeSpan.FromMilliseconds(260), Scheduler.Time);
     }
 
-    /// <summary>Dies at once, and is down when its lease has ended; what it owned is claimed.</summary>
+    /// <summary>Kills a node. When its lease expires, it is marked down and its shards are claimed.</summary>
     public async Task KillAsync(LimitsNode node)
     {
         node.Crash();

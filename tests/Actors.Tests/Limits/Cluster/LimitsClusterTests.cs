@@ -84,7 +84,7 @@ public sealed class LimitsClusterTests : IDisposable
                 await Task.Delay(TimeSpan.FromMilliseconds(1), _cluster.Scheduler.Time);
             }
 
-            // Three does not know of the move perhaps, so this goes to one.
+            // Node three may not know of the move yet, and then sends this to node one.
             Three.Limits.Release(Gateway, Source, 1);
             await move;
         });
@@ -137,7 +137,7 @@ public sealed class LimitsClusterTests : IDisposable
         Assert.Equal(Admission.Unreachable, Admit(heir, 20));
         Assert.Equal(Admission.Unreachable, Admit(other, 20));
 
-        // The setting says that both may let in as many as there may be.
+        // With this setting, each node may admit connections up to the limit without asking the owner.
         Assert.True(other.Limits.TryHoldUnasked(Gateway, Source, ++other.Connections, 1));
         Assert.False(other.Limits.TryHoldUnasked(Gateway, Source, ++other.Connections, 1));
         _cluster.Network.Heal(new NodeId(2), new NodeId(3));

@@ -4,8 +4,8 @@ using Xunit;
 namespace MailCluster.Actors.Tests.Limits.Cluster;
 
 /// <summary>
-/// 64 clients of one source against three nodes that are killed, moved and kept apart at random (I6, decision 17). A
-/// failing seed is in the message; MAILCLUSTER_SEED runs that one alone.
+/// Runs 64 clients from one IP address against three nodes with random crashes, shard moves and partitions (I6,
+/// decision 17). A failure prints its seed, and MAILCLUSTER_SEED reruns it.
 /// </summary>
 [Trait("Requirement", "OXSMTP-EV-16")]
 public sealed class LimitsFaultTests
@@ -37,7 +37,7 @@ public sealed class LimitsFaultTests
     {
         if (envelope.PermitReport is { } report)
         {
-            // Nothing that is not held any more is ever forgotten.
+            // Simulate a bug: the owner never learns that a connection was released.
             report.Empty.Clear();
             foreach (var part in report.Shards)
             {

@@ -6,7 +6,7 @@ using static MailCluster.Actors.Tests.Limits.LimitsRun;
 
 namespace MailCluster.Actors.Tests.Limits.Cluster;
 
-/// <summary>One seed: clients that come and go, and trouble, for half a minute; then all is well and checked.</summary>
+/// <summary>Runs one seed: half a minute of clients and faults, followed by recovery and the final checks.</summary>
 internal sealed class LimitsHistory(int seed, bool admitsUnasked, Func<Envelope, Envelope?>? bug) : IDisposable
 {
     private const int Clients = 64;
@@ -111,8 +111,8 @@ internal sealed class LimitsHistory(int seed, bool admitsUnasked, Func<Envelope,
     }
 
     /// <summary>
-    /// Let in unasked are at most as many as the limit at each node; until those have gone there may be more, but once
-    /// all nodes can reach the home they count.
+    /// Checks I6. A node that cannot ask the owner may admit up to the limit on its own, so the total can exceed the
+    /// limit until those connections close. They are counted once all nodes can reach the owner.
     /// </summary>
     private void CheckCount()
     {

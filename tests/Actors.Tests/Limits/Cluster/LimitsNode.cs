@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Actors.Tests.Limits.Cluster;
 
-/// <summary>One start of one node: its limits, over the run's links.</summary>
+/// <summary>One incarnation of a node, with its limit actors connected to the simulated links.</summary>
 internal sealed class LimitsNode : IDisposable
 {
     private readonly TaskCompletionSource _crashed = new();
@@ -59,7 +59,7 @@ internal sealed class LimitsNode : IDisposable
 
     public long Connections { get; set; }
 
-    /// <summary>What its clients hold, as they were told.</summary>
+    /// <summary>The connections that this node's clients were told are admitted.</summary>
     public HashSet<long> Held { get; } = [];
 
     public bool IsUp { get; private set; } = true;

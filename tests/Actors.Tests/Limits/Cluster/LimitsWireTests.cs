@@ -7,7 +7,7 @@ using static MailCluster.Actors.Tests.Limits.LimitsRun;
 
 namespace MailCluster.Actors.Tests.Limits.Cluster;
 
-/// <summary>What other versions rely on: octets of each message, and where homes are. Never to be changed.</summary>
+/// <summary>Freezes what other versions rely on: the bytes of each message and the mapping to shards.</summary>
 public sealed class LimitsWireTests
 {
     private static readonly LimitSubject Subject = new() { Kind = LimitSubject.Types.Kind.Ipv6, Value = 0x0102 };

@@ -3,7 +3,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Tests.Limits.Cluster;
 
-/// <summary>What one node knows of the home of the few shards that a run is about; nothing of others.</summary>
+/// <summary>One node's view of who owns the few shards that a run uses. It knows nothing about other shards.</summary>
 internal sealed class OneHome(NodePeer self, ShardId[] shards) : IShardHomes
 {
     private ShardHome _home = new(HomeKind.Unknown, 0, default);
@@ -15,7 +15,7 @@ internal sealed class OneHome(NodePeer self, ShardId[] shards) : IShardHomes
     public ShardHome Find(ShardId shard) =>
         shards.Contains(shard) ? _home : new ShardHome(HomeKind.Unknown, 0, default);
 
-    /// <summary>Its owner, or nobody that could be asked, as far as this node knows.</summary>
+    /// <summary>Sets the owner that this node believes in, or that there is none to ask.</summary>
     public void Set(HomeKind kind, long epoch, NodePeer owner = default)
     {
         _home = new ShardHome(kind, epoch, owner);

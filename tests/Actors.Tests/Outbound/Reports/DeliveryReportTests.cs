@@ -16,7 +16,9 @@ public sealed class DeliveryReportTests
     private const string Header = "Return-Path: <alice@example.test>\r\nMessage-ID: <1@example.test>\r\n"
         + "References: <0@other.test>\r\nSubject: Lunch on Friday\r\nTo: bob@elsewhere.test\r\n\r\n";
 
-    /// <summary>What Python's email package makes of a report: the parts, and the fields of the second one.</summary>
+    /// <summary>
+    /// A script that parses a DSN with Python's email package and prints its parts and the fields of the second part.
+    /// </summary>
     private const string Reader = """
         import email, email.policy, json, sys
         message = email.message_from_bytes(sys.stdin.buffer.read(), policy=email.policy.default)
