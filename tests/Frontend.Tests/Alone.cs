@@ -2,6 +2,6 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests;
 
-/// <summary>Tests that measure: they run one by one when all others are done.</summary>
+/// <summary>The collection for tests that take measurements. They run one at a time, after all other tests.</summary>
 [CollectionDefinition(nameof(Alone), DisableParallelization = true)]
 public sealed class Alone;

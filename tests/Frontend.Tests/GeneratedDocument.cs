@@ -3,7 +3,7 @@ using Xunit;
 namespace MailCluster.Frontend.Tests;
 
 /// <summary>
-/// A file under docs/ that the program prints; <c>./test.sh --write-docs</c> writes it instead of comparing.
+/// Compares a file under docs/ with the program's output. <c>./test.sh --write-docs</c> rewrites the file instead.
 /// </summary>
 internal static class GeneratedDocument
 {

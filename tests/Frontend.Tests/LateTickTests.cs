@@ -3,8 +3,8 @@ using Xunit;
 namespace MailCluster.Frontend.Tests;
 
 /// <summary>
-/// A timer that is disposed may come once more, on a thread of the pool, where an exception is the end of the process:
-/// a node that had drained in order would end as one that crashed.
+/// A disposed timer may still fire once on a pool thread, where an exception ends the process. A node that had shut
+/// down cleanly would then appear to have crashed.
 /// </summary>
 public sealed class LateTickTests
 {
@@ -16,7 +16,7 @@ public sealed class LateTickTests
         await node.InitializeAsync();
         await node.Node.DisposeAsync();
 
-        // The watches and clocks of the edge, the actors' timers, the sweeps of the store.
+        // These are the network layer's monitors and clocks, the actors' timers and the store's sweeps.
         Assert.True(time.Timers.Count >= 6, $"Only {time.Timers.Count} timers were made.");
         Assert.All(time.Timers, static timer => timer.Callback(timer.State));
         Directory.Delete(Path.GetDirectoryName(node.DataDirectory)!, recursive: true);

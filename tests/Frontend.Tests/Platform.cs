@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
 
-// File modes and signals are those of a Unix.
+// The tests rely on Unix file modes and signals.
 [assembly: SupportedOSPlatform("linux")]
 [assembly: SupportedOSPlatform("macos")]

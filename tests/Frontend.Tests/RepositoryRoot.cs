@@ -1,6 +1,6 @@
 namespace MailCluster.Frontend.Tests;
 
-/// <summary>Where the files that are tested against the program lie.</summary>
+/// <summary>Locates the repository files that tests compare with the program.</summary>
 internal static class RepositoryRoot
 {
     public static string Find()

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests;
 
-/// <summary>A whole node in this process: its own data directory, ports that the system chose.</summary>
+/// <summary>A complete node inside the test process, with its own data directory and free ports.</summary>
 public sealed class RunningNode : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("mailcluster-test-");
@@ -19,15 +19,15 @@ public sealed class RunningNode : IAsyncLifetime
 
     public string TokenFile => Path.Combine(DataDirectory, "admin.token");
 
-    /// <summary>Octets; 0: however full the disk of the tests is, mail is taken.</summary>
+    /// <summary>The minimum free disk space in bytes. With 0, mail is accepted however full the test disk is.</summary>
     public long MinFreeDisk { get; init; }
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>Whom the node asks about other hosts; null: the system's, which no test does.</summary>
+    /// <summary>The DNS resolver of the node. Null means the system's, which no test may query.</summary>
     public IPEndPoint? Resolver { get; init; }
 
-    /// <summary>More of the configuration, by the keys below "MailCluster".</summary>
+    /// <summary>Additional settings, by their keys under "MailCluster".</summary>
     public Dictionary<string, string> Settings { get; } = [];
 
     public Uri Url => new($"http://{Node.Listeners.First(listener => listener.Binding == "http").Endpoint}");

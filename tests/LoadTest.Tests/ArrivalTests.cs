@@ -13,7 +13,7 @@ public sealed class ArrivalTests
         var counts = times.GroupBy(time => (int)time).Select(second => second.Count()).ToArray();
         var mean = counts.Average();
         var variance = counts.Average(count => (count - mean) * (count - mean));
-        Assert.InRange(variance / mean, 0.75, 1.25); // of a Poisson law both are the same
+        Assert.InRange(variance / mean, 0.75, 1.25); // Poisson variance equals the mean
         Assert.True(times.Zip(times.Skip(1)).All(pair => pair.First <= pair.Second));
     }
 

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.LoadTest.Tests;
 
-/// <summary>Whatever a server says against its own word is found, and nothing else.</summary>
+/// <summary>Checks that every contradiction in a server's responses is detected, with no false alarms.</summary>
 public sealed class ImapViewTests
 {
     private const long Second = 1_000_000_000;
@@ -20,7 +20,7 @@ public sealed class ImapViewTests
         var other = View(Second);
         Say(other, "OK [UIDVALIDITY 7] valid", "3 EXISTS", "1 FETCH (FLAGS (\\Recent \\Seen) UID 4 MODSEQ (9))");
         Say(one, "2 EXPUNGE", "2 FETCH (UID 9 FLAGS (\\Flagged) MODSEQ (12))", "2 FETCH (FLAGS ())", "3 EXISTS");
-        Say(other, "2 FETCH (UID 5 FLAGS () MODSEQ (2))"); // it has not heard of the removal
+        Say(other, "2 FETCH (UID 5 FLAGS () MODSEQ (2))"); // this session has not seen the removal
         one.Find("SEARCH 9", 9);
         Assert.Empty(_contradictions);
         Assert.Equal([4u, 9u, 0u], one.Uids);

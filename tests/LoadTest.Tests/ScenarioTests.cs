@@ -132,7 +132,7 @@ public sealed class ScenarioTests
         using var free = new System.Net.Sockets.Socket(
             System.Net.Sockets.AddressFamily.InterNetwork, System.Net.Sockets.SocketType.Stream,
             System.Net.Sockets.ProtocolType.Tcp);
-        free.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0)); // bound, and nobody listens
+        free.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0)); // bound but not listening
         var refusing = scenario with
         {
             Targets = [scenario.Targets[0] with { Smtp = (System.Net.IPEndPoint)free.LocalEndPoint!, Pop3s = null }],

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.LoadTest.Tests;
 
-/// <summary>The clients against the sink, over real sockets.</summary>
+/// <summary>Runs the load test clients against the sink, over real sockets.</summary>
 public sealed class SinkTests : IAsyncLifetime
 {
     private readonly SinkServer _sink = new(
@@ -50,7 +50,7 @@ public sealed class SinkTests : IAsyncLifetime
             """{ "kind": "pop3", "tls": 0, "arrivals": { "rate": 100 } }""", "[[3000, 1]]");
         AllDone(read, 130);
 
-        // A second can end in the middle of a session, the last one too: only such a session has a connection.
+        // Any second can end in the middle of a session. Only such unfinished sessions have an open connection.
         long running = 0;
         Assert.NotEmpty(read.Seconds);
         foreach (var second in read.Seconds)
@@ -63,7 +63,7 @@ public sealed class SinkTests : IAsyncLifetime
     [Fact]
     public async Task Arrivals_go_on_while_a_server_says_nothing_and_latency_counts_from_their_time()
     {
-        // Slow and idle clients hold connections, attackers get an answer to all but what breaks off.
+        // Slow and idle clients hold connections. Hostile clients get a reply unless they disconnect first.
         var result = await RunAsync(
             """{ "kind": "idle", "count": 20 }, { "kind": "slow", "count": 3, "octetsPerSecond": 50 }, { "kind": "hostile", "arrivals": { "process": "even", "rate": 20 } }""",
             "[[3000, 1]]");
@@ -121,13 +121,13 @@ public sealed class SinkTests : IAsyncLifetime
             using var client = await server.AcceptSocketAsync(stop);
             try
             {
-                // Fatal, internal_error (RFC 8446 §6.2), and no more.
+                // Send only a fatal internal_error alert (RFC 8446 §6.2).
                 await client.ReceiveAsync(new byte[4096], stop);
                 await client.SendAsync(new byte[] { 21, 3, 3, 0, 2, 2, 80 }, stop);
             }
             catch (SocketException)
             {
-                // The run is over, and with it this client.
+                // The run is over, which ends this client too.
             }
         }
     }

@@ -23,7 +23,7 @@ public sealed class TimerWheelTests
         var timers = Enumerable.Range(0, 3000).Select(_ => new Probe(fired)).ToArray();
         foreach (var timer in timers)
         {
-            wheel.Set(timer, random.NextInt64(1, 5_000_000_000)); // three turns of the wheel
+            wheel.Set(timer, random.NextInt64(1, 5_000_000_000)); // three revolutions of the wheel
         }
 
         var now = 0L;
@@ -65,7 +65,7 @@ public sealed class TimerWheelTests
         var neighbour = new Probe(fired);
         var first = new Probe(fired, () => wheel.Clear(neighbour));
         wheel.Set(neighbour, 2_000_000);
-        wheel.Set(first, 2_000_000); // set later, looked at first
+        wheel.Set(first, 2_000_000); // the timer set last fires first
         wheel.Advance(3_600_000_000_000);
         Assert.Equal([first], fired);
         Assert.Equal(0, wheel.Count);

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Fuzz;
 
-/// <summary>What a target promises of every input.</summary>
+/// <summary>Asserts a property that a fuzz target must keep for every input.</summary>
 internal static class Check
 {
     public static void That(bool holds, string what)

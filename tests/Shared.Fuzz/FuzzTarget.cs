@@ -5,7 +5,7 @@ namespace MailCluster.Shared.Fuzz;
 
 public delegate void FuzzBody(ReadOnlySpan<byte> input);
 
-/// <summary>A target as a value. A new one is one class and one line in <see cref="All"/>.</summary>
+/// <summary>A named fuzz target. To add one, write a class and add a line to <see cref="All"/>.</summary>
 public sealed record FuzzTarget(string Name, FuzzBody Run)
 {
     public static IReadOnlyList<FuzzTarget> All { get; } =
@@ -24,14 +24,14 @@ public sealed record FuzzTarget(string Name, FuzzBody Run)
         Of<SaslBase64Target>(),
     ];
 
-    /// <summary>Never empty: an input without octets is one as well.</summary>
+    /// <summary>Returns the seed inputs, which always include the empty input.</summary>
     public IReadOnlyList<byte[]> Corpus()
     {
         var path = Path.Combine(AppContext.BaseDirectory, "Corpus", Name + ".txt");
         return [[], .. File.ReadLines(path).Where(x => x.Length > 0).Select(OctetText.Parse)];
     }
 
-    /// <summary>Words that open doors, from all dictionaries.</summary>
+    /// <summary>Returns the protocol keywords from all dictionaries.</summary>
     public static IReadOnlyList<byte[]> Words() =>
     [
         .. Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "Corpus"), "*.dict")

@@ -1,9 +1,9 @@
 namespace MailCluster.Shared.Fuzz;
 
-/// <summary>A grammar or a session under hostile input: any exception is a finding.</summary>
+/// <summary>Feeds arbitrary input to a parser or session. Any exception is a bug.</summary>
 public interface IFuzzTarget
 {
-    /// <summary>Also of its corpus, Corpus/NAME.txt.</summary>
+    /// <summary>The name of the target and of its corpus file, Corpus/NAME.txt.</summary>
     static abstract string Name { get; }
 
     static abstract void Fuzz(ReadOnlySpan<byte> input);

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Fuzz;
 
-/// <summary>Makes new inputs of old ones: the same seed gives the same inputs.</summary>
+/// <summary>Creates new inputs by mutating existing ones. The same seed gives the same inputs.</summary>
 public sealed class Mutator(int seed, IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]> words)
 {
     private const int OctetsMax = 4096;

@@ -3,8 +3,8 @@ using System.Globalization;
 using MailCluster.Shared.Fuzz;
 using MailCluster.Testing;
 
-// Usage: [--seconds N] [--seed N] [target …]. Seconds are per target (default 3).
-// Exit code 1: a finding, printed with its seed.
+// Usage: [--seconds N] [--seed N] [target …]. Seconds are per target (default 3). A failure is printed with its seed
+// and gives exit code 1.
 var seconds = 3.0;
 var seed = Random.Shared.Next();
 var names = new List<string>();

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests;
 
-/// <summary>Keeps the fuzz targets alive: each runs over its corpus and over some thousand inputs made of it.</summary>
+/// <summary>Keeps the fuzz targets working by running each on its corpus and a few thousand mutations of it.</summary>
 public sealed class FuzzTargetTests
 {
     private const int Mutations = 2000;

@@ -10,7 +10,7 @@ internal static class Seeds
             ? int.Parse(text, CultureInfo.InvariantCulture)
             : Random.Shared.Next();
 
-    /// <summary>Mostly from an alphabet that matters, sometimes anything.</summary>
+    /// <summary>Returns random bytes, mostly from the given alphabet.</summary>
     public static byte[] Octets(Random random, ReadOnlySpan<byte> alphabet, int max)
     {
         var octets = new byte[random.Next(max + 1)];

@@ -151,7 +151,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
         Assert.Single(founded, isFirst => isFirst);
         var founder = nodes[Array.IndexOf(founded, true)];
         Assert.Equal(NodeState.Up, (await RowAsync(store, founder)).State);
-        Assert.True(await store.FoundAsync(founder, s_none)); // the answer may have been lost
+        Assert.True(await store.FoundAsync(founder, s_none)); // a retry after a lost reply
         await ExpireAsync(founder);
         Assert.True(await store.FoundAsync(nodes.First(node => node != founder), s_none));
     }
@@ -440,7 +440,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
 
     private static async Task RunAsync(NpgsqlConnection connection, string statement)
     {
-#pragma warning disable CA2100 // of this test
+#pragma warning disable CA2100 // The SQL comes from this test.
         await using var command = new NpgsqlCommand(statement, connection);
 #pragma warning restore CA2100
         await command.ExecuteNonQueryAsync();

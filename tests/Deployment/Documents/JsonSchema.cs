@@ -49,7 +49,7 @@ internal sealed class JsonSchema(JsonObject root)
                             "; ", rule!.Items().SelectMany(option => Check(value, option))), faults);
                     break;
                 case "properties" or "patternProperties" or "additionalProperties" or "required":
-                    break; // together below
+                    break; // These keywords are checked together below.
                 case "items":
                     CheckItems(value, rule!, path, faults);
                     break;

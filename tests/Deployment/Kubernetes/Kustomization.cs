@@ -56,7 +56,7 @@ internal static class Kustomization
                     objects.AddRange(value.Items().Select(item => MapOf(directory, item)));
                     break;
                 case "namespace" or "labels" or "images" or "replicas" or "patches":
-                    break; // below, in kustomize's order
+                    break; // These fields are applied below, in kustomize's order.
                 default:
                     throw new NotSupportedException($"{directory}: {field}");
             }

@@ -241,7 +241,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
         _ => new { suspended = true },
     };
 
-    /// <summary>Every "$ref" leads to something.</summary>
+    /// <summary>Asserts that every "$ref" resolves.</summary>
     private static void AssertReferences(JsonElement document, JsonElement element)
     {
         if (element.ValueKind == JsonValueKind.Array)
@@ -283,7 +283,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
 
     private async Task<List<(string Method, string Path)>> AdminRoutesAsync()
     {
-        // They are mapped for the first request.
+        // The admin routes are mapped lazily, on the first request.
         using var client = node.Client();
         await client.GetStringAsync($"{AdminEndpoints.Prefix}/domains", Cancelled);
         var routes = node.Node.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Admin;
 
-/// <summary>How the API treats malformed requests and unusual names.</summary>
+/// <summary>Tests how the API handles malformed requests and unusual names.</summary>
 public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private const string Ann = "ann@json.test";
@@ -139,7 +139,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
             "tablet", await client.GetStringAsync(created.Headers.Location, Cancelled), StringComparison.Ordinal);
     }
 
-    /// <summary>Returns the document once for each of its values, with "?" in the place of that value.</summary>
+    /// <summary>Returns one copy of the document per value, with that value replaced by "?".</summary>
     private static IEnumerable<string> Variants(JsonNode? value) => (value switch
     {
         JsonArray items => Variants(items[0]).Select(item => $"[{item}]"),

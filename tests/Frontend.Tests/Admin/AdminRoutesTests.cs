@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Admin;
 
-/// <summary>One test only: it needs a node that nobody has asked anything.</summary>
+/// <summary>This class has only one test, because it needs a node that has not received any request yet.</summary>
 public sealed class AdminRoutesTests(RunningNode node) : IClassFixture<RunningNode>
 {
     [Fact]

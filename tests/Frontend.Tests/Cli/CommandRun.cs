@@ -2,10 +2,10 @@ using MailCluster.Frontend.Commands;
 
 namespace MailCluster.Frontend.Tests.Cli;
 
-/// <summary>The command line in this process.</summary>
+/// <summary>Runs the command line inside the test process.</summary>
 internal sealed record CommandRun(int Code, string Output, string Error)
 {
-    /// <param name="input">Null: nobody is at a terminal; otherwise what the person there types.</param>
+    /// <param name="input">What the user types at the terminal, or null if there is no terminal.</param>
     public static async Task<CommandRun> AsPersonAsync(string? input, params string[] arguments)
     {
         using var output = new StringWriter { NewLine = "\n" };

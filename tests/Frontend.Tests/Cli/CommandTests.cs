@@ -79,7 +79,7 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
         Assert.True(ScramSha256.Matches(account!.Keys!, password));
     }
 
-    /// <summary>U+FFFD is what the runtime makes of octets that are not UTF-8, here of an "ü" in ISO 8859-1.</summary>
+    /// <summary>The runtime decodes invalid UTF-8, here an "ü" in ISO 8859-1, as U+FFFD.</summary>
     [Fact]
     public async Task Text_in_another_encoding_is_refused_and_not_taken_for_a_password()
     {

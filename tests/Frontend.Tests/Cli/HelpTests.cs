@@ -26,7 +26,7 @@ public sealed class HelpTests
         {
             Assert.StartsWith($"mailcluster {path}", example, StringComparison.Ordinal);
 
-            // The library splits at double quotes only, and redirections are the shell's.
+            // The parser only understands double quotes, and redirections are handled by the shell.
             var words = example.Split(" > ")[0].Split(" < ")[0].Replace('\'', '"');
             Assert.Empty(Root.Parse(words["mailcluster ".Length..]).Errors);
         });

@@ -15,7 +15,9 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;
 
-/// <summary>A node that sends, one that gets mail for far.test and checks its senders, and their DNS.</summary>
+/// <summary>
+/// A sending node, a node that receives mail for far.test and checks its senders, and their DNS server.
+/// </summary>
 public sealed class TwoNodes : IAsyncLifetime
 {
     public LoopbackDns Dns { get; } = new();
@@ -56,7 +58,7 @@ public sealed class TwoNodes : IAsyncLifetime
     }
 }
 
-/// <summary>From an operator's commands to what a user at another host finds.</summary>
+/// <summary>Tests outbound mail end to end, from the operator's commands to the remote user's mailbox.</summary>
 public sealed class MailOutTests(TwoNodes nodes) : IClassFixture<TwoNodes>
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
@@ -101,14 +103,14 @@ public sealed class MailOutTests(TwoNodes nodes) : IClassFixture<TwoNodes>
         await RunAsync("user", "reply", "ann@away.test", "--text", "Back on Monday");
         while (await StatAsync("first@far.test") == "0")
         {
-            // The node learns of a new reply while others go on.
+            // The node loads a new out-of-office reply in the background, so retry until it applies.
             await SendAsync("first@far.test", "ann@away.test");
         }
 
         await SendAsync("twice@far.test", "ann@away.test");
         await SendAsync("twice@far.test", "ann@away.test");
 
-        // Replies are written one after the other. This one finds no host, and stays.
+        // Replies are created in order. This last one stays queued, because its DNS lookup fails.
         nodes.Dns.SetFault("silent.test", DnsFault.ServerFailure);
         await SendAsync("last@silent.test", "ann@away.test");
         var store = nodes.Near.Node.Store;
@@ -203,7 +205,7 @@ public sealed class MailOutTests(TwoNodes nodes) : IClassFixture<TwoNodes>
         return await AskAsync(user, "RETR 1", "\r\n.\r\n");
     }
 
-    /// <summary>How many messages the user has at the far node.</summary>
+    /// <summary>Returns the number of messages that the user has on the receiving node.</summary>
     private async Task<string> StatAsync(string user) => (await AskAsync(user, "STAT", "\r\n")).Split(' ')[1];
 
     private async Task<string> AskAsync(string user, string command, string end)

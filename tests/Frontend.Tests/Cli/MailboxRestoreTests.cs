@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;
 
-/// <summary>"mailbox restore" puts messages back where and as they were.</summary>
+/// <summary>Checks that "mailbox restore" puts messages back in their original folders and state.</summary>
 public sealed class MailboxRestoreTests(RunningNode node) : IClassFixture<RunningNode>, IAsyncLifetime
 {
     private const MessageAttributes Flags = MessageAttributes.Seen | MessageAttributes.Flagged;
@@ -48,7 +48,7 @@ public sealed class MailboxRestoreTests(RunningNode node) : IClassFixture<Runnin
         Assert.Equal(["INBOX 0", "Old 0", "Old/Sent\\Sent 600"], Describe(folders));
         Assert.Contains("Old/Sent", folders.Subscribed);
 
-        // Removing them once more shows what they came back with.
+        // Remove the messages again to see the state in which they were restored.
         await ChangeAsync(new MailboxChange.DeleteFolder(folders.Find("Old/Sent")!.Id));
         var again = await RemovedAsync();
         Assert.Equal(600, again.Length);

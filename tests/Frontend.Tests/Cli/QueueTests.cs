@@ -105,7 +105,7 @@ public sealed class QueueTests(RunningNode node) : IClassFixture<RunningNode>
         return (await node.Node.Store.Directory.FindAccountAsync("ann", domain, Cancelled))!.Id.Mailbox;
     }
 
-    /// <summary>A row that nothing delivers by itself.</summary>
+    /// <summary>Adds a spool row that is never delivered automatically.</summary>
     private async Task<SpoolId> SpoolAsync(MailboxId mailbox, string domain)
     {
         var store = node.Node.Store;

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;
 
-/// <summary>What waits for other hosts, at a node that sends nothing.</summary>
+/// <summary>Tests the commands for the outbound queue, on a node that does not deliver it.</summary>
 public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private static readonly DateTimeOffset Queued = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -84,7 +84,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
             "\t30\t2026-01-03 00:00:00 UTC\tmx.dead.test: No answer\n", list.Output, StringComparison.Ordinal);
         Assert.Contains("mx.dead.test: No answer", shown.Output, StringComparison.Ordinal);
 
-        // An attempt at a silent host takes minutes, during which the next one is overdue.
+        // An attempt at an unresponsive server takes minutes, and the next one is overdue meanwhile.
         Assert.Equal(
             "No server of dead.test has accepted mail since 2026-01-01 00:00 UTC (30 attempts). Failure at mx.dead.test: "
                 + "No answer. Next attempt now.",

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;
 
-/// <summary>A removal names what it would delete, and deletes it only on request.</summary>
+/// <summary>A remove command lists what it would delete, and deletes it only when asked to.</summary>
 public sealed class RemovalTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;

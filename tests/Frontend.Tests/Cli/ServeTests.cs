@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;
 
-/// <summary>The real program as a process of its own.</summary>
+/// <summary>Runs the real program as a separate process.</summary>
 public sealed class ServeTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("mailcluster-serve-");

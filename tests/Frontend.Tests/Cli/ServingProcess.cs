@@ -4,8 +4,9 @@ using System.Text.Json;
 
 namespace MailCluster.Frontend.Tests.Cli;
 
-/// <summary>`mailcluster serve` as a process; it has written its ready file when the task of <see cref="StartAsync"/>
-/// ends.</summary>
+/// <summary>
+/// Runs `mailcluster serve` as a process. <see cref="StartAsync"/> completes once it has written its ready file.
+/// </summary>
 internal sealed partial class ServingProcess : IAsyncDisposable
 {
     private readonly Process _process;
@@ -33,7 +34,7 @@ internal sealed partial class ServingProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>address:port of the HTTP endpoint.</summary>
+    /// <summary>The address:port of the HTTP endpoint.</summary>
     public string Http { get; private set; } = "";
 
     public static ProcessStartInfo StartOf(IEnumerable<string> arguments) => new(
@@ -49,7 +50,7 @@ internal sealed partial class ServingProcess : IAsyncDisposable
         var readyFile = Path.Combine(directory, "ready.json");
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var watcher = new FileSystemWatcher(directory, "ready.json");
-        // The file is moved into place; when the two halves of a move arrive apart, that shows as a creation.
+        // The file is renamed into place. If the two halves of that event arrive apart, it appears as a creation.
         watcher.Renamed += (_, _) => ready.TrySetResult();
         watcher.Created += (_, _) => ready.TrySetResult();
         watcher.EnableRaisingEvents = true;
@@ -88,7 +89,7 @@ internal sealed partial class ServingProcess : IAsyncDisposable
         return _process.ExitCode;
     }
 
-    /// <summary>The first line of output that is wanted, said already or later.</summary>
+    /// <summary>Returns the first matching line of output, waiting for it if necessary.</summary>
     public Task<string> LineAsync(Func<string, bool> wanted, CancellationToken cancellationToken)
     {
         lock (_gate)
@@ -111,7 +112,7 @@ internal sealed partial class ServingProcess : IAsyncDisposable
             _process.Kill();
         }
 
-        // Not WaitForExit: it blocks this thread until the output ends, which may need this thread to be read.
+        // WaitForExit would block this thread until the output ends, and reading the output may need this thread.
         await _ended.Task;
         _process.Dispose();
     }

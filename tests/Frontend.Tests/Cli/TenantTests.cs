@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;
 
-/// <summary>Customers, what they use and what became of their mail, by the command line.</summary>
+/// <summary>Tests the commands for tenants, their usage and their message trace.</summary>
 public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private const string Formula = "=HYPERLINK(\"http://x.test\",\"<b>Smith & Sons</b>\")";

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;
 
-/// <summary>Options and settings as people type them, including the mistakes.</summary>
+/// <summary>Tests options and settings as people type them, including common mistakes.</summary>
 public sealed class TypedValueTests(RunningNode node) : IClassFixture<RunningNode>
 {
     [Theory]

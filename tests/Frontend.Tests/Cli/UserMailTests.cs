@@ -11,7 +11,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;
 
-/// <summary>Automatic replies and forwarding, by the command line and the admin API behind it.</summary>
+/// <summary>Tests automatic replies and forwarding through the command line and the admin API.</summary>
 public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private static int _domains;

@@ -4,7 +4,9 @@ using System.Net.Sockets;
 
 namespace MailCluster.Frontend.Tests.Cluster;
 
-/// <summary>Stands between a dialling node and its peer, and can be cut, or be silent without an end.</summary>
+/// <summary>
+/// A TCP proxy between a connecting node and its peer. It can be cut, or frozen without closing the connection.
+/// </summary>
 internal sealed class Cable : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -24,13 +26,13 @@ internal sealed class Cable : IAsyncDisposable
 
     public string Address => FormattableString.Invariant($"127.0.0.1:{((IPEndPoint)_listener.LocalEndpoint).Port}");
 
-    /// <summary>Connections made through it so far.</summary>
+    /// <summary>The number of connections made through the proxy so far.</summary>
     public int Connections => _ends.Count / 2;
 
-    /// <summary>Pieces that were read at one end and passed on to the other.</summary>
+    /// <summary>The number of reads that were forwarded to the other end.</summary>
     public int Passed => Volatile.Read(ref _passed);
 
-    /// <summary>Both ends see a reset.</summary>
+    /// <summary>Resets the connections at both ends.</summary>
     public void Cut()
     {
         foreach (var end in _ends)
@@ -39,7 +41,7 @@ internal sealed class Cable : IAsyncDisposable
         }
     }
 
-    /// <summary>Octets wait, in both directions, and nobody is told.</summary>
+    /// <summary>Stops forwarding in both directions, without notifying either end.</summary>
     public void Freeze() => _frozen = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public void Thaw()
@@ -106,7 +108,7 @@ internal sealed class Cable : IAsyncDisposable
             e is IOException or SocketException or OperationCanceledException or ObjectDisposedException
                 or InvalidOperationException)
         {
-            // Cut.
+            // The connection was cut.
         }
     }
 }

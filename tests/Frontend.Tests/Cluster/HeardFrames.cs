@@ -5,7 +5,9 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Tests.Cluster;
 
-/// <summary>What a node heard on its links, in order; and that nobody told it two things at once per peer.</summary>
+/// <summary>
+/// Records what a node receives on its links, in order, and detects concurrent callbacks for the same peer.
+/// </summary>
 internal sealed class HeardFrames : ILinkListener
 {
     private readonly ConcurrentQueue<string> _events = new();
@@ -16,10 +18,10 @@ internal sealed class HeardFrames : ILinkListener
 
     public long Frames => Interlocked.Read(ref _frames);
 
-    /// <summary>Calls that overlapped another for the same peer; the promise is 0.</summary>
+    /// <summary>The number of callbacks that overlapped another for the same peer. It must be 0.</summary>
     public int Overlaps { get; private set; }
 
-    /// <summary>On the thread of the link. Null: frames are kept as events.</summary>
+    /// <summary>Called on the link's thread for each frame. If null, frames are recorded as events.</summary>
     public Action<NodePeer, ReadOnlyMemory<byte>>? OnFrame { get; set; }
 
     public void Up(NodePeer peer, int wireVersion) => Once(peer, () =>

@@ -14,7 +14,8 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Cluster;
 
 /// <summary>
-/// What nodes of two versions tell each other: manifests and octets are frozen, lines are added and never changed.
+/// Freezes the manifests and bytes that nodes of different versions exchange. Add new cases, but never change existing
+/// ones.
 /// </summary>
 public sealed class LinkContractTests : IDisposable
 {
@@ -77,13 +78,13 @@ public sealed class LinkContractTests : IDisposable
         Assert.Equal(frozen, Convert.ToHexStringLower(serializer.ToBinary(message)));
         Assert.Equal(message, serializer.FromBinary(Convert.FromHexString(frozen), manifest));
 
-        // A field that is to come.
+        // A field added by a future version must be tolerated.
         Assert.Equal(
             message.Descriptor, ((IMessage)serializer.FromBinary(Convert.FromHexString(frozen + "fa0101ff"), manifest))
                 .Descriptor);
     }
 
-    /// <summary>What a peer can name must not become an object of that type, nor an actor.</summary>
+    /// <summary>A peer must not be able to create an object or actor by naming its type.</summary>
     [Theory]
     [InlineData(1, "System.Diagnostics.Process, System.Diagnostics.Process")]
     [InlineData(2, "MailCluster.Actors.Cluster.Wire.Hello, MailCluster.Actors")]

@@ -8,7 +8,9 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cluster;
 
-/// <summary>Who does not belong on the port of links, or at the address of a peer.</summary>
+/// <summary>
+/// Tests how links reject a wrong party, whether it connects to the cluster port or answers at a peer's address.
+/// </summary>
 public sealed class LinkHandshakeTests
 {
     private static readonly LinkOptions Eager = new()
@@ -83,7 +85,7 @@ public sealed class LinkHandshakeTests
     [Fact]
     public async Task An_address_nobody_can_reach_is_told_with_its_remedy_and_makes_no_half_of_a_link()
     {
-        // It reaches the other, which cannot answer.
+        // Node one can reach node two, but node two cannot connect back.
         await using var one = await LinkHost.StartAsync(
             1, options: Eager, address: FormattableString.Invariant($"127.0.0.1:{LinkHost.FreePort()}"));
         await using var two = await LinkHost.StartAsync(2, options: Eager);

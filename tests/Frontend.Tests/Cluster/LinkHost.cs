@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Frontend.Tests.Cluster;
 
-/// <summary>The links of one node in this process, in an ActorSystem with a port of its own on loopback.</summary>
+/// <summary>Hosts one node's links in the test process, in an ActorSystem with its own loopback port.</summary>
 internal sealed class LinkHost : IAsyncDisposable
 {
     public const string ClusterName = "c1";
@@ -78,7 +78,7 @@ internal sealed class LinkHost : IAsyncDisposable
 
     public IReadOnlyList<(LogLevel Level, string Text)> Log => _log.Lines;
 
-    /// <param name="address">host:port that it says it is reached at; null: where it listens.</param>
+    /// <param name="address">The advertised host:port, or null to advertise the listening address.</param>
     /// <param name="settings">HOCON that overrides the settings of its ActorSystem.</param>
     public static async Task<LinkHost> StartAsync(
         int id, long incarnation = 1, LinkOptions? options = null, int oldest = 2, int newest = 2,
@@ -93,7 +93,7 @@ internal sealed class LinkHost : IAsyncDisposable
         return host;
     }
 
-    /// <summary>A port that nobody has, for who has to know it before it is opened.</summary>
+    /// <summary>Finds a free port, for tests that need the number before the port is opened.</summary>
     public static int FreePort()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -101,7 +101,7 @@ internal sealed class LinkHost : IAsyncDisposable
         return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
-    /// <summary>Begins anew in another system, as a node does that was taken for dead.</summary>
+    /// <summary>Restarts in a new actor system, as a node does after it was declared dead.</summary>
     public async Task JoinAsync(long incarnation)
     {
         if (_system is not null)
@@ -118,7 +118,7 @@ internal sealed class LinkHost : IAsyncDisposable
         Links.Join(Identity with { Self = Peer }, _system);
     }
 
-    /// <summary>Everyone expects everyone and has heard so.</summary>
+    /// <summary>Links all hosts with each other and waits until every link is reported up.</summary>
     public static async Task LinkAsync(params LinkHost[] hosts)
     {
         foreach (var host in hosts)
@@ -135,7 +135,7 @@ internal sealed class LinkHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Both become members of one Akka cluster, and watch each other's heartbeats.</summary>
+    /// <summary>Joins both hosts into one Akka cluster, so that they monitor each other's heartbeats.</summary>
     public static async Task FormClusterAsync(LinkHost founder, LinkHost other)
     {
         var (first, second) = (Akka.Cluster.Cluster.Get(founder._system), Akka.Cluster.Cluster.Get(other._system));
@@ -144,7 +144,7 @@ internal sealed class LinkHost : IAsyncDisposable
         await UntilAsync(() => first.FailureDetector.IsMonitoring(second.SelfAddress));
     }
 
-    /// <summary>Looks again and again; the bound is for a run that will fail.</summary>
+    /// <summary>Polls until the condition holds. The timeout matters only when the test fails.</summary>
     public static async Task UntilAsync(Func<bool> condition)
     {
         using var bound = new CancellationTokenSource(Patience);
@@ -160,7 +160,7 @@ internal sealed class LinkHost : IAsyncDisposable
 
     public LinkStatus StatusOf(LinkHost other) => Links.Status.Single(status => status.Peer.Id.Value == other.Id);
 
-    /// <param name="tag">Its value; null: all.</param>
+    /// <param name="tag">The tag value to count, or null for all.</param>
     public long Figure(string instrument, string? tag = null) => _figures
         .Where(figure => figure.Key == $"{instrument}/{tag}"
             || (tag is null && figure.Key.StartsWith(instrument + "/", StringComparison.Ordinal)))

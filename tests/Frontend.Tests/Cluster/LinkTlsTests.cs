@@ -10,7 +10,9 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cluster;
 
-/// <summary>Links under TLS: whose certificate does not lead to the authority is told why, and no more.</summary>
+/// <summary>
+/// Tests links over TLS. A peer whose certificate does not chain to the CA is told the reason and nothing else.
+/// </summary>
 public sealed class LinkTlsTests : IDisposable
 {
     private readonly TestAuthority _authority = new();
@@ -48,7 +50,7 @@ public sealed class LinkTlsTests : IDisposable
     {
         await using var one = await LinkHost.StartAsync(1, options: Tls(_authority.Issue("one")));
 
-        // It trusts everyone's authority, so that only its own certificate is at fault.
+        // This node trusts both CAs, so only its own certificate is at fault.
         var both = Path.Combine(Path.GetDirectoryName(_authority.CaFile)!, "both.pem");
         await File.WriteAllTextAsync(
             both, File.ReadAllText(_authority.CaFile) + "\n" + File.ReadAllText(_stranger.CaFile),
@@ -59,7 +61,7 @@ public sealed class LinkTlsTests : IDisposable
         await using var two = await LinkHost.StartAsync(2, options: Tls(files));
         if (isExpired)
         {
-            // Good when the node started, as the check at its start wants it.
+            // The certificate had to be valid at startup, so wait until it expires.
             using var pair = System.Security.Cryptography.X509Certificates.X509Certificate2.CreateFromPemFile(
                 files.CertificateFile, files.KeyFile);
             await LinkHost.UntilAsync(() => pair.NotAfter < DateTime.Now);
@@ -96,7 +98,7 @@ public sealed class LinkTlsTests : IDisposable
         }
         catch (Exception refused) when (refused is IOException or AuthenticationException)
         {
-            // With TLS 1.3 the client hears of it after its own side is done.
+            // With TLS 1.3, the client learns of the rejection only after its side of the handshake is done.
         }
 
         Assert.Equal(0, read);

@@ -11,12 +11,14 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cluster;
 
-/// <summary>The connections below the links, as the node beside them and as strangers see them.</summary>
+/// <summary>Tests the transport under the links, as seen by a peer node and by unrelated clients.</summary>
 public sealed class LinkTransportTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Nodes of the version before have it, and are in the cluster during a rolling update.</summary>
+    /// <summary>
+    /// Nodes of the previous version use Akka's transport, and share the cluster during a rolling upgrade.
+    /// </summary>
     [Fact]
     public async Task It_speaks_with_Akkas_own_transport_both_ways()
     {
@@ -33,7 +35,7 @@ public sealed class LinkTransportTests
         var other = await Task.Run(() => NodeActors.Create(ClusterAddress.System, node, settings));
         try
         {
-            // Asked for by one and answered by the other, each on a connection that it has dialled itself.
+            // The request and the reply each travel on a connection that their sender opened.
             var hub = await other.ActorSelection($"akka.tcp://mailcluster@127.0.0.1:{one.Port}/user/{LinkHub.Name}")
                 .ResolveOne(Patience, TestContext.Current.CancellationToken);
             Assert.Equal(one.Port, hub.Path.Address.Port);

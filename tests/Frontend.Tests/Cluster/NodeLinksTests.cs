@@ -8,11 +8,13 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cluster;
 
-/// <summary>Links over real TCP, all nodes in this process.</summary>
+/// <summary>Tests links over real TCP, with all nodes in the test process.</summary>
 [Collection(nameof(Alone))]
 public sealed class NodeLinksTests
 {
-    /// <summary>Akka.Remote gives up a connection after 2 s of silence; Akka.Cluster misses a member sooner.</summary>
+    /// <summary>
+    /// Akka.Remote closes a connection after 2 s of silence. Akka.Cluster marks a member unreachable sooner.
+    /// </summary>
     private const string Impatient =
         """
         akka.remote.transport-failure-detector { heartbeat-interval = 100ms, acceptable-heartbeat-pause = 1900ms }
@@ -94,7 +96,7 @@ public sealed class NodeLinksTests
         one.Heard.OnFrame = (_, frame) => heard.Add(frame.ToArray());
         await LinkHost.LinkAsync(one, two);
 
-        // A BytesValue is its octets and 4 octets before them from 16 KiB on.
+        // From 16 KiB on, a serialized BytesValue is a 4-byte prefix plus its content.
         int[] sizes = [0, 1, 4090, 4091, 4092, 16_379, 16_380, 16_384, 40_000, LinkFrames.OctetsMax - 4];
         var random = new Random(7);
         var sent = sizes.Select(size =>
@@ -134,7 +136,7 @@ public sealed class NodeLinksTests
             await LinkHost.UntilAsync(() => one.Heard.Count(FormattableString.Invariant($"round {round}")) == 1);
         }
 
-        // Up and down in turns, and frames only while it is up.
+        // Up and down events must alternate, and frames may arrive only while the link is up.
         foreach (var host in new[] { one, two })
         {
             var isUp = false;
@@ -180,7 +182,7 @@ public sealed class NodeLinksTests
         await using var two = await LinkHost.StartAsync(2, settings: Impatient);
         await LinkHost.LinkAsync(one, two);
 
-        // The pings are Akka's, ten a second each way; together these are longer than the silence that would end it.
+        // Akka pings ten times a second each way. 80 pings take longer than the idle timeout.
         var before = cable.Passed;
         await LinkHost.UntilAsync(() => cable.Passed > before + 80);
 
@@ -232,7 +234,7 @@ public sealed class NodeLinksTests
         {
             if (frame.Length > 100)
             {
-                // The reader is slow until the sender has said all.
+                // Block the reader until the sender has queued everything.
                 Assert.True(bulk > 0 || gate.Wait(TimeSpan.FromMinutes(1)));
                 bulk++;
             }
@@ -254,7 +256,7 @@ public sealed class NodeLinksTests
         gate.Release();
         await LinkHost.UntilAsync(() => one.Heard.Frames == parts + 1);
         Assert.Equal(parts, bulk);
-        // What was in pipes and sockets already stays before it; what waited does not.
+        // The request overtakes queued frames, but not those already in pipes and sockets.
         Assert.InRange(before, 0, parts - 100);
     }
 

@@ -10,7 +10,7 @@ using Allocations = System.Collections.Immutable.ImmutableDictionary<
 
 namespace MailCluster.Frontend.Tests.Cluster;
 
-/// <summary>Where nodes are reached and which of them get shards. The tests act as Akka's coordinator.</summary>
+/// <summary>Tests node addresses and which nodes get shards. The tests act as Akka's coordinator.</summary>
 public sealed class ShardPlacementTests
 {
     private const int Seeds = 50;
@@ -35,7 +35,9 @@ public sealed class ShardPlacementTests
         Assert.Equal((host, port), (address?.Host, address?.Port));
     }
 
-    /// <summary>A node without a lease is no member: it cannot join, and is downed when its lease ends.</summary>
+    /// <summary>
+    /// A node without a lease is not a member. It cannot join, and it is downed when its lease expires.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -52,7 +54,7 @@ public sealed class ShardPlacementTests
         Assert.Equal(expected, nodes.Regions.Select(region => placed[region].Count));
     }
 
-    /// <summary>By one of Akka's shards, which is <see cref="ShardGroup.Size"/> rows of the table.</summary>
+    /// <summary>The unit is one Akka shard, which is <see cref="ShardGroup.Size"/> rows of the table.</summary>
     [Fact]
     public async Task Takers_differ_by_one_at_most_and_everything_has_one()
     {
@@ -74,7 +76,7 @@ public sealed class ShardPlacementTests
         }
     }
 
-    /// <summary>Places the shards that have no region, and moves shards until the placement asks for no more.</summary>
+    /// <summary>Places the unassigned shards, then moves shards until the placement requests no more moves.</summary>
     private static async Task<Allocations> SettleAsync(ShardPlacement placement, Allocations placed)
     {
         for (var round = 0; round < Shards.Length; round++)
@@ -98,10 +100,12 @@ public sealed class ShardPlacementTests
         throw new InvalidOperationException("The shards never stop moving.");
     }
 
-    /// <summary>Actor systems on loopback: Akka's placement looks at real members. The first one places.</summary>
+    /// <summary>
+    /// Actor systems on loopback, because Akka's placement needs real members. The first system places the shards.
+    /// </summary>
     private sealed class Nodes : IAsyncDisposable
     {
-        // No member is ever suspected, however slow the machine: Akka would stop balancing.
+        // Never suspect a member, however slow the machine is, because Akka would stop rebalancing.
         private const string Settings =
             """
             akka {
@@ -150,7 +154,7 @@ public sealed class ShardPlacementTests
             return placement;
         }
 
-        /// <param name="owner">The node that has the shard of this number; null: none.</param>
+        /// <param name="owner">Returns the node that owns the shard with this number, or null if none does.</param>
         public Allocations Allocate(Func<int, int?> owner)
         {
             var shards = Enumerable.Range(0, Shards.Length).ToLookup(owner, number => Shards[number]);

@@ -4,7 +4,7 @@ using MailCluster.Frontend.Cluster;
 
 namespace MailCluster.Frontend.Tests.Cluster;
 
-/// <summary>An authority that lives for one test, and the files that it gives to nodes.</summary>
+/// <summary>A temporary CA that issues certificate files for nodes.</summary>
 internal sealed class TestAuthority : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("mailcluster-test-");
@@ -23,9 +23,9 @@ internal sealed class TestAuthority : IDisposable
 
     public string CaFile => Path.Combine(_directory.FullName, "ca.pem");
 
-    /// <summary>A pair signed by this authority.</summary>
-    /// <param name="caFile">What the node trusts; null: this authority.</param>
-    /// <param name="validFor">From a year ago, or until then.</param>
+    /// <summary>Issues a certificate and key signed by this CA.</summary>
+    /// <param name="caFile">The CA file that the node trusts, or null for this CA.</param>
+    /// <param name="validFor">The time until the certificate expires. The default is one day.</param>
     public LinkTlsFiles Issue(string name, TimeSpan? validFor = null, string? caFile = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -7,7 +7,7 @@ using System.Text;
 
 namespace MailCluster.Frontend.Tests.Conformance;
 
-/// <summary>The server's end of one connection. Octets are Latin-1 characters.</summary>
+/// <summary>The server's end of one connection. Bytes are represented as Latin-1 characters.</summary>
 internal sealed class Conversation(Socket socket) : IDisposable
 {
     private static readonly X509Certificate2 Certificate = MakeCertificate();
@@ -23,7 +23,7 @@ internal sealed class Conversation(Socket socket) : IDisposable
 
     public async Task SayAsync(string text) => await _stream.WriteAsync(Encoding.Latin1.GetBytes(text + "\r\n"));
 
-    /// <summary>Null at the end.</summary>
+    /// <summary>Reads a line. Returns null at the end of the stream.</summary>
     public async Task<string?> HearAsync()
     {
         var line = new StringBuilder();
@@ -49,7 +49,7 @@ internal sealed class Conversation(Socket socket) : IDisposable
 
     public async Task UpgradeAsync()
     {
-        // What was read ahead stays behind, as it must.
+        // Plaintext that was already buffered must be discarded.
         (_start, _end) = (0, 0);
         var tls = new SslStream(_stream);
         await tls.AuthenticateAsServerAsync(Certificate);

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Conformance;
 
-/// <summary>The command as a whole, and probes that get nothing to work with.</summary>
+/// <summary>Tests the conformance command as a whole, and probes that lack the input they need.</summary>
 public sealed class JudgingTests
 {
     public static TheoryData<string> Ids => ProbeTests.Ids;
@@ -18,7 +18,7 @@ public sealed class JudgingTests
 
         var finding = await PlayAsync(id, new Target { Smtp = smtp.Place });
 
-        // The stand-in holds nothing back in the system's time.
+        // In real time the fake server does not delay replies, so OXSMTP-EV-19 may fail.
         Assert.NotEqual("", finding.Seen);
         Assert.Equal(finding.Verdict == Verdict.NotRun, finding.Seen.StartsWith("not run", StringComparison.Ordinal));
         Assert.True(finding.Verdict != Verdict.Fail || id == "OXSMTP-EV-19", $"{finding}");
@@ -38,7 +38,7 @@ public sealed class JudgingTests
             Password = "pw", Recipient = "ann@stand.in", Patience = TimeSpan.FromSeconds(2),
         });
 
-        // That its lines are short is the one good thing about it.
+        // Only the line length probe may pass, because the nonsense is short.
         Assert.True(finding.Verdict != Verdict.Pass || id == "STANXPOP3-C0001", $"{finding}");
     }
 

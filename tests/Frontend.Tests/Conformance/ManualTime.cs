@@ -1,6 +1,6 @@
 namespace MailCluster.Frontend.Tests.Conformance;
 
-/// <summary>Time that passes when a stand-in says that it has taken its time.</summary>
+/// <summary>A clock that advances only when a fake server simulates a delay.</summary>
 internal sealed class ManualTime : TimeProvider
 {
     private readonly Lock _lock = new();

@@ -4,14 +4,14 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Conformance;
 
-/// <summary>Each probe believes a server that is right, and does not believe one that lies.</summary>
+/// <summary>Each probe must pass against a correct server and fail against an incorrect one.</summary>
 public sealed class ProbeTests
 {
     private const string Taken = "250 2.0.0 taken";
     private const string Nothing = "* 1 FETCH (ENVELOPE NIL)\r\n$ OK done";
     private const string Changed = "+OK\r\nSubject: changed\r\n\r\nchanged\r\n.";
 
-    /// <summary>For each row a lie that it is there to find.</summary>
+    /// <summary>For each requirement, a wrong reply that its probe must detect.</summary>
     private static readonly Dictionary<string, (string Asked, string Lie)> Lies = new()
     {
         ["OXSMTP-GEN-01"] = ("^RSET", "500 5.5.1 no"),
@@ -111,7 +111,7 @@ public sealed class ProbeTests
     [MemberData(nameof(Ids))]
     public async Task A_wrong_answer_fails(string id)
     {
-        // What is carried comes back by RETR.
+        // The remaining probes check the message content that RETR returns.
         var (asked, lie) = Lies.GetValueOrDefault(id, ("^RETR", Changed));
 
         var finding = await PlayAsync(id, new Dictionary<string, string> { [asked] = lie });
@@ -173,7 +173,7 @@ public sealed class ProbeTests
         return await Inspection.PlayAsync(Inspection.Probes.Single(probe => probe.Id == id), visit);
     }
 
-    /// <summary>A message is there already where nobody can deliver in virtual time.</summary>
+    /// <summary>Preloads a message for the probe that cannot deliver one in virtual time.</summary>
     private static ConcurrentQueue<string> Seeded(StandInSmtp smtp, string id)
     {
         if (id == "STANXPOP3-V0003")

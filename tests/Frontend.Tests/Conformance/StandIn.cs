@@ -6,8 +6,8 @@ using MailCluster.Conformance;
 namespace MailCluster.Frontend.Tests.Conformance;
 
 /// <summary>
-/// A server that answers as the requirements say, but for its lies: a pattern of what it was asked, and the reply.
-/// What it was asked is the line of the client, or in parentheses what happened.
+/// A fake server that follows the requirements except for its "lies", which map a request pattern to a wrong reply. The
+/// pattern is matched against the client's line, or against an event name in parentheses.
 /// </summary>
 internal abstract class StandIn : IAsyncDisposable
 {
@@ -25,7 +25,7 @@ internal abstract class StandIn : IAsyncDisposable
 
     public Place Place => new("127.0.0.1", ((IPEndPoint)_listener.LocalEndpoint).Port);
 
-    /// <summary>Null where time is the system's: then nothing takes any.</summary>
+    /// <summary>The virtual clock. If null, the test runs in real time and the server simulates no delays.</summary>
     public ManualTime? Time { get; init; }
 
     protected abstract Task ServeAsync(Conversation client);

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace MailCluster.Frontend.Tests.Conformance;
 
 /// <summary>
-/// IMAP with one mailbox, as far as the probes look at it. In replies "$" is the tag of the command.
+/// A fake IMAP server with one mailbox and only what the probes need. In replies, "$" stands for the command's tag.
 /// </summary>
 internal sealed partial class StandInImap(IReadOnlyDictionary<string, string> lies) : StandIn(lies)
 {
@@ -41,7 +41,7 @@ internal sealed partial class StandInImap(IReadOnlyDictionary<string, string> li
         }
     }
 
-    /// <summary>The rest of the command with its literal; a message is kept.</summary>
+    /// <summary>Reads the rest of a command, including its literal. An appended message is stored.</summary>
     private async Task<string> HearLiteralAsync(Conversation client, Match literal)
     {
         if (!literal.Value.Contains('+', StringComparison.Ordinal))

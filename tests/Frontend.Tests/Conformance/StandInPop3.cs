@@ -3,7 +3,9 @@ using System.Globalization;
 
 namespace MailCluster.Frontend.Tests.Conformance;
 
-/// <summary>POP3 as MS-STANXPOP3 has it, with one mailbox: what its SMTP neighbour accepted.</summary>
+/// <summary>
+/// A fake POP3 server that follows MS-STANXPOP3. Its one mailbox holds the messages that the fake SMTP server accepted.
+/// </summary>
 internal sealed class StandInPop3(IReadOnlyDictionary<string, string> lies, ConcurrentQueue<string> accepted)
     : StandIn(lies)
 {
@@ -16,10 +18,10 @@ internal sealed class StandInPop3(IReadOnlyDictionary<string, string> lies, Conc
 
     public bool ClearIsRefused { get; init; }
 
-    /// <summary>How long it waits after the greeting.</summary>
+    /// <summary>The idle timeout after the greeting.</summary>
     public TimeSpan? SilenceAtFirst { get; init; }
 
-    /// <summary>How long it waits after a DELE.</summary>
+    /// <summary>The idle timeout after a DELE.</summary>
     public TimeSpan? SilenceAfterDele { get; init; }
 
     protected override async Task ServeAsync(Conversation client)
@@ -94,7 +96,7 @@ internal sealed class StandInPop3(IReadOnlyDictionary<string, string> lies, Conc
             }
         }
 
-        /// <summary>By a line, unless it lies about that.</summary>
+        /// <summary>Ends an idle session with an error line, unless a lie suppresses that line.</summary>
         private async Task EndAsync(TimeSpan silence)
         {
             server.Time!.Advance(silence);

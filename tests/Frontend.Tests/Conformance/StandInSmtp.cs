@@ -6,7 +6,7 @@ using System.Text.RegularExpressions;
 
 namespace MailCluster.Frontend.Tests.Conformance;
 
-/// <summary>SMTP with every limit of MS-OXSMTP, small.</summary>
+/// <summary>A fake SMTP server that enforces every MS-OXSMTP limit, with small values.</summary>
 internal sealed class StandInSmtp(IReadOnlyDictionary<string, string> lies) : StandIn(lies)
 {
     public const int HopsMax = 3;
@@ -27,12 +27,12 @@ internal sealed class StandInSmtp(IReadOnlyDictionary<string, string> lies) : St
     private int _debts;
     private int _mails;
 
-    /// <summary>Where accepted messages go.</summary>
+    /// <summary>The accepted messages.</summary>
     public ConcurrentQueue<string> Accepted { get; } = new();
 
     public bool IsSubmission { get; init; }
 
-    /// <summary>How many MAIL in a row are taken; the minute never ends.</summary>
+    /// <summary>Whether the number of MAIL commands is rate limited. The rate window never resets.</summary>
     public bool HasRate { get; init; }
 
     /// <summary>How much time each command takes.</summary>

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>What the clocks may do to a connection whose message is being committed (I1).</summary>
+/// <summary>Tests how timeouts affect a connection whose message is being committed (I1).</summary>
 [Trait("Requirement", "OXSMTP-EV-18")]
 public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
 {

@@ -13,7 +13,8 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Edge;
 
 /// <summary>
-/// Who is let in when while turns are late: real listeners and connections; when turns come is the test's to say.
+/// Tests the order in which connections are admitted under CPU overload. Listeners and connections are real, and the
+/// test decides when scheduled work runs.
 /// </summary>
 public sealed class AcceptQueueTests : IAsyncDisposable
 {
@@ -55,7 +56,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         await ConnectAsync(users, 5);
         Assert.Equal(17, _gate.Waiting);
 
-        // Of eight, six are for users, of whom there are five.
+        // Each round admits eight connections, up to six of them from users. Only five users are waiting.
         _turns.Dequeue().Execute();
         Assert.Equal(9, _gate.Waiting);
         Assert.Equal(5, await CountAsync(users));
@@ -66,7 +67,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         Assert.Equal(1, _gate.Waiting);
         Assert.Equal(8, await CountAsync(strangers));
 
-        // Nobody waits any more, and turns are in time: the next one does not wait for one.
+        // The queue is now empty and scheduling is on time, so the next connection is admitted at once.
         _turns.Dequeue().Execute();
         Assert.Equal(1, await CountAsync(strangers));
         Assert.Empty(_turns);
@@ -91,7 +92,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         Pass(TimeSpan.FromMilliseconds(450));
         Assert.Equal(ShedReason.Turn, _gate.Judge(isStranger: false));
 
-        // All that waited are let in; who would come now would not wait.
+        // Admit all waiting connections, so that a new one would not have to wait.
         while (_turns.TryDequeue(out var turn))
         {
             turn.Execute();
@@ -137,7 +138,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         Assert.Equal(3, await CountAsync(listener, 3));
     }
 
-    /// <summary>The next turn is asked for and does not come in time.</summary>
+    /// <summary>Simulates overload: the next admission round is scheduled but does not run in time.</summary>
     private async Task BeLateAsync(IConnectionListener listener)
     {
         await ConnectAsync(listener, 1, waits: false);
@@ -146,7 +147,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         _time.Advance(Late);
     }
 
-    /// <summary>Samples while time goes by in which nobody is let in.</summary>
+    /// <summary>Advances the time and takes samples, without admitting any connection.</summary>
     private void Pass(TimeSpan duration)
     {
         for (var sample = 0; sample < 10; sample++)
@@ -173,7 +174,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         }
     }
 
-    /// <summary>Those that were let in: all that are there, or so many, which are waited for.</summary>
+    /// <summary>Counts the admitted connections, waiting for the given minimum if there is one.</summary>
     private static async Task<int> CountAsync(IConnectionListener listener, int atLeast = 0)
     {
         var count = 0;

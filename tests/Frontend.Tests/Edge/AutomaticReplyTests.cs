@@ -8,7 +8,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>From a reply that an operator sets to the mailbox of who wrote.</summary>
+/// <summary>Tests automatic replies end to end, from the operator's setting to the sender's mailbox.</summary>
 public sealed class AutomaticReplyTests(RunningNode node) : IClassFixture<RunningNode>
 {
     [Fact]
@@ -28,12 +28,14 @@ public sealed class AutomaticReplyTests(RunningNode node) : IClassFixture<Runnin
         await WriteUntilAnsweredAsync("first");
         await SendAsync("victim", isJunk: true);
 
-        // Replies are written one after the other.
+        // Replies are created in order, so all earlier ones are done when this one arrives.
         await WriteUntilAnsweredAsync("last");
         Assert.Equal("+OK 0 0\r\n", await StatAsync("victim"));
     }
 
-    /// <summary>The node learns of a new reply, and delivers one, while others go on.</summary>
+    /// <summary>
+    /// Sends until a reply arrives, because the node loads the setting and delivers replies in the background.
+    /// </summary>
     private async Task WriteUntilAnsweredAsync(string sender)
     {
         do

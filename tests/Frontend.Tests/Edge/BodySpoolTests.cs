@@ -12,7 +12,7 @@ namespace MailCluster.Frontend.Tests.Edge;
 
 public sealed class BodySpoolTests
 {
-    /// <summary>A commit that comes late would store what other sessions have in the buffer by then.</summary>
+    /// <summary>If the buffer were reused, a late commit would store another session's data.</summary>
     [Fact]
     public void The_head_of_a_message_whose_commit_may_be_under_way_stays_as_it_is()
     {
@@ -31,7 +31,7 @@ public sealed class BodySpoolTests
         Assert.Equal("hello", Encoding.ASCII.GetString(head.Span));
     }
 
-    /// <summary>RFC 8601 §5, at every place where the octets can be cut.</summary>
+    /// <summary>Tests RFC 8601 §5 with the input split at every possible position.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -68,7 +68,7 @@ public sealed class BodySpoolTests
     }
 
     /// <summary>
-    /// A header may be longer than what is held in memory, and forged fields may stand on the border.
+    /// A header can be longer than the in-memory buffer, and a forged field can straddle the boundary.
     /// </summary>
     [Theory]
     [InlineData(true, 900)]
@@ -114,7 +114,7 @@ public sealed class BodySpoolTests
         Assert.True(spool.Summary.Octets > transaction.OctetsMax);
     }
 
-    /// <summary>Else a text without fields would be taken for the header.</summary>
+    /// <summary>Without the empty line, the new body would be parsed as part of the header.</summary>
     [Theory]
     [InlineData("", "\r\n")]
     [InlineData("A: b\r\n", "A: b\r\n\r\n")]

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>Certificates that are renewed while they are served.</summary>
+/// <summary>Tests certificates that are renewed while they are in use.</summary>
 public sealed class CertificateCacheTests : IDisposable
 {
     private readonly TestAuthority _authority = new();
@@ -66,7 +66,7 @@ public sealed class CertificateCacheTests : IDisposable
         using var shelf = Shelf(issued);
         var first = await SerialAsync(shelf);
 
-        // A link to itself: it cannot even be looked at.
+        // A symbolic link to itself makes even reading the file's metadata fail.
         File.Delete(issued.CertificateFile);
         File.CreateSymbolicLink(issued.CertificateFile, issued.CertificateFile);
         _time.Advance(LoadedFiles.CheckInterval);
@@ -130,7 +130,7 @@ public sealed class CertificateCacheTests : IDisposable
     }
 }
 
-/// <summary>What was logged, in order.</summary>
+/// <summary>Records log messages in order.</summary>
 internal sealed class ListLog<T> : ILogger<T>
 {
     public List<string> Lines { get; } = [];

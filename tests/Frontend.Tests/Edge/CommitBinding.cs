@@ -8,7 +8,9 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>A protocol of one command: each line asks for a commit, whose reply is the test's to say.</summary>
+/// <summary>
+/// A listener with a one-command protocol. Each line starts a commit, and the test supplies the reply.
+/// </summary>
 internal sealed record CommitBinding(BindingEdge Edge) : MailBinding(Edge)
 {
     public const string Greeting = "ready\r\n";
@@ -16,12 +18,12 @@ internal sealed record CommitBinding(BindingEdge Edge) : MailBinding(Edge)
 
     private readonly TaskCompletionSource _rested = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Of the commit that is under way.</summary>
+    /// <summary>The result of the commit in progress.</summary>
     public TaskCompletionSource<string> Commit { get; private set; } = new();
 
     public CancellationToken Hurry { get; private set; }
 
-    /// <summary>The client was found to pause.</summary>
+    /// <summary>Completes when the connection is found to be idle.</summary>
     public Task Rested => _rested.Task;
 
     public int Rests { get; private set; }

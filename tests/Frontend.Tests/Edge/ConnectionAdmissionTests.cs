@@ -67,7 +67,7 @@ public sealed class ConnectionAdmissionTests : IAsyncDisposable
         var binding = Binding(new SourceRules { PerSource = 1 }, max: 1);
         var first = await EnterAsync(binding, "192.0.2.1");
         Assert.Null(first.Refusal);
-        // The home would say SourceFull.
+        // The per-IP check would have returned SourceFull.
         Assert.Equal(ConnectionRefusal.BindingFull, (await EnterAsync(binding, "192.0.2.1")).Refusal);
     }
 

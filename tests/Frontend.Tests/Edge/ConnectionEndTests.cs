@@ -53,7 +53,7 @@ public sealed class ConnectionEndTests(RunningNode node) : IClassFixture<Running
         }
     }
 
-    /// <summary>A session that has ended in the middle of a read.</summary>
+    /// <summary>A session that has ended while a read is still pending.</summary>
     private sealed class Driver(Task read) : IProtocolDriver
     {
         public Task WritingOutput => read;

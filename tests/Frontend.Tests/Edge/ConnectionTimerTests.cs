@@ -9,7 +9,9 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>ConnectionTimer, ConnectionInactivityTimer and tarpit of real connections, in virtual time.</summary>
+/// <summary>
+/// Tests ConnectionTimer, ConnectionInactivityTimer and the tarpit on real connections, in virtual time.
+/// </summary>
 public sealed class ConnectionTimerTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private const string TimedOut = "421 4.4.2 Timeout, closing connection\r\n";
@@ -82,7 +84,7 @@ public sealed class ConnectionTimerTests(RunningNode node) : IClassFixture<Runni
         });
         _scheduler.Advance(TimeSpan.FromSeconds(100));
         await client.AskAsync("NOOP");
-        // Part of a command is no command.
+        // A partial command does not reset the timer.
         _scheduler.Advance(TimeSpan.FromSeconds(60));
         await client.SendAsync("NOO");
         _scheduler.Advance(TimeSpan.FromSeconds(60) - TimeSpan.FromMilliseconds(1));

@@ -13,7 +13,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>Open sessions of a user who is suspended or removed.</summary>
+/// <summary>Tests the open sessions of a user who is suspended or removed.</summary>
 public sealed class DisabledAccountTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private static readonly ScramKeys Keys = ScramSha256.Derive("secret", RandomNumberGenerator.GetBytes(16), 4096);
@@ -45,7 +45,7 @@ public sealed class DisabledAccountTests(RunningNode node) : IClassFixture<Runni
         }
     }
 
-    /// <summary>The sessions are on a clock of their own, where the background pass does not find them.</summary>
+    /// <summary>The sessions use a separate clock, so the background check does not find them.</summary>
     [Theory]
     [InlineData("suspend user")]
     [InlineData("replace user")]

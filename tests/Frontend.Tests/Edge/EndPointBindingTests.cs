@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>RFC 5929 §4.1.</summary>
+/// <summary>Tests tls-server-end-point channel binding (RFC 5929 §4.1).</summary>
 public sealed class EndPointBindingTests
 {
     [Theory]

@@ -13,7 +13,7 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Edge;
 
 /// <summary>
-/// Mail as devices, scripts and other servers send it, and what a user then finds in the mailbox by POP3.
+/// Sends mail the way devices, scripts and other servers do, and checks what the user retrieves with POP3.
 /// </summary>
 public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNode>
 {
@@ -55,7 +55,9 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
         Assert.Contains("\r\nSubject: a subject\r\n of two lines\r\nMIME-Version: 1.0\r\n", header, StringComparison.Ordinal);
     }
 
-    /// <summary>RFC 5322 §3.6: at most one Date and one Message-ID; what is missing is added (RFC 6409 §8).</summary>
+    /// <summary>
+    /// A message has at most one Date and one Message-ID (RFC 5322 §3.6). Missing ones are added (RFC 6409 §8).
+    /// </summary>
     [Theory]
     [InlineData(
         "From root Mon Nov 14 23:42 UTC 2016\r\nDate: 1 Dec 2026 10:00 GMT\r\nMessage-ID: <y@z>\r\n\r\ndone\r\n",
@@ -105,7 +107,7 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
         Assert.Contains(original, header, StringComparison.Ordinal);
     }
 
-    /// <summary>RFC 5321 §4.1.1.4: with the end of the data the server processes the message.</summary>
+    /// <summary>The server must process the message once it has the end of the data (RFC 5321 §4.1.1.4).</summary>
     [Fact]
     public async Task A_client_that_hangs_up_behind_its_last_dot_has_sent_its_message()
     {
@@ -161,7 +163,7 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
         return Task.FromResult(new PipeClient(node, binding));
     }
 
-    /// <summary>The first message; what LIST and RETR announce is what comes.</summary>
+    /// <summary>Fetches the first message and checks that its size matches what LIST and RETR announce.</summary>
     private async Task<(string Header, string Body)> FetchAsync(int messages = 1, string before = "NOOP")
     {
         var client = PipeClient.Pop3(node);

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>What a client holds that has made its handshake and then says nothing.</summary>
+/// <summary>Measures the resources held by a client that completes the TLS handshake and then stays idle.</summary>
 public sealed class IdleTlsTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private readonly SeededScheduler _scheduler = new(1);
@@ -48,7 +48,7 @@ public sealed class IdleTlsTests(RunningNode node) : IClassFixture<RunningNode>
         Assert.Equal(0, _binding.Rests);
     }
 
-    /// <summary>One command, and something that happens while it waits.</summary>
+    /// <summary>Sends one command, and optionally runs an action while its commit is pending.</summary>
     private async Task CommitAsync(SslStream client, Action? meanwhile = null)
     {
         var before = _binding.Hurry;

@@ -14,7 +14,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>IMAP's timers, the waits before its logins and its metrics, in virtual time.</summary>
+/// <summary>Tests IMAP's timers, login delays and metrics, in virtual time.</summary>
 public sealed class ImapEdgeTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private const string StillHere = "* OK Still here\r\n";
@@ -113,7 +113,9 @@ public sealed class ImapEdgeTests(RunningNode node) : IClassFixture<RunningNode>
         Assert.Equal("f OK NOOP completed\r\n", await client.AskAsync("f NOOP"));
     }
 
-    /// <summary>On a node of its own: another test counts the messages that the shared one sends.</summary>
+    /// <summary>
+    /// These tests use their own node, because another test counts the messages that the shared node sends.
+    /// </summary>
     public sealed class Pipelined(RunningNode own) : IClassFixture<RunningNode>
     {
         [Fact]
@@ -131,7 +133,7 @@ public sealed class ImapEdgeTests(RunningNode node) : IClassFixture<RunningNode>
         }
     }
 
-    /// <summary>What goes on after a wait comes back to who keeps the time.</summary>
+    /// <summary>Runs the scheduler until the replies arrive, because work resumes on it after a delay.</summary>
     private async Task<string> ComeAsync(Task<string> replies)
     {
         while (!replies.IsCompleted)
@@ -144,7 +146,7 @@ public sealed class ImapEdgeTests(RunningNode node) : IClassFixture<RunningNode>
         return await replies;
     }
 
-    /// <summary>Each from another source.</summary>
+    /// <summary>Connects from a new IP address each time.</summary>
     private async Task<PipeClient> ConnectAsync(TimeSpan? timeout = null)
     {
         var imap = node.Node.Options.Imap;

@@ -17,7 +17,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>Messages that are looked at between their last octet and their 250.</summary>
+/// <summary>Tests the inspection of messages between the end of the data and the 250 reply.</summary>
 public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private const string Letter = "Subject: first\r\nX-Spam: yes\r\nTo: alice\r\nX-Spam: really\r\n\r\nHello\r\n";
@@ -55,7 +55,9 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
         Assert.StartsWith("Return-Path: <a@b.test>\r\nReceived: ", stored, StringComparison.Ordinal);
     }
 
-    /// <summary>The head is in memory, the rest staged; what RETR announces is what comes.</summary>
+    /// <summary>
+    /// The start of the message is in memory and the rest is staged. The size that RETR announces must match.
+    /// </summary>
     [Fact]
     public async Task A_big_message_is_read_whole_before_it_is_accepted()
     {
@@ -128,7 +130,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
         Assert.Equal((0, 1), await CountAsync());
     }
 
-    /// <summary>The message has "X-Spam: yes" from its sender, which alone decides nothing.</summary>
+    /// <summary>The sender has added "X-Spam: yes", which has no effect on its own.</summary>
     [Theory]
     [InlineData(@"i\x00\x00\x00\x01X-Spam\x00Yes\x00", null, true)]
     [InlineData(@"m\x00\x00\x00\x01X-Spam\x00Yes\x00", null, true)]
@@ -152,7 +154,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
         Assert.Equal(isJunk ? (0, 1) : (1, 0), await CountAsync());
     }
 
-    /// <summary>A field that cannot be removed may be the forged one.</summary>
+    /// <summary>The field that cannot be removed could be a forged one.</summary>
     [Fact]
     public async Task A_message_whose_field_is_out_of_reach_is_refused()
     {
@@ -164,7 +166,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
         Assert.StartsWith("250", await SendAsync(Letter + padding, inspector), StringComparison.Ordinal);
     }
 
-    /// <summary>The whole way from what a milter says to what the user finds.</summary>
+    /// <summary>Tests the whole path from a milter's reply to the message that the user retrieves.</summary>
     [Fact]
     public async Task A_milter_changes_the_header_of_a_message()
     {
@@ -182,7 +184,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
         Assert.DoesNotContain(filter.Heard, packet => packet.StartsWith("LReceived", StringComparison.Ordinal));
     }
 
-    /// <summary>Whoever RCPT would refuse is not added, and the message goes on without him.</summary>
+    /// <summary>A recipient that RCPT would reject is not added, and the message is delivered to the others.</summary>
     [Fact]
     public async Task A_milter_changes_sender_and_recipients_and_writes_another_body()
     {
@@ -210,7 +212,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
             await http.GetStringAsync("/metrics", TestContext.Current.CancellationToken), StringComparison.Ordinal);
     }
 
-    /// <summary>Both bodies are longer than what is held in memory.</summary>
+    /// <summary>Both bodies are larger than the in-memory buffer.</summary>
     [Fact]
     public async Task A_long_body_is_replaced_by_another_under_the_same_id()
     {
@@ -241,7 +243,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
         Assert.All(ids, id => Assert.Equal($"250 2.0.0 OK queued as {id}\r\n", reply));
     }
 
-    /// <summary>The old one is gone by then, so the message cannot be accepted without the milter.</summary>
+    /// <summary>The original body is already gone, so the message cannot be accepted without the milter.</summary>
     [Fact]
     public async Task A_message_whose_new_body_breaks_off_is_put_off()
     {
@@ -272,7 +274,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
 
         Assert.StartsWith("250 2.0.0", await DataAsync(client, Letter), StringComparison.Ordinal);
 
-        // The report is delivered in the background.
+        // The DSN is delivered in the background.
         while (!(await StatAsync()).StartsWith("+OK 2 ", StringComparison.Ordinal))
         {
             TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
@@ -324,10 +326,10 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
         Assert.StartsWith(reply, await SendAsync("X" + Letter, milter), StringComparison.Ordinal);
 
         Assert.Equal(1, filter.Connections);
-        Assert.InRange(filter.Heard.Count, heard, heard + 1); // The last word of the first conversation may come late.
+        Assert.InRange(filter.Heard.Count, heard, heard + 1); // The first session's last packet may arrive late.
     }
 
-    /// <summary>As a binding has it that is configured so.</summary>
+    /// <summary>Creates the milter inspector that a listener with these options would have.</summary>
     private IMessageInspector Milter(string address, Func<MilterOptions, MilterOptions>? change = null)
     {
         Assert.True(MilterAddress.TryParse(address, out var parsed));
@@ -410,7 +412,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
         (await node.Node.Store.Directory.FindAccountAsync(
             _user.Split('@')[0], "inspected.test", TestContext.Current.CancellationToken))!.Id.Mailbox;
 
-    /// <summary>Messages in the inbox and in the folder for junk.</summary>
+    /// <summary>Counts the messages in INBOX and in the Junk folder.</summary>
     private async Task<(int Inbox, int Junk)> CountAsync()
     {
         var folders = await node.Node.Store.Folders.ListAsync(

@@ -13,7 +13,9 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>Real sockets, planted delays: who is turned away, and with which octets.</summary>
+/// <summary>
+/// Tests which connections are rejected under overload and with which reply, using real sockets and injected delays.
+/// </summary>
 public sealed class MailAcceptTests : IAsyncDisposable
 {
     private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(50);
@@ -199,7 +201,9 @@ public sealed class MailAcceptTests : IAsyncDisposable
     private IConnectionListener Listen(BindingEdge binding) =>
         _transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), binding);
 
-    /// <summary>The connection that asks may itself have been in time and so have ended it: then again.</summary>
+    /// <summary>
+    /// Retries until the expected reply arrives. The test connection itself may be served on time and end the overload.
+    /// </summary>
     private static async Task AwaitAsync(
         string expected, IConnectionListener listener, BindingEdge binding, Action plant)
     {
@@ -220,7 +224,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
         await client.ConnectAsync(listener.EndPoint, cancel);
         if (binding.Tls == BindingTls.Implicit)
         {
-            // As a client does whose first octets are there before it is looked at.
+            // Simulate a client whose first bytes arrive before the server examines the connection.
             await client.SendAsync("\x16\x03\x01 the beginning of a handshake"u8.ToArray(), cancel);
         }
 
@@ -247,7 +251,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The refused connection is no connection: it went on waiting.
+            // The listener did not return the rejected connection, so the accept was still pending.
         }
 
         return text.ToString();

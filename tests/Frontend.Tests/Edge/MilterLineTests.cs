@@ -68,7 +68,7 @@ public sealed class MilterLineTests : IAsyncLifetime
         Assert.EndsWith("Content-Transfer-Encoding: quoted-printable\r\n\r\nnew=3D", stored, StringComparison.Ordinal);
     }
 
-    /// <returns>The message as it is stored.</returns>
+    /// <returns>The message as it was stored.</returns>
     private async Task<string> SendAsync(ScriptedFilter filter, string to)
     {
         Assert.True(MilterAddress.TryParse(filter.Address, out var milter));

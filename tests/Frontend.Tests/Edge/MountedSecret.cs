@@ -3,9 +3,9 @@ using System.Globalization;
 namespace MailCluster.Frontend.Tests.Edge;
 
 /// <summary>
-/// Files as Kubernetes mounts them from a secret: each is a link to "..data/NAME", and "..data" is a link to the folder
-/// of one version. A renewal puts another "..data" in its place; the first links stay as they are. All versions have
-/// one time here, as restored or copied files may.
+/// Simulates a Kubernetes secret mount. Each file is a link to "..data/NAME", and "..data" is a link to the current
+/// version's folder. A renewal replaces only "..data". All versions have the same modification time here, as restored
+/// or copied files can.
 /// </summary>
 internal sealed class MountedSecret : IDisposable
 {
@@ -14,7 +14,7 @@ internal sealed class MountedSecret : IDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("mailcluster-test-").FullName;
     private int _version;
 
-    /// <summary>Makes these the files of the mount; returns their paths in it, which stay the same.</summary>
+    /// <summary>Publishes the files as a new version. Returns their paths in the mount, which never change.</summary>
     public string[] Publish(params string[] sources)
     {
         var version = "..version_" + (++_version).ToString(CultureInfo.InvariantCulture);

@@ -19,8 +19,8 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Edge;
 
 /// <summary>
-/// A client and a real session behind it on pipes that run everything on the caller's thread, so that what a command
-/// costs can be counted.
+/// A client connected to a real session through in-memory pipes. Everything runs on the caller's thread, so the cost of
+/// a command can be measured.
 /// </summary>
 internal sealed class PipeClient
 {
@@ -37,7 +37,7 @@ internal sealed class PipeClient
     private readonly Func<bool> _isAborted;
     private readonly ClientConnection _connection;
 
-    /// <param name="clock">Null: the node's, and no time-out of the binding.</param>
+    /// <param name="clock">If null, the node's clock is used and the listener's timeout does not apply.</param>
     public PipeClient(RunningNode node, MailBinding binding, IdleClock? clock = null, IPAddress? source = null)
     {
         var services = node.Node.Services;
@@ -61,13 +61,13 @@ internal sealed class PipeClient
 
     public Task<ConnectionEndReason> Ended => _ended.Task;
 
-    /// <summary>The client was cut off.</summary>
+    /// <summary>Whether the server aborted the connection.</summary>
     public bool IsAborted => _isAborted();
 
-    /// <summary>Its side of the connection, for a client that speaks TLS.</summary>
+    /// <summary>The client's side of the connection, for tests that use TLS.</summary>
     public Stream Stream => new DuplexPipeStream(_toClient.Reader, _toServer.Writer);
 
-    /// <summary>Without limits of its source and without the wait for errors.</summary>
+    /// <summary>Opens an SMTP session without per-IP limits or tarpit delays.</summary>
     public static PipeClient Smtp(RunningNode node, int maxProtocolErrors = 5)
     {
         var options = node.Node.Options.Smtp.Bindings[0] with
@@ -83,7 +83,7 @@ internal sealed class PipeClient
 
     public static PipeClient Pop3(RunningNode node) => Pop3(node, null);
 
-    /// <summary>With the clocks of the binding, on a clock of its own.</summary>
+    /// <summary>Opens a POP3 session with the listener's timeouts, on a separate clock.</summary>
     public static PipeClient Pop3(
         RunningNode node, IdleClock? clock, Func<Pop3Options, Pop3Options>? change = null, IPAddress? source = null)
     {
@@ -95,8 +95,8 @@ internal sealed class PipeClient
         return new(node, binding, clock, source);
     }
 
-    /// <summary>Sends octets and takes whatever came back by then, without making anything.</summary>
-    /// <returns>Octets of the replies.</returns>
+    /// <summary>Sends bytes and discards the replies that are already available, without allocating.</summary>
+    /// <returns>The number of reply bytes.</returns>
     public async ValueTask<long> ExchangeAsync(ReadOnlyMemory<byte> octets)
     {
         _toServer.Writer.Write(octets.Span);
@@ -107,7 +107,7 @@ internal sealed class PipeClient
     /// <summary>Sends a packet.</summary>
     public async Task SendAsync(ReadOnlyMemory<byte> octets) => await _toServer.Writer.WriteAsync(octets);
 
-    /// <summary>Waits for so many whole replies (RFC 5321 §4.2), not more.</summary>
+    /// <summary>Reads exactly this many complete replies (RFC 5321 §4.2).</summary>
     public async Task<string> ReadRepliesAsync(int count)
     {
         while (true)
@@ -128,7 +128,7 @@ internal sealed class PipeClient
         }
     }
 
-    /// <summary>Says that no more comes, waits for the end and gives all that was said.</summary>
+    /// <summary>Closes the input, waits for the session to end and returns all of its output.</summary>
     public async Task<string> FinishAsync()
     {
         await _toServer.Writer.CompleteAsync();
@@ -136,7 +136,7 @@ internal sealed class PipeClient
         return _toClient.Reader.TryRead(out var result) ? Encoding.UTF8.GetString(result.Buffer) : "";
     }
 
-    /// <summary>Sends a line and waits for a reply that ends as told.</summary>
+    /// <summary>Sends a line and waits for a reply with the given ending.</summary>
     public async Task<string> AskAsync(string line, string end = "\r\n")
     {
         await _toServer.Writer.WriteAsync(Encoding.UTF8.GetBytes(line + "\r\n"));
@@ -144,7 +144,8 @@ internal sealed class PipeClient
     }
 
     /// <summary>
-    /// Sends a line and, on the server's own stack when it says the go-ahead, octets and a reset behind them.
+    /// Sends a line. When the server tells the client to continue, sends the data and resets the connection, all on the
+    /// server's own stack.
     /// </summary>
     public async Task HangUpAsync(string line, string octets)
     {
@@ -170,7 +171,7 @@ internal sealed class PipeClient
             if (text.EndsWith(end, StringComparison.Ordinal))
             {
                 _toClient.Reader.AdvanceTo(result.Buffer.End);
-                // Off the session's own stack, which is still inside the flush that woke us.
+                // Leave the session's stack, which is still inside the flush that woke this task.
                 await Task.Yield();
                 return text;
             }
@@ -181,7 +182,7 @@ internal sealed class PipeClient
     }
 
     /// <summary>
-    /// Until the session waits for input on its pipe, so that the next exchange runs on the caller's thread.
+    /// Waits until the session is waiting for input, so that the next exchange runs on the caller's thread.
     /// </summary>
     public async Task SettleAsync()
     {
@@ -198,7 +199,7 @@ internal sealed class PipeClient
         }
     }
 
-    /// <summary>Until a reply is held back; who is asked for the wait may answer on another thread.</summary>
+    /// <summary>Waits until a reply is being delayed. The delay may be decided on another thread.</summary>
     public async Task BeHeldAsync()
     {
         while (!_connection.IsHeld)
@@ -208,13 +209,13 @@ internal sealed class PipeClient
         }
     }
 
-    /// <summary>Sends octets and does not wait for anything.</summary>
+    /// <summary>Sends bytes without waiting for a reply.</summary>
     public async Task SendAsync(string octets)
     {
         await _toServer.Writer.WriteAsync(Encoding.UTF8.GetBytes(octets));
     }
 
-    /// <summary>What came back by now, as text.</summary>
+    /// <summary>Returns the output received so far, as text.</summary>
     public string TakeText()
     {
         if (!_toClient.Reader.TryRead(out var result))
@@ -254,7 +255,7 @@ internal sealed class PipeClient
         public override void Abort(ConnectionAbortedException abortReason) => IsAborted = true;
     }
 
-    /// <summary>Starts the session on the caller's thread and says why it ended.</summary>
+    /// <summary>Starts the session on the caller's thread and reports why it ended.</summary>
     private sealed class Parent : UntypedActor
     {
         private readonly Serve _serve;

@@ -14,7 +14,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>The two inactivity timers of POP3 and the waits before logins, in virtual time.</summary>
+/// <summary>Tests POP3's two inactivity timers and its login delays, in virtual time.</summary>
 public sealed class Pop3TimerTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private const string TimedOut = "-ERR Inactivity time-out, closing connection\r\n";
@@ -32,7 +32,7 @@ public sealed class Pop3TimerTests(RunningNode node) : IClassFixture<RunningNode
     {
         var client = await ConnectAsync();
         _scheduler.Advance(TimeSpan.FromSeconds(50));
-        // Any command counts, a wrong one too; part of a command does not.
+        // Any complete command resets the timer, even an invalid one. A partial command does not.
         Assert.StartsWith("-ERR", await client.AskAsync("FOO"), StringComparison.Ordinal);
         _scheduler.Advance(TimeSpan.FromSeconds(30));
         await client.SendAsync("CAP");
@@ -74,7 +74,7 @@ public sealed class Pop3TimerTests(RunningNode node) : IClassFixture<RunningNode
         await AddUserAsync("slow", "guessed", messages: 0);
         await FailSixTimesAsync(name);
 
-        // Whoever it is and whatever the password: the same wait, the same words.
+        // The delay and the reply are the same for every user and password.
         var held = await ConnectAsync();
         Assert.StartsWith("+OK", await held.AskAsync($"USER {name}"), StringComparison.Ordinal);
         await held.SendAsync("PASS wrong\r\nCAPA\r\n");
@@ -100,7 +100,7 @@ public sealed class Pop3TimerTests(RunningNode node) : IClassFixture<RunningNode
         Assert.Equal(ConnectionEndReason.Inactivity, await client.Ended);
     }
 
-    /// <summary>What goes on after a wait comes back to who keeps the time.</summary>
+    /// <summary>Runs the scheduler until the replies arrive, because work resumes on it after a delay.</summary>
     private async Task<string> ComeAsync(Task<string> replies)
     {
         while (!replies.IsCompleted)
@@ -113,7 +113,7 @@ public sealed class Pop3TimerTests(RunningNode node) : IClassFixture<RunningNode
         return await replies;
     }
 
-    /// <summary>Each from another source, so that the name alone is slowed.</summary>
+    /// <summary>Each attempt uses a new IP address, so that only the user name is throttled.</summary>
     private async Task FailSixTimesAsync(string name)
     {
         for (var i = 0; i < 2; i++)

@@ -2,11 +2,11 @@ using System.Text;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <param name="Octets">A command with its CRLF, and what follows it without waiting: a chunk.</param>
-/// <param name="OnGo">What follows only when the reply is 354 or 334.</param>
+/// <param name="Octets">A command with its CRLF, followed by its BDAT chunk if it has one.</param>
+/// <param name="OnGo">Data that is sent only if the reply is 354 or 334.</param>
 internal sealed record SessionStep(string Octets, string? OnGo = null);
 
-/// <summary>SMTP sessions of valid and malformed commands in an order that mostly makes sense.</summary>
+/// <summary>Generates SMTP sessions of valid and malformed commands in a mostly plausible order.</summary>
 internal static class RandomSession
 {
     private static readonly string[] Commands =
@@ -18,7 +18,7 @@ internal static class RandomSession
         "AUTH PLAIN AGEAYg==", "AUTH X =", "AUTH SCRAM-SHA-256 %", "BDAT", "XFOO", "", "\u00ff\u0000", " NOOP",
     ];
 
-    /// <summary>Ends with QUIT.</summary>
+    /// <summary>Generates a session that ends with QUIT.</summary>
     public static List<SessionStep> Make(Random random)
     {
         List<SessionStep> steps = [new("EHLO client.example\r\n")];
@@ -52,7 +52,7 @@ internal static class RandomSession
         return steps;
     }
 
-    /// <summary>All that the session would send if every reply were as it hopes.</summary>
+    /// <summary>Returns everything that the client would send if every command succeeded.</summary>
     public static byte[] Octets(IEnumerable<SessionStep> steps) =>
         Encoding.Latin1.GetBytes(string.Concat(steps.Select(step => step.Octets + step.OnGo)));
 
@@ -67,7 +67,7 @@ internal static class RandomSession
                 .Append("\r\n");
         }
 
-        // Stuffed, so that its only end is the one below.
+        // Dot-stuff the body, so that the terminator added here is its only one.
         return body.Replace("\r\n.", "\r\n..").Append(".\r\n").ToString();
     }
 

@@ -6,7 +6,7 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Edge;
 
 /// <summary>
-/// Messages that are fetched in sequence come from memory, and still only while they exist (STANXPOP3-C0004).
+/// Messages that are fetched in sequence are served from memory, but only while they still exist (STANXPOP3-C0004).
 /// </summary>
 public sealed class ReadAheadTests(RunningNode node) : IClassFixture<RunningNode>
 {

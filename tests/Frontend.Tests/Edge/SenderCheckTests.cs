@@ -14,7 +14,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>A node whose resolver is the test's own.</summary>
+/// <summary>A node that uses the test's DNS resolver.</summary>
 public sealed class ResolvingNode : IAsyncLifetime
 {
     public LoopbackDns Dns { get; } = new();
@@ -40,7 +40,9 @@ public sealed class ResolvingNode : IAsyncLifetime
     }
 }
 
-/// <summary>From the binding's setting over DNS and the customer's wish to what the recipient finds.</summary>
+/// <summary>
+/// Tests sender checks end to end: the listener's setting, DNS, the tenant's DMARC action and the recipient's mailbox.
+/// </summary>
 public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<ResolvingNode>
 {
     private const string Owner = "192.0.2.1";
@@ -159,8 +161,8 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
         Assert.Equal(0, node.Dns.Questions(author, DnsRecordType.Txt));
     }
 
-    /// <param name="author">A policy, or a domain.</param>
-    /// <param name="recipients">Domains; null: the test's own.</param>
+    /// <param name="author">The From domain, or a DMARC policy name that stands for the domain "NAME.example".</param>
+    /// <param name="recipients">The recipient domains, or null for the test's own domain.</param>
     private async Task<string> SendAsync(
         string author, string source, SenderChecks checks = SenderChecks.Policy, string fields = "",
         bool isOurHost = false, bool isUser = false, string[]? recipients = null)
@@ -203,7 +205,7 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
             $"{fields}From: x@{author}\r\nDate: Mon, 21 Dec 2026 10:00:00 +0000\r\nMessage-ID: <1@x>\r\n\r\ntext\r\n.");
     }
 
-    /// <summary>A customer with one domain and ann in it, who has a folder for junk.</summary>
+    /// <summary>Adds a tenant with one domain and the user ann, who has a Junk folder.</summary>
     private async Task AddAsync(string domain, DmarcAction action)
     {
         var store = node.Running.Node.Store;
@@ -218,7 +220,7 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
         answer.EnsureSuccessStatusCode();
     }
 
-    /// <summary>Where ann's only message is.</summary>
+    /// <summary>Whether ann's only message is in the Junk folder.</summary>
     private async Task<bool> IsJunkAsync()
     {
         var store = node.Running.Node.Store;

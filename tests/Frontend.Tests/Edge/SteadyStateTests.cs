@@ -6,9 +6,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>
-/// The loop of one command, from the pipe it is read from to the pipe its reply is flushed to, allocates nothing.
-/// </summary>
+/// <summary>Checks that handling a command allocates nothing, from reading it to flushing its reply.</summary>
 [Collection(nameof(Alone))]
 public sealed class SteadyStateTests(RunningNode node) : IClassFixture<RunningNode>
 {
@@ -55,7 +53,7 @@ public sealed class SteadyStateTests(RunningNode node) : IClassFixture<RunningNo
         await client.SettleAsync();
         var replies = await RunAsync(client, octets, Commands / 10);
         Assert.True(replies > 0);
-        // What the first calls compile and fill is not the steady state; the least of three rounds is.
+        // The first calls include JIT compilation and cache warm-up, so take the lowest of three rounds.
         var least = long.MaxValue;
         for (var round = 0; round < 3; round++)
         {

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;
 
-/// <summary>The header of submitted mail as its recipient finds it (RFC 6409 §8).</summary>
+/// <summary>Tests the header of submitted mail as its recipient sees it (RFC 6409 §8).</summary>
 public sealed class SubmissionTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private const string Untidy =

@@ -7,9 +7,9 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Imap;
 
 /// <summary>
-/// What the store keeps of messages is taken as it is by every later version. Who changes how it is worked out gives it
-/// a new number (<see cref="Actors.Storage.CachedText"/>), or empties the index of texts in a migration, and then
-/// writes the new hash here.
+/// Every later version trusts the message data that the store has cached. If you change how it is computed, give it a
+/// new number (<see cref="Actors.Storage.CachedText"/>) or clear the full-text index in a migration, and then update
+/// the hash here.
 /// </summary>
 public sealed class CachedFormTests
 {

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Imap;
 
-/// <summary>THREAD=REFERENCES (RFC 5256 §3) over headers as people and attackers write them.</summary>
+/// <summary>Tests THREAD=REFERENCES (RFC 5256 §3) with realistic and malicious headers.</summary>
 public sealed class ConversationTests
 {
     [Fact]
@@ -36,8 +36,8 @@ public sealed class ConversationTests
         Assert.Equal(0, Assert.Single(Thread([Message(0, "a", references)])).Place);
     }
 
-    /// <param name="step">To what a message answers: 1: it comes later.</param>
-    /// <param name="isCircle">The first answers the last.</param>
+    /// <param name="step">The offset of the message that each message replies to. 1 is the next message.</param>
+    /// <param name="isCircle">Whether the references form a cycle.</param>
     [Theory]
     [InlineData(1, false)]
     [InlineData(-1, false)]

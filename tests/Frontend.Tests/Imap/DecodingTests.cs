@@ -6,10 +6,12 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Imap;
 
-/// <summary>The text that SEARCH, PREVIEW and BINARY get from mislabelled and irregularly encoded mail.</summary>
+/// <summary>
+/// Tests the text that SEARCH, PREVIEW and BINARY extract from mislabelled and irregularly encoded mail.
+/// </summary>
 public sealed class DecodingTests
 {
-    /// <summary>The label, the charset that the text really has, and the text.</summary>
+    /// <summary>Each row has the declared charset, the actual charset and the text.</summary>
     public static TheoryData<string, string, string> Labels => new()
     {
         { "us-ascii", "utf-8", "Sicherung für Köln" },

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Imap;
 
-/// <summary>FETCH responses from stored messages, to the octet.</summary>
+/// <summary>Checks FETCH responses for stored messages, byte for byte.</summary>
 public sealed class FetchTests : IAsyncDisposable
 {
     private const string Mixed =
@@ -74,7 +74,7 @@ public sealed class FetchTests : IAsyncDisposable
         $"* 1 FETCH (BODY[{section}] {{{octets.Length}}}\r\n{octets})\r\n",
         await FetchAsync(Mixed, FetchItems.None, section));
 
-    // RFC 9051 §6.4.5.1: a message that is nothing but another message has that one as its part 1.
+    // If a message's body is just another message, that message is its part 1 (RFC 9051 §6.4.5.1).
     [Theory]
     [InlineData("1", "Subject: outer\r\nContent-Type: message/rfc822\r\n\r\nSubject: inner\r\n\r\nhello\r\n")]
     [InlineData("1.HEADER", "Subject: outer\r\nContent-Type: message/rfc822\r\n\r\n")]
@@ -92,7 +92,7 @@ public sealed class FetchTests : IAsyncDisposable
                 + "Subject: inner\r\n\r\nhello\r\n",
                 FetchItems.None, section));
 
-    // Clients take an envelope in any other type for a broken response, and a bounce comes to everybody.
+    // Clients reject a response with an envelope in any other type, and every user gets such parts in bounces.
     [Theory]
     [InlineData(
         "text/rfc822-headers", "Subject: x\r\n",
@@ -263,7 +263,7 @@ public sealed class FetchTests : IAsyncDisposable
         Assert.Equal(4, shown.Count(each => each == text)); // Subject, From, Sender and Reply-To.
     }
 
-    /// <summary>Parsers go down by recursion: a bound keeps the stack.</summary>
+    /// <summary>The parsers are recursive, so a depth limit prevents a stack overflow.</summary>
     [Theory]
     [InlineData("Content-Type: message/rfc822\r\n\r\n")]
     [InlineData("Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n")]
@@ -320,7 +320,7 @@ public sealed class FetchTests : IAsyncDisposable
         Assert.Equal(listed, (await FetchAsync(view, listing)).Text);
         Assert.Equal(before, _bodies.Reads);
 
-        // So it is in a node that has started since.
+        // The cache also survives a restart of the node.
         await _writer.DisposeAsync();
         _cache = new MessageCache(_kept, _writer, TimeProvider.System);
         Assert.Equal(listed, (await FetchAsync(view, listing)).Text);
@@ -444,7 +444,7 @@ public sealed class FetchTests : IAsyncDisposable
         Assert.Equal([messages[70].Uid.Value], fetch.Gone);
     }
 
-    /// <summary>The quoted strings of a response, as a client shows them.</summary>
+    /// <summary>Returns the quoted strings of a response, decoded as a client would display them.</summary>
     private static string[] StringsOf(string response) =>
         [.. response.Split('"').Where(static (_, at) => at % 2 == 1).Select(
             static text => MimeKit.Utils.Rfc2047.DecodeText(Encoding.ASCII.GetBytes(text)))];

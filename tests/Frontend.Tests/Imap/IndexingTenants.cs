@@ -4,7 +4,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Tests.Imap;
 
-/// <summary>Says that every mailbox has an index of texts, and knows nothing else.</summary>
+/// <summary>A tenant store that only reports that every mailbox has a full-text index.</summary>
 internal sealed class IndexingTenants : ITenantStore
 {
     public ValueTask<bool> HasSearchIndexAsync(MailboxId mailbox, CancellationToken cancellationToken) => new(true);

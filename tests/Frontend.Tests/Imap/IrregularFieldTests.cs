@@ -7,8 +7,8 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Imap;
 
 /// <summary>
-/// ENVELOPE and BODYSTRUCTURE of irregular headers. A character of a message is one byte, and expected responses have
-/// apostrophes in place of quotes.
+/// Tests ENVELOPE and BODYSTRUCTURE with irregular headers. Each character of a message stands for one byte, and
+/// expected responses use apostrophes instead of double quotes.
 /// </summary>
 public sealed class IrregularFieldTests
 {

@@ -5,7 +5,7 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Tests.Imap;
 
-/// <summary>A store's index of texts, in memory.</summary>
+/// <summary>An in-memory full-text index.</summary>
 internal sealed class KeptTerms : ITextIndex
 {
     private readonly ConcurrentDictionary<(MailboxId, BodyId), HashSet<int>> _terms = [];
@@ -14,7 +14,7 @@ internal sealed class KeptTerms : ITextIndex
 
     public bool FailsToFind { get; set; }
 
-    /// <summary>Before each write; it may wait, throw, or say that no index is wanted.</summary>
+    /// <summary>Called before each write. It can wait, throw, or return false if the mailbox has no index.</summary>
     public Func<MailboxId, IReadOnlyList<IndexedText>, Task<bool>> Writing { get; set; } =
         static (_, _) => Task.FromResult(true);
 

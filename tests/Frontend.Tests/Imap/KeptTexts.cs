@@ -4,7 +4,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Tests.Imap;
 
-/// <summary>A store's cache of texts, in memory.</summary>
+/// <summary>An in-memory message cache.</summary>
 internal sealed class KeptTexts : IMessageCache
 {
     private readonly Lock _gate = new();

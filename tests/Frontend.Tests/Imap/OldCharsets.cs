@@ -4,10 +4,10 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Imap;
 
-/// <summary>Mail in charsets from before Unicode.</summary>
+/// <summary>Sample mail in legacy charsets.</summary>
 public static class OldCharsets
 {
-    /// <summary>Charset, octets in base64, and what they say.</summary>
+    /// <summary>Each row has the charset, the encoded bytes in base64, and the decoded text.</summary>
     public static TheoryData<string, string, string> Samples => new()
     {
         { "ISO-2022-JP", "GyRCMnE1RCROO3FOQRsoQg==", "会議の資料" },
@@ -25,7 +25,9 @@ public static class OldCharsets
     [ModuleInitializer]
     internal static void Register() => Charsets.Register();
 
-    /// <summary>With these octets as the writer's name, as subject and as text; a character is an octet.</summary>
+    /// <summary>
+    /// Builds a message with these bytes as its sender name, subject and body. Each character stands for one byte.
+    /// </summary>
     public static string Message(string charset, string octets) =>
         $"From: =?{charset}?B?{octets}?= <a@x.test>\r\nSubject: =?{charset}?B?{octets}?=\r\n"
         + $"Content-Type: text/plain; charset={charset}\r\nContent-Transfer-Encoding: 8bit\r\n\r\n"

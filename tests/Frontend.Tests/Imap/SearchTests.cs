@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Imap;
 
-/// <summary>SEARCH over stored messages: what is found, and what is read for it.</summary>
+/// <summary>Tests what SEARCH finds in stored messages, and what it reads to do so.</summary>
 public sealed class SearchTests
 {
     private readonly StoredMessages _bodies = new();
@@ -282,7 +282,7 @@ public sealed class SearchTests
         }
     }
 
-    /// <summary>By reading it, and then by the index.</summary>
+    /// <summary>Searches once by reading the message and once with the index.</summary>
     private async Task AssertBodyAsync(string message, string word, bool isFound)
     {
         var view = StoredMessages.View(_bodies.Add(message));
@@ -293,7 +293,9 @@ public sealed class SearchTests
         }
     }
 
-    /// <summary>As a node that has just started; what it leaves to be indexed is indexed.</summary>
+    /// <summary>
+    /// Searches as a freshly started node would, and then finishes the indexing that the search requested.
+    /// </summary>
     private async Task<ImmutableArray<int>> FindAsync(
         SearchKey.And keys, FolderView view, bool isIndexed = true, SearchDeadline? deadline = null,
         int fewMessages = 0)

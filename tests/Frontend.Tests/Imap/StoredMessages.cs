@@ -7,12 +7,12 @@ using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Tests.Imap;
 
-/// <summary>Bodies in memory, and views of them as a folder's.</summary>
+/// <summary>In-memory message bodies, with folder views over them.</summary>
 internal sealed class StoredMessages : IBodyStore
 {
     private readonly List<byte[]> _bodies = [];
 
-    /// <summary>Calls that read.</summary>
+    /// <summary>The number of read calls.</summary>
     public int Reads { get; private set; }
 
     public FolderMessage Add(string text) => Add(Encoding.Latin1.GetBytes(text));

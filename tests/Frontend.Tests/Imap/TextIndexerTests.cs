@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Imap;
 
-/// <summary>How the index of texts is filled behind the searches.</summary>
+/// <summary>Tests how the full-text index is filled in the background after searches.</summary>
 public sealed class TextIndexerTests : IAsyncDisposable
 {
     private readonly StoredMessages _bodies = new();
@@ -77,7 +77,7 @@ public sealed class TextIndexerTests : IAsyncDisposable
             _writes.Add((mailbox.Value, texts.Count));
             if (_writes.Count == 1)
             {
-                // Each takes half of what is left: the 18th one message, the 19th none.
+                // Each mailbox gets half of the remaining space: one message for the 18th, none for the 19th.
                 for (var other = 2; other <= 19; other++)
                 {
                     _indexer.Add(new(other), FolderId.Inbox, many);
@@ -85,7 +85,7 @@ public sealed class TextIndexerTests : IAsyncDisposable
             }
             else if (_writes.Count == 2)
             {
-                // The first write has made room for 64.
+                // The first write has freed space for 64 messages.
                 _indexer.Add(new(20), FolderId.Inbox, many);
             }
 

@@ -8,10 +8,12 @@ using MailCluster.Frontend.Tests.Conformance;
 namespace MailCluster.Frontend.Tests.Import;
 
 /// <summary>
-/// A server on loopback for one connection, whose user goes on working during an import. Each folder lists two
-/// messages; UID 1 of INBOX is a large one.
+/// A fake IMAP server for one connection, whose mailbox changes during the import. Each folder lists two messages, and
+/// UID 1 of INBOX is large.
 /// </summary>
-/// <param name="instead">The tagged response to a command that fails, without its tag; null: it does not.</param>
+/// <param name="instead">
+/// Returns the tagged response for a command that should fail, without the tag, or null to let it succeed.
+/// </param>
 internal sealed class ChangingImapServer(Func<string, string, string?> instead) : IDisposable
 {
     private const string Text = "Subject: x\r\n\r\ntext\r\n";
@@ -21,7 +23,7 @@ internal sealed class ChangingImapServer(Func<string, string, string?> instead) 
 
     public string Endpoint => _listener.LocalEndpoint.ToString()!;
 
-    /// <summary>From its second piece on, the large message has no octets.</summary>
+    /// <summary>Whether fetching the large message returns no data after its first chunk.</summary>
     public bool LosesOctets { get; init; }
 
     private bool HasSentPiece { get; set; }

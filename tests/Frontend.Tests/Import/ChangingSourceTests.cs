@@ -4,7 +4,9 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Import;
 
-/// <summary>What a running IMAP server refuses or loses during an import is named, and the rest comes.</summary>
+/// <summary>
+/// Messages that a live IMAP server refuses or loses during an import are reported, and the rest are imported.
+/// </summary>
 public sealed class ChangingSourceTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private static int _domains;

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Import;
 
-/// <summary>Under one UIDVALIDITY no UID may stand for another message than at the old server.</summary>
+/// <summary>
+/// Under the same UIDVALIDITY, a UID must never refer to a different message than it did on the old server.
+/// </summary>
 public sealed class ForeignUidTests
 {
     private const uint Theirs = 1_719_400_000;
@@ -23,7 +25,7 @@ public sealed class ForeignUidTests
     [InlineData(7, 2, Theirs, 5)]
     [InlineData(7, 2, 0, 0)]
     [InlineData(7, 1, 0, 0)]
-    // This server may have given it to a folder of the same name before.
+    // This server may already have used that UIDVALIDITY for a folder of the same name.
     [InlineData(7, 1, 12, 5)]
     public void A_folder_with_UIDs_of_its_own_goes_on_with_them(uint own, uint next, uint theirs, uint uid) =>
         Assert.Equal(new ForeignUid(new UidValidity(own), new Uid(next)), Choose(own, next, theirs, uid));

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Import;
 
-/// <summary>A whole Maildir into a node: what IMAP showed of it at the old server, it shows here.</summary>
+/// <summary>Imports a whole Maildir and checks that IMAP shows the same as it did on the old server.</summary>
 public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<RunningNode>, IDisposable
 {
     private const uint Validity = 1_719_400_000;
@@ -74,7 +74,7 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
         Write(".Sent Items/cur/18.b:2,S", ".Papierkorb/cur/19.c:2,S");
         Directory.CreateDirectory(Path.Combine(_maildir.FullName, ".Trash", "cur"));
 
-        // The second pass must find the same places.
+        // The second pass must map the messages to the same folders.
         Assert.Equal(0, (await ImportAsync("merged@folders.test")).Code);
         Assert.Equal(0, (await ImportAsync("merged@folders.test")).Code);
 
@@ -135,7 +135,7 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
             .Select(message => message.Uid.Value));
     }
 
-    /// <summary>A pass that was interrupted, mail that arrived here meanwhile, and the next pass.</summary>
+    /// <summary>An import is interrupted, new mail arrives, and then the import runs again.</summary>
     [Fact]
     public async Task A_UID_that_stands_for_other_mail_here_gives_the_folder_a_new_UIDVALIDITY()
     {

@@ -186,7 +186,7 @@ public sealed class MboxTests
         Assert.Equal(Messages, count);
         Assert.Equal(20_000_000 + "Subject: x\n\n".Length + 200 + 2, last!.End - last.Start);
 
-        // What a message takes is freed with it: nothing grows, so the whole is a sum of small things.
+        // Each message needs only a small allocation, however large the file is.
         Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / count, 0, 3000);
     }
 
@@ -221,7 +221,7 @@ public sealed class MboxTests
         return expected!;
     }
 
-    /// <summary>Gives a few octets at a time.</summary>
+    /// <summary>A stream that returns only a few bytes per read.</summary>
     private sealed class Trickle(byte[] octets, int most) : MemoryStream(octets)
     {
         public override int Read(byte[] buffer, int offset, int count) =>
@@ -233,7 +233,7 @@ public sealed class MboxTests
             ValueTask.FromResult(Read(buffer.Span));
     }
 
-    /// <summary>A block many times, then an octet many times, without a file of that size.</summary>
+    /// <summary>Simulates a large file: a repeated block followed by a repeated byte.</summary>
     private static ReadOctets Repeated(byte[] block, int blocks, byte tail, long tails) => (buffer, offset) =>
     {
         var length = (long)block.Length * blocks;

@@ -11,7 +11,7 @@ namespace MailCluster.Frontend.Tests.Import;
 
 public sealed class MessageFileTests : IDisposable
 {
-    /// <summary>More than a block of LZ4 in Dovecot's frame has.</summary>
+    /// <summary>A message that is larger than one block in Dovecot's LZ4 format.</summary>
     private static readonly string Letter =
         $"Subject: x\n\n{string.Concat(Enumerable.Range(0, 20_000).Select(line => $"line {line}\n"))}";
 

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Import;
 
-/// <summary>What was read, answered or renamed between two imports is the same message to the second.</summary>
+/// <summary>A second import must recognize messages that were read, answered or renamed since the first.</summary>
 public sealed class SecondPassTests : IDisposable
 {
     private const string Mark = "From a@b.test Fri Jul  8 12:08:34 2011\n";
@@ -51,7 +51,7 @@ public sealed class SecondPassTests : IDisposable
         Assert.Equal(before.Skip(1).Select(message => message.Key), after.Take(2).Select(message => message.Key));
     }
 
-    /// <summary>An earlier version took a digest of every octet from the "From " line on.</summary>
+    /// <summary>An earlier version hashed every byte from the "From " line onwards.</summary>
     [Theory]
     [InlineData("", "")]
     [InlineData("", "Status: RO\n")]

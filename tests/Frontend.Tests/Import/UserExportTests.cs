@@ -6,8 +6,8 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Import;
 
 /// <summary>
-/// Exports of real systems, and the values in them that must not be guessed. A result is written as one line: users
-/// as address=password ("off" if suspended), aliases as address>targets, and the lines of warnings and faults.
+/// Tests exports from real systems, including values that must not be guessed. A result is written as one line: users
+/// as address=password ("off" if suspended), aliases as address>targets, and the lines with warnings and errors.
 /// </summary>
 public sealed class UserExportTests
 {

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Import;
 
-/// <summary>Lists of users as spreadsheets and other servers save them.</summary>
+/// <summary>Tests user lists in the formats that spreadsheets and other servers produce.</summary>
 public sealed class UserFileTests
 {
     [Theory]
@@ -69,7 +69,7 @@ public sealed class UserFileTests
         Assert.Contains(reason, fault.Reason, StringComparison.Ordinal);
     }
 
-    /// <summary>mailcow's table of mailboxes, and Postfixadmin's of aliases.</summary>
+    /// <summary>Uses mailcow's mailbox table and Postfixadmin's alias table.</summary>
     [Fact]
     public void Tables_of_other_servers_are_taken_as_they_are()
     {

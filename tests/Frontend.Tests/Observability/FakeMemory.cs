@@ -26,14 +26,16 @@ internal sealed class FakeMemory : IDisposable
     public void Process(long kibibytes) =>
         Write("proc/self/status", $"Name:\tmailcluster\nVmPeak:\t 999999 kB\nVmRSS:\t  {kibibytes} kB\n");
 
-    /// <summary>The machine's hierarchy of v2, mounted from <paramref name="from"/>.</summary>
+    /// <summary>Simulates a cgroup v2 hierarchy, mounted from <paramref name="from"/>.</summary>
     public void Second(string own, string from = "/")
     {
         Write("proc/self/cgroup", $"1:cpu:/elsewhere\n0::{own}\n");
         Write("proc/self/mountinfo", $"{Mounts}40 31 0:38 {from} /sys/fs/cgroup rw - cgroup2 cgroup2 rw,nsdelegate\n");
     }
 
-    /// <summary>As <see cref="Second"/>, of v1, with a v2 that has no memory beside it.</summary>
+    /// <summary>
+    /// Like <see cref="Second"/>, but for cgroup v1, alongside a v2 hierarchy without a memory controller.
+    /// </summary>
     public void First(string own, string from = "/")
     {
         Write("proc/self/cgroup", $"4:memory:{own}\n1:cpu,cpuacct:/elsewhere\n0::/unified\n");

@@ -42,7 +42,7 @@ public sealed class LogTests
     {
         using var output = new HeldStream();
         var queue = new LogQueue(output, linesMax: 16);
-        // The writer takes the first line with it and is held; what comes now waits.
+        // The writer takes the first line and blocks, so later lines are queued.
         queue.Add(LogLevel.Information, "first\n"u8);
         output.WaitForWriter();
         for (var number = 0; number < 16; number++)

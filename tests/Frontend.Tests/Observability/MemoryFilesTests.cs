@@ -61,8 +61,8 @@ public sealed class MemoryFilesTests : IDisposable
     }
 
     [Theory]
-    [InlineData("/docker/4711", "/docker/4711")] // version 1 shows a container its path from outside
-    [InlineData("/", "/")] // a name space of its own
+    [InlineData("/docker/4711", "/docker/4711")] // cgroup v1 shows the container's path on the host
+    [InlineData("/", "/")] // a private cgroup namespace
     [InlineData("/../../elsewhere", "/docker/4711")]
     public void In_a_container_the_mount_is_the_group(string own, string from)
     {

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Observability;
 
-/// <summary>The watch in virtual time, over files that a test writes.</summary>
+/// <summary>Tests the resource monitor in virtual time, with files that the test writes.</summary>
 public sealed class ResourceWatchTests : IDisposable
 {
     private const long Wanted = 1_000_000;
@@ -41,7 +41,7 @@ public sealed class ResourceWatchTests : IDisposable
         Assert.True(watch.IsShort);
         Assert.Equal("999999 bytes of disk space are free, and the minimum is 1000000", watch.Why);
 
-        _disk = () => new(Wanted + 1, 0); // not enough yet: no yes and no by turns
+        _disk = () => new(Wanted + 1, 0); // not enough to recover: hysteresis prevents flapping
         _scheduler.Advance(ResourceWatch.LookInterval * 10);
         Assert.True(watch.IsShort);
 
@@ -208,7 +208,7 @@ public sealed class ResourceWatchTests : IDisposable
         string text;
         do
         {
-            // A fifth of a second of it is needed.
+            // The delay must last for 200 ms before the node counts as overloaded.
             gate.NoteTurn(TimeSpan.FromSeconds(1));
             text = await client.GetStringAsync("/health/ready", cancelled);
         }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Frontend.Tests.Observability;
 
-/// <summary>What a scraper reads.</summary>
+/// <summary>Reads metrics as a Prometheus scraper does.</summary>
 internal static class ScrapedText
 {
     public static PrometheusExporter Export(this IMeterFactory meters) =>
@@ -18,7 +18,7 @@ internal static class ScrapedText
         return Encoding.UTF8.GetString(text.ToArray());
     }
 
-    /// <summary>Samples of the names that begin so, with their HELP and TYPE.</summary>
+    /// <summary>Returns the samples whose names have this prefix, with their HELP and TYPE lines.</summary>
     public static async Task<List<string>> ScrapeAsync(this PrometheusExporter exporter, string start)
     {
         string[] starts = [start, $"# HELP {start}", $"# TYPE {start}"];

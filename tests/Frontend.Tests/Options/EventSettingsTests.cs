@@ -5,7 +5,9 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Options;
 
-/// <summary>The settings of [MS-OXSMTP]'s events: their names, ranges and defaults, as Exchange has them.</summary>
+/// <summary>
+/// Checks that the settings for [MS-OXSMTP]'s events have the same names, ranges and defaults as in Exchange.
+/// </summary>
 public sealed class EventSettingsTests
 {
     private static readonly Dictionary<string, Func<SmtpBindingOptions, object?>> Values = new()

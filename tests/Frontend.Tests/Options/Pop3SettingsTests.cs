@@ -11,7 +11,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Options;
 
-/// <summary>The settings of [MS-STANXPOP3]: their names, ranges and defaults, as Exchange has them.</summary>
+/// <summary>Checks that the [MS-STANXPOP3] settings have the same names, ranges and defaults as in Exchange.</summary>
 public sealed class Pop3SettingsTests
 {
     private static readonly Dictionary<string, Func<Pop3Options, object?>> Values = new()
@@ -67,7 +67,7 @@ public sealed class Pop3SettingsTests
     }
 
     /// <summary>
-    /// The reference's range is 30 s to 1 h; ours is wider, and below 10 minutes it says what RFC 1939 asks.
+    /// The specification's range is 30 s to 1 h. Ours is wider, and a value below RFC 1939's 10 minutes gets a warning.
     /// </summary>
     [Theory]
     [Trait("Requirement", "STANXPOP3-V0002")]

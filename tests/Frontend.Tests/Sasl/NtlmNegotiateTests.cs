@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Sasl;
 
-/// <summary>[MS-NLMP] §2.2.1.1 with and without its Version.</summary>
+/// <summary>Tests NEGOTIATE_MESSAGE ([MS-NLMP] §2.2.1.1) with and without its Version field.</summary>
 public sealed class NtlmNegotiateTests
 {
     [Fact]

@@ -12,7 +12,7 @@ public sealed class NtlmUserFileTests
     [Theory]
     [InlineData("CORP:ann:a:b", "CORP:ann:a:b\n:ann@example.test:a:b\n")]
     [InlineData("Other.test:ann:pw", "Other.test:ann:pw\n:ann@other.test:pw\n")]
-    [InlineData("example.test:ann:pw", "example.test:ann:pw\n")] // this domain is CORP's
+    [InlineData("example.test:ann:pw", "example.test:ann:pw\n")] // this domain belongs to CORP
     [InlineData(":ann@example.test:pw", ":ann@example.test:pw\n")]
     [InlineData("corp:ann@example.test:pw", ":ann@example.test:pw\n")]
     [InlineData("other.test:ann@example.test:pw", "")]

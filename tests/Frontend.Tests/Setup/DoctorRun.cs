@@ -13,7 +13,7 @@ internal sealed record DoctorRun(string Status, int Errors, int Warnings, List<R
 
     public List<ReportedFinding> Problems => [.. Findings.Where(one => one.Status is "warning" or "error")];
 
-    /// <summary>Also checks what holds for every report: the counts add up, and each problem has a fix.</summary>
+    /// <summary>Parses a report and checks that its counts add up and that each problem has a fix.</summary>
     public static DoctorRun Of(CommandRun run)
     {
         Assert.Equal("", run.Error);

@@ -6,7 +6,7 @@ namespace MailCluster.Frontend.Tests.Setup;
 /// <summary>A self-signed certificate and its key in PEM files.</summary>
 internal sealed record TestCertificate(string CertificateFile, string KeyFile)
 {
-    /// <param name="daysLeft">The certificate was issued for 90 days.</param>
+    /// <param name="daysLeft">The remaining days of a certificate that was issued for 90 days.</param>
     public static TestCertificate Write(string directory, string name, int daysLeft = 60)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -8,10 +8,12 @@ namespace MailCluster.Remote.Tests.Dns;
 
 public sealed class DnsLookupTests : IAsyncDisposable
 {
-    /// <summary>Long enough for a busy machine; only a server that must answer is waited for so long.</summary>
+    /// <summary>
+    /// A timeout that is long enough for a busy machine. It is used only with servers that will answer.
+    /// </summary>
     private static readonly TimeSpan Patient = TimeSpan.FromSeconds(60);
 
-    /// <summary>For servers that never answer.</summary>
+    /// <summary>The timeout for servers that never answer.</summary>
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(50);
 
     private readonly LoopbackDns _dns = new();
@@ -356,7 +358,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
         Assert.Equal([IPAddress.Parse("192.0.2.1")], again.Records);
     }
 
-    /// <summary>Reads the list only: none of them is asked.</summary>
+    /// <summary>Only reads the list of servers, and sends no query to them.</summary>
     [Fact]
     public void The_systems_servers_are_those_of_its_file_and_no_others()
     {

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Dns;
 
-/// <summary>What exchangers have to show, from the records of a domain to the answer of the route finder.</summary>
+/// <summary>Tests which TLS requirements the route finder derives for MX hosts from a domain's DNS records.</summary>
 public sealed class HostDemandsTests : IAsyncLifetime
 {
     private static readonly byte[] Digest = [.. Enumerable.Range(0, 32).Select(static i => (byte)i)];
@@ -99,7 +99,7 @@ public sealed class HostDemandsTests : IAsyncLifetime
         Assert.Equal(1, _measured["mailcluster.dns.dane usable"]);
     }
 
-    /// <summary>RFC 7672 §2.2.2; §3.2.2 for the names.</summary>
+    /// <summary>See RFC 7672 §2.2.2, and §3.2.2 for the names.</summary>
     [Theory]
     [InlineData("host.test", "host.test")]
     [InlineData("alias.test", "alias.test")]

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Dns;
 
-/// <summary>The server of the other tests, asked by the library itself.</summary>
+/// <summary>Tests the DNS server that the other tests use, by querying it directly with the DNS library.</summary>
 public sealed class LoopbackDnsTests
 {
     private static LookupClient ClientOf(LoopbackDns dns) =>

@@ -4,7 +4,7 @@ using MailCluster.Remote.Dns;
 
 namespace MailCluster.Remote.Tests.Dns;
 
-/// <summary>Metrics whose counters a test reads, such as "mailcluster.dns.lookups mx found".</summary>
+/// <summary>A meter factory whose counters a test can read, such as "mailcluster.dns.lookups mx found".</summary>
 internal sealed class Measured : IMeterFactory
 {
     private readonly ConcurrentDictionary<string, long> _counts = new();

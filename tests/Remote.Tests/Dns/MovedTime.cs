@@ -1,6 +1,8 @@
 namespace MailCluster.Remote.Tests.Dns;
 
-/// <summary>Stands still until a test moves it; timers are the system's, so that time-outs end.</summary>
+/// <summary>
+/// A clock that advances only when a test moves it. Its timers use real time, so timeouts still expire.
+/// </summary>
 internal sealed class MovedTime : TimeProvider
 {
     private readonly DateTimeOffset _start = System.GetUtcNow();

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Dns;
 
-/// <summary>An HTTPS server on a free port of loopback that has the policy of one domain.</summary>
+/// <summary>An HTTPS server on a free loopback port that serves one domain's MTA-STS policy.</summary>
 internal sealed class PolicyHost : IAsyncDisposable
 {
     private readonly WebApplication _application;
@@ -25,7 +25,7 @@ internal sealed class PolicyHost : IAsyncDisposable
         });
     }
 
-    /// <summary>What gave the host its certificate.</summary>
+    /// <summary>The CA that issued the server's certificate.</summary>
     public X509Certificate2 Authority { get; }
 
     public int Port => new Uri(_application.Urls.Single()).Port;
@@ -34,7 +34,7 @@ internal sealed class PolicyHost : IAsyncDisposable
 
     public Func<HttpContext, Task> Answer { get; set; } = static context => Task.CompletedTask;
 
-    /// <param name="name">That its certificate is for.</param>
+    /// <param name="name">The host name in the server's certificate.</param>
     public static async Task<PolicyHost> StartAsync(string name)
     {
         var (authority, certificate) = Certificates(name);

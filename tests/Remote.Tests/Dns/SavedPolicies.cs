@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Remote.Tests.Dns;
 
-/// <summary>A store of policies in memory.</summary>
+/// <summary>An in-memory store of MTA-STS policies.</summary>
 internal sealed class SavedPolicies : IStsPolicyStore
 {
     private readonly ConcurrentDictionary<string, StoredStsPolicy> _policies = new();

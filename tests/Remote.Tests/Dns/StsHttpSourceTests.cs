@@ -139,7 +139,7 @@ public sealed class StsHttpSourceTests : IAsyncLifetime
             TimeProvider.System),
         time ?? TimeProvider.System);
 
-    /// <summary>Its only timer fires when the test says so.</summary>
+    /// <summary>A clock with a single timer, which the test fires manually.</summary>
     private sealed class FiredTime : TimeProvider
     {
         private Action? _fire;

@@ -6,7 +6,7 @@ namespace MailCluster.Remote.Tests.Dns;
 
 public sealed class StsPolicyTests
 {
-    /// <summary>Octets that matter to the grammar come often.</summary>
+    /// <summary>Building blocks for random policies, weighted towards characters that matter to the grammar.</summary>
     private static readonly string[] Pieces =
     [
         "version", "mode", "max_age", "mx", ":", ": ", "\n", "\r\n", "\r", " ", "\t", "STSv1", "enforce", "testing",

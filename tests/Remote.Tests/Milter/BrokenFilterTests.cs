@@ -4,13 +4,13 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Milter;
 
-/// <summary>A filter that is away, silent or talks nonsense costs its time at most.</summary>
+/// <summary>A milter that is down, silent or sends garbage delays a message by at most its timeout.</summary>
 public sealed class BrokenFilterTests
 {
     [Theory]
     [InlineData('M', @"hX-Spam\x00no\x00")] // A change before the end of the message.
-    [InlineData('H', "s")] // Skipping what has no pieces.
-    [InlineData('C', "d")] // Throwing away what has not come yet.
+    [InlineData('H', "s")] // A skip outside the body.
+    [InlineData('C', "d")] // A discard before there is a message.
     [InlineData('M', "x")]
     [InlineData('M', "cc")]
     [InlineData('M', "")]
@@ -35,7 +35,7 @@ public sealed class BrokenFilterTests
         await FailsAsync(MilterFault.Protocol, filter);
     }
 
-    /// <summary>Else the "go on" for one step would be taken for the verdict at the end.</summary>
+    /// <summary>Otherwise the "continue" for one step would be mistaken for the final verdict.</summary>
     [Fact]
     public async Task An_answer_to_a_question_that_was_not_asked_is_a_failure()
     {
@@ -105,7 +105,7 @@ public sealed class BrokenFilterTests
         Assert.Equal(MilterFault.Away, failed.Fault);
     }
 
-    /// <summary>30 seconds for a step, the whole time for the last one.</summary>
+    /// <summary>Each step may take 30 seconds, except the last, which gets the whole timeout.</summary>
     [Theory]
     [InlineData('O', 30)]
     [InlineData('M', 30)]

@@ -4,7 +4,7 @@ using MailCluster.Remote.Milter;
 
 namespace MailCluster.Remote.Tests.Milter;
 
-/// <summary>Messages that filters are shown, and who shows them.</summary>
+/// <summary>Test messages, and the client that passes them to a milter.</summary>
 internal static class Letters
 {
     public static readonly string Plain =
@@ -25,14 +25,14 @@ internal static class Letters
             Cipher = "TLS_AES_256_GCM_SHA384",
         };
 
-    /// <param name="timeout">Null: a minute.</param>
-    /// <param name="time">Null: the system's.</param>
+    /// <param name="timeout">Defaults to one minute.</param>
+    /// <param name="time">Defaults to the system clock.</param>
     public static MilterClient Client(string address, TimeSpan? timeout = null, TimeProvider? time = null) =>
         new(
             MilterAddress.TryParse(address, out var parsed) ? parsed : throw new ArgumentException(address),
             timeout ?? TimeSpan.FromMinutes(1), time ?? TimeProvider.System);
 
-    /// <summary>Takes 200,000 octets.</summary>
+    /// <summary>Collects a replacement body of up to 200,000 bytes.</summary>
     public sealed class WrittenBody : INewBody
     {
         public long HeaderOctets { get; private set; }

@@ -1,6 +1,6 @@
 namespace MailCluster.Remote.Tests.Milter;
 
-/// <summary>Time that stands still until a test moves it.</summary>
+/// <summary>A clock that advances only when a test moves it.</summary>
 internal sealed class ManualTime : TimeProvider
 {
     private readonly Lock _gate = new();

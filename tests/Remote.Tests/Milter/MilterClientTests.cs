@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Milter;
 
-/// <summary>What is said to a filter, octet by octet, and what becomes of its answers.</summary>
+/// <summary>Checks the exact bytes sent to a milter, and how its replies are handled.</summary>
 public sealed class MilterClientTests
 {
     [Fact]
@@ -49,7 +49,7 @@ public sealed class MilterClientTests
         Assert.Equal(expected, filter.Heard.Take(expected.Length));
     }
 
-    /// <summary>SMFIP_NO*, SMFIP_NR_* and SMFIP_HDR_LEADSPC.</summary>
+    /// <summary>Covers the flags SMFIP_NO*, SMFIP_NR_* and SMFIP_HDR_LEADSPC.</summary>
     [Fact]
     public async Task What_a_filter_does_not_want_is_not_said_and_what_it_does_not_answer_not_waited_for()
     {

@@ -10,7 +10,9 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Milter;
 
-/// <summary>A filter that others made, on libmilter: opendkim signs with a key of the test and asks no DNS.</summary>
+/// <summary>
+/// Tests against a third-party milter built on libmilter. opendkim signs with a test key and makes no DNS queries.
+/// </summary>
 public sealed class OpenDkimTests : IDisposable
 {
     private const string Program = "/usr/sbin/opendkim";
@@ -38,7 +40,7 @@ public sealed class OpenDkimTests : IDisposable
         Assert.SkipUnless(File.Exists(Program), "opendkim is not installed: sudo apt-get install -y opendkim");
         using var client = Start();
 
-        // Of a user who logged in, and so not to be verified but signed.
+        // The sender is authenticated, so opendkim signs the message instead of verifying it.
         foreach (var body in (string[])["Hello\r\n", "Again\r\n\r\n"])
         {
             var text = Letters.Plain[..Letters.Plain.IndexOf("\r\n\r\n", StringComparison.Ordinal)]
@@ -83,7 +85,7 @@ public sealed class OpenDkimTests : IDisposable
         return Letters.Client("unix:" + Socket);
     }
 
-    /// <summary>The kernel lists a socket that takes connections with the flag 00010000 (proc(5), unix).</summary>
+    /// <summary>The kernel marks a listening socket with the flag 00010000 (proc(5), unix).</summary>
     private bool IsListening() => File.ReadLines("/proc/net/unix").Any(
         line => line.EndsWith(" " + Socket, StringComparison.Ordinal)
             && line.Contains(" 00010000 ", StringComparison.Ordinal));

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Origin;
 
-/// <summary>RFC 9989.</summary>
+/// <summary>Tests DMARC evaluation (RFC 9989).</summary>
 public sealed class DmarcCheckTests
 {
     private readonly Zone _zone = new();
@@ -32,7 +32,7 @@ public sealed class DmarcCheckTests
         Assert.Equal((OriginResult.Fail, expected), (verdict.Code, verdict.Request));
     }
 
-    /// <summary>§3.2.13: a domain exists when it has records of any type, or names below it.</summary>
+    /// <summary>A domain exists if it has records of any type, or subdomains (§3.2.13).</summary>
     [Theory]
     [InlineData("texts.example.com", DmarcRequest.Quarantine)]
     [InlineData("below.example.com", DmarcRequest.Quarantine)]
@@ -92,7 +92,7 @@ public sealed class DmarcCheckTests
         Assert.Equal(isAligned ? OriginResult.Pass : OriginResult.Fail, verdict.Code);
     }
 
-    /// <summary>Customers of a hosting provider are organizations of their own below psd=y, and with psd=n.</summary>
+    /// <summary>A provider's customers are separate organizations if they are below psd=y or publish psd=n.</summary>
     [Theory]
     [InlineData("ann.host.example", "bob.host.example", false)]
     [InlineData("www.ann.host.example", "ann.host.example", true)]
@@ -128,7 +128,7 @@ public sealed class DmarcCheckTests
     }
 
     /// <summary>
-    /// §5.3.6: the silent name may have psd=n, and then the names are of two organizations, and the policy is another.
+    /// The name that does not answer could have psd=n, which would change the organization and the policy (§5.3.6).
     /// </summary>
     [Theory]
     [InlineData("a.b.example.com", "_dmarc.b.example.com")]

@@ -4,8 +4,8 @@ using Xunit;
 namespace MailCluster.Remote.Tests.Origin;
 
 /// <summary>
-/// What RFC 9989 shows in §4.4, §4.10, §5.1.8 and its appendix B. Records are written as "domain tags", with "|"
-/// between them.
+/// Tests the examples in RFC 9989 §4.4, §4.10, §5.1.8 and appendix B. Records are written as "domain tags" and
+/// separated by "|".
 /// </summary>
 public sealed class DmarcExamplesTests
 {

@@ -2,10 +2,10 @@ using System.Text;
 
 namespace MailCluster.Remote.Tests.Origin;
 
-/// <param name="pieceMax">Octets of one answer, as a store has them in pieces.</param>
+/// <param name="pieceMax">The maximum bytes per read, because a store returns bodies in chunks.</param>
 internal sealed class MemoryOctets(byte[] octets, int pieceMax = int.MaxValue) : IOctets
 {
-    /// <param name="text">One character for each octet.</param>
+    /// <param name="text">The content, with one character per byte.</param>
     public MemoryOctets(string text) : this(Encoding.Latin1.GetBytes(text))
     {
     }

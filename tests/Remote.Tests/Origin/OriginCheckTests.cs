@@ -78,7 +78,7 @@ public sealed class OriginCheckTests : IDisposable
         Assert.Equal(request, report.Request);
     }
 
-    /// <summary>Whoever forges an author may not win time with a name server of his own.</summary>
+    /// <summary>A forger must not be able to avoid the DMARC verdict by using a slow name server.</summary>
     [Fact]
     public async Task Names_of_a_silent_stranger_do_not_excuse_a_forged_author()
     {
@@ -167,7 +167,9 @@ public sealed class OriginCheckTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    /// <summary>Octets changed, doubled and lost anywhere: always a report whose field is one field.</summary>
+    /// <summary>
+    /// Whatever bytes are changed, duplicated or dropped, the result is a report with a single valid header field.
+    /// </summary>
     [Fact]
     public async Task Any_message_ends_in_a_report()
     {
@@ -228,7 +230,7 @@ public sealed class OriginCheckTests : IDisposable
             new(IPAddress.Parse(client), helo, reversePath, "mx.example.net"), new MemoryOctets(message), _stop)
             .AsTask();
 
-    /// <summary>Stands still until it is told to pass; it is the day on which the messages were signed.</summary>
+    /// <summary>A manual clock that starts on the day on which the messages were signed.</summary>
     private sealed class HandTime : TimeProvider
     {
         private readonly List<(TimeSpan Due, Action Fire)> _timers = [];

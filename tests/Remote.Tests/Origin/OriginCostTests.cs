@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Origin;
 
-/// <summary>Prints CPU per message: -class "*OriginCost*" -showLiveOutput.</summary>
+/// <summary>Prints the CPU time per message. Run it with -class "*OriginCost*" -showLiveOutput.</summary>
 public sealed class OriginCostTests(ITestOutputHelper output)
 {
     private const int Messages = 500;
@@ -34,7 +34,7 @@ public sealed class OriginCostTests(ITestOutputHelper output)
         var messages = size > 1 << 20 ? 5 : Messages;
         for (var i = 0; i < messages; i++)
         {
-            // Code that has run often enough is compiled anew, which is no cost of a message.
+            // Warm up first, so that JIT recompilation is not counted as a cost per message.
             Check();
         }
 
@@ -52,7 +52,7 @@ public sealed class OriginCostTests(ITestOutputHelper output)
         output.WriteLine($"{size} octets: {time.TotalMicroseconds:F0} µs of CPU, {octets} octets allocated");
         Assert.InRange(octets, 1, OctetsMax);
 
-        // Nothing in it waits, so all of it is done by this thread.
+        // The check never waits, so it runs entirely on this thread.
         void Check()
         {
             var report = check.CheckAsync(facts, message, TestContext.Current.CancellationToken);

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Origin;
 
-/// <summary>RFC 4407 §2 and the records of RFC 4406.</summary>
+/// <summary>Tests the purported responsible address (RFC 4407 §2) and Sender ID records (RFC 4406).</summary>
 public sealed class ResponsibleAddressTests
 {
     [Theory]

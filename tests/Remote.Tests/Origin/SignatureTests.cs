@@ -10,7 +10,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Origin;
 
-/// <summary>DKIM and ARC against signatures of dkimpy and of MimeKit.</summary>
+/// <summary>Tests DKIM and ARC verification with signatures made by dkimpy and MimeKit.</summary>
 public sealed class SignatureTests
 {
     private static readonly RSA Rsa = RSA.Create(2048);

@@ -38,7 +38,7 @@ public sealed class SpfCheckTests
     [InlineData("v=spf1 x=%{ -all")]
     public async Task A_syntax_error_anywhere_voids_the_record(string record)
     {
-        // Even behind a term that would match (RFC 7208 §4.6).
+        // The error counts even after a term that would match (RFC 7208 §4.6).
         _zone.Txt("example.com", record.Replace("v=spf1", "v=spf1 +ip4:192.0.2.1", StringComparison.Ordinal));
         Assert.Equal(OriginResult.PermError, (await CheckAsync()).Code);
     }
@@ -104,7 +104,9 @@ public sealed class SpfCheckTests
         Assert.Equal(expected, (await CheckAsync()).Code);
     }
 
-    /// <summary>%{p} asks for the names of the client, which counts like a term (RFC 7208 §4.6.4).</summary>
+    /// <summary>
+    /// %{p} looks up the client's host names, which counts against the lookup limit (RFC 7208 §4.6.4).
+    /// </summary>
     [Theory]
     [InlineData(8, OriginResult.Pass)]
     [InlineData(9, OriginResult.PermError)]
@@ -118,7 +120,7 @@ public sealed class SpfCheckTests
         Assert.Equal(expected, (await CheckAsync()).Code);
     }
 
-    /// <summary>DNS is asked once for the names of the client, whatever the number of terms.</summary>
+    /// <summary>The client's host names are looked up only once, however many terms need them.</summary>
     [Theory]
     [InlineData("ptr a:no.example.com", OriginResult.Pass)]
     [InlineData("ptr ptr ptr ptr", OriginResult.Pass)]
@@ -172,7 +174,7 @@ public sealed class SpfCheckTests
         Assert.Equal("-all", verdict.Reason);
     }
 
-    /// <summary>RFC 7208 §6.2: it is for a reply of SMTP, which is one line of US-ASCII.</summary>
+    /// <summary>The explanation goes into an SMTP reply, so it must be one line of US-ASCII (RFC 7208 §6.2).</summary>
     [Theory]
     [InlineData("someone@example.com", "See http://%{d}/why.html?s=%{S}&i=%{I}",
         "See http://example.com/why.html?s=someone%40example.com&i=192.0.2.1")]
@@ -189,7 +191,7 @@ public sealed class SpfCheckTests
         Assert.Equal((OriginResult.Fail, expected), (verdict.Code, verdict.Explanation));
     }
 
-    /// <summary>Such a local-part is no label, not even one with "xn--", which is for domains.</summary>
+    /// <summary>A non-ASCII local part is not a DNS label. The "xn--" encoding applies only to domains.</summary>
     [Theory]
     [InlineData("exists:%{l}.example.org -all", OriginResult.Fail)]
     [InlineData("include:%{l}.example.org ~all", OriginResult.SoftFail)]
@@ -229,7 +231,7 @@ public sealed class SpfCheckTests
         Assert.Contains(verdict.Code, new[] { OriginResult.PermError, OriginResult.Fail });
     }
 
-    /// <summary>Terms in any order and mixture: a verdict within the limits, never an exception.</summary>
+    /// <summary>Any combination of terms must give a verdict within the limits, and never an exception.</summary>
     [Fact]
     public async Task Any_mixture_of_terms_stays_within_the_limits()
     {

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Origin;
 
-/// <summary>What RFC 7208 shows in its appendix A and in §7.4.</summary>
+/// <summary>Tests the examples in RFC 7208 appendix A and §7.4.</summary>
 public sealed class SpfExamplesTests
 {
     [Theory]
@@ -61,7 +61,7 @@ public sealed class SpfExamplesTests
         Assert.Equal(expected, (await CheckAsync(new(zone, TimeProvider.System), client, sender)).Code);
     }
 
-    /// <summary>Appendix A.4: the address has to be in a range, and its name in a domain.</summary>
+    /// <summary>The address must be in a range, and its host name must be in a domain (appendix A.4).</summary>
     [Theory]
     [InlineData("192.0.2.7", OriginResult.Pass)]
     [InlineData("192.0.2.65", OriginResult.Fail)]

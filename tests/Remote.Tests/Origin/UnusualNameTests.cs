@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Origin;
 
-/// <summary>Names and tags that the grammars of SPF, DKIM and ARC allow although few senders use them.</summary>
+/// <summary>Tests names and tags that the SPF, DKIM and ARC grammars allow but few senders use.</summary>
 public sealed class UnusualNameTests
 {
     private const string From = "from:ann@example.com\r\n";

@@ -5,7 +5,9 @@ using MailCluster.Remote.Dns;
 
 namespace MailCluster.Remote.Tests.Origin;
 
-/// <summary>DNS from a dictionary. It notes what it was asked, and says nothing about the names in Silent.</summary>
+/// <summary>
+/// A DNS resolver backed by a dictionary. It records its queries and does not answer for the names in Silent.
+/// </summary>
 internal sealed class Zone : IDnsLookup
 {
     private readonly Dictionary<(string Name, string Type), List<object>> _records = [];
@@ -14,7 +16,7 @@ internal sealed class Zone : IDnsLookup
 
     public List<string> Questions { get; } = [];
 
-    /// <summary>Answers wait for it: a server that takes its time.</summary>
+    /// <summary>Awaited before each answer, to simulate a slow server.</summary>
     public Func<string, CancellationToken, Task>? Delay { get; set; }
 
     public Zone Txt(string name, params string[] texts) => Add(name, "TXT", texts);

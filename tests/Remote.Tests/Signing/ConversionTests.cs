@@ -42,7 +42,7 @@ public sealed class ConversionTests
             message[(message.IndexOf("\r\n\r\n", StringComparison.Ordinal) + 4)..],
             Encoding.UTF8.GetString(content.ToArray()));
 
-        // To a host that takes it the same message goes as it is.
+        // A server that supports the message gets it unchanged.
         ready = (OutgoingText.Ready)await run.PrepareAsync(transfer, EightBitOnly);
         Assert.EndsWith(message, Encoding.UTF8.GetString(await SigningRun.WireAsync(ready)));
     }
@@ -163,7 +163,7 @@ public sealed class ConversionTests
             Assert.IsType<OutgoingText.Ready>(await run.PrepareAsync(transfer, SigningRun.All));
         }
 
-        // Nothing of it needs the extension, whatever the client said.
+        // The message does not need the extension, whatever the client declared.
         var ready = Assert.IsType<OutgoingText.Ready>(await run.PrepareAsync(plain, EightBitOnly));
         Assert.False(ready.NeedsSmtpUtf8);
     }

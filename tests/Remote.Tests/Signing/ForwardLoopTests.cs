@@ -25,7 +25,7 @@ public sealed class ForwardLoopTests
         var text = await _run.PrepareAsync(forwarded, SigningRun.All);
 
         Assert.Equal(isLoop ? "5.4.6" : null, (text as OutgoingText.Unsuitable)?.Why.Status);
-        // Who writes to such an address himself is in no loop.
+        // A message sent directly, without forwarding, is not a loop.
         Assert.IsType<OutgoingText.Ready>(
             await _run.PrepareAsync(forwarded with { ForwardedBy = null }, SigningRun.All));
     }
@@ -34,7 +34,7 @@ public sealed class ForwardLoopTests
     [InlineData(Alias, "Delivered-To: info@example.test\r\n")]
     [InlineData("info@exämple.test", "Delivered-To: info@xn--exmple-cua.test\r\n")]
     [InlineData("jörg@example.test", "")]
-    // A row of an earlier version.
+    // An earlier version stored only the domain.
     [InlineData("example.test", "")]
     [InlineData(null, "")]
     public async Task A_forwarded_copy_says_by_which_address_it_went_on(string? forwardedBy, string field)

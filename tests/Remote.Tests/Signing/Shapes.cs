@@ -2,13 +2,13 @@ using System.Text;
 
 namespace MailCluster.Remote.Tests.Signing;
 
-/// <summary>Messages as programs really write them, and worse.</summary>
+/// <summary>Generates messages in the irregular forms that real programs produce, and worse ones.</summary>
 internal static class Shapes
 {
     private static readonly string[] Words =
         ["a", "word", " ", "  ", "\t", " \t ", ".", "..", "=", "b=", ";", "\u00E4", "\u00FF", "From x", ":", "\f"];
 
-    /// <param name="isOdd">MimeKit reads it in its own way, so that its verifier says nothing of it.</param>
+    /// <param name="isOdd">Set if MimeKit parses the message differently, so its verifier cannot be used.</param>
     public static string Message(Random random, out bool isOdd)
     {
         var lineEnd = random.Next(3) == 0 ? "\n" : "\r\n";

@@ -44,7 +44,7 @@ public sealed class SignatureTests
         Assert.Equal(Both, Verifier.Check([.. "List-Id: <x.test>\r\nReceived: x\r\n"u8, .. sent], run.Keys));
     }
 
-    /// <summary>What the wire gets verifies, whatever the message looks like.</summary>
+    /// <summary>The signature must verify on the bytes actually sent, whatever form the message has.</summary>
     [Fact]
     public async Task Messages_of_all_shapes_verify_as_they_come_off_the_wire()
     {
@@ -82,7 +82,7 @@ public sealed class SignatureTests
     [InlineData("bob@other.test", "alice@example.test", 1, true, "example.test")]
     [InlineData("eve@elsewhere.test", "eve@elsewhere.test", 1, true, "")]
     [InlineData("alice@example.test", "alice@example.test", 0, false, "example.test")]
-    // Forwarded: what claims to be from the domain that forwards is not signed by it, other mail is.
+    // The forwarding domain signs forwarded mail, unless the mail claims to be from that domain.
     [InlineData("alice@example.test", "srs@example.test", 1, false, "")]
     [InlineData("alice@sub.example.test", "srs@example.test", 1, false, "")]
     [InlineData("eve@elsewhere.test", "srs@example.test", 1, false, "example.test")]
@@ -118,7 +118,9 @@ public sealed class SignatureTests
         Assert.Equal(Both, Verifier.Check(await run.SendAsync(report, SigningRun.All), run.Keys));
     }
 
-    /// <summary>Tenant 0 is mail to an SRS address. The stored header says that its sender had logged in.</summary>
+    /// <summary>
+    /// Tenant 0 stands for mail to an SRS address. The stored header claims that its sender was authenticated.
+    /// </summary>
     [Theory]
     [InlineData("alice@example.test", 0, false)]
     [InlineData("bob@other.test", 0, false)]

@@ -14,7 +14,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Remote.Tests.Signing;
 
-/// <summary>Stored messages, keys of example.test (tenant 1) and other.test (tenant 2), and what leaves.</summary>
+/// <summary>
+/// Holds stored messages and the keys of example.test (tenant 1) and other.test (tenant 2), and produces the outgoing
+/// bytes.
+/// </summary>
 internal sealed class SigningRun : IBodyStore, ISigningKeyStore
 {
     public const string Submitted =
@@ -56,7 +59,7 @@ internal sealed class SigningRun : IBodyStore, ISigningKeyStore
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
-    /// <param name="message">Without our own first lines.</param>
+    /// <param name="message">The message without the trace fields that this server prepends.</param>
     public Transfer Store(
         string message, string own = Submitted, string sender = "alice@example.test", long tenant = 1,
         SmtpBodyKind kind = SmtpBodyKind.SevenBit, bool isUtf8 = false) =>
@@ -77,7 +80,7 @@ internal sealed class SigningRun : IBodyStore, ISigningKeyStore
     public async Task<OutgoingText> PrepareAsync(Transfer transfer, PeerAbilities abilities) =>
         await Mail.PrepareAsync(transfer, abilities, CancellationToken.None);
 
-    /// <summary>What the host has after the end of data.</summary>
+    /// <summary>Returns the bytes that the remote server has after the end of the data.</summary>
     public async Task<byte[]> SendAsync(Transfer transfer, PeerAbilities abilities) =>
         await WireAsync((OutgoingText.Ready)await PrepareAsync(transfer, abilities));
 
@@ -136,7 +139,7 @@ internal sealed class SigningRun : IBodyStore, ISigningKeyStore
     public Task<DirectoryChange> RemoveAsync(string domain, string selector, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
-    /// <summary>As a client sends DATA and a host reads it.</summary>
+    /// <summary>Encodes the bytes as a client does for DATA, and decodes them as a server does.</summary>
     private static byte[] ThroughData(byte[] octets)
     {
         var wire = new byte[(octets.Length * 2) + 16];
@@ -149,7 +152,7 @@ internal sealed class SigningRun : IBodyStore, ISigningKeyStore
         return read[..length];
     }
 
-    /// <summary>Only domains are asked for.</summary>
+    /// <summary>A directory stub that supports only domain lookups.</summary>
     [SuppressMessage("Performance", "CA1852", Justification = "DispatchProxy derives from it.")]
     internal class Directory : DispatchProxy
     {

@@ -10,16 +10,16 @@ using Org.BouncyCastle.Crypto.Parameters;
 
 namespace MailCluster.Remote.Tests.Signing;
 
-/// <summary>Checks signatures as hosts do.</summary>
+/// <summary>Verifies DKIM signatures as a receiving server does.</summary>
 internal static partial class Verifier
 {
     /// <summary>
-    /// As RFC 6376 §6 has it, step by step on the whole text: for shapes of messages that MimeKit reads in its own way.
-    /// Returns what d= and a= of the valid signatures say.
+    /// Follows RFC 6376 §6 step by step, for messages that MimeKit parses differently. Returns the d= and a= values of
+    /// the valid signatures.
     /// </summary>
     public static string[] Check(byte[] message, IEnumerable<SigningKey> keys)
     {
-        // In a binary message a bare LF stands for a line end, as it does for MimeKit, dkimpy and others.
+        // In a binary message, a bare LF counts as a line ending, as it does for MimeKit, dkimpy and others.
         var text = BareLf().Replace(Encoding.Latin1.GetString(message), "\r\n");
         var header = HeaderSection().Match(text).Value;
         var rest = text[header.Length..];
@@ -37,7 +37,7 @@ internal static partial class Verifier
         ];
     }
 
-    /// <summary>The same by MimeKit.</summary>
+    /// <summary>Verifies the signatures with MimeKit.</summary>
     public static string[] CheckByMimeKit(byte[] message, IEnumerable<SigningKey> keys)
     {
         using var stream = new MemoryStream(message);

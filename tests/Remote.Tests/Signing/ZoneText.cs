@@ -6,7 +6,7 @@ using MailCluster.Remote.Dns;
 
 namespace MailCluster.Remote.Tests.Signing;
 
-/// <summary>DNS from lines "name type value"; names that begin with "away" get no answer.</summary>
+/// <summary>A DNS resolver built from "name type value" lines. Names that begin with "away" get no answer.</summary>
 internal sealed class ZoneText(params string[] lines) : IDnsLookup
 {
     public int Lookups { get; private set; }

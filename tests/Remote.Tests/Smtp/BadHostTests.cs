@@ -8,7 +8,9 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Smtp;
 
-/// <summary>Hosts that are wrong in one way each: every transfer ends, and its message gets the right word.</summary>
+/// <summary>
+/// Tests remote servers that each misbehave in one way. Every transfer must end with the correct result.
+/// </summary>
 public sealed class BadHostTests
 {
     [Theory]
@@ -63,7 +65,7 @@ public sealed class BadHostTests
         Assert.Equal(1, outside.Count("connections_failed:refused"));
     }
 
-    /// <summary>Only the time of the step at which the host falls silent is short.</summary>
+    /// <summary>Only the step at which the server stops responding has a short timeout.</summary>
     [Theory]
     [Trait("Requirement", "OXSMTP-TMR-03")]
     [InlineData(0, 0)]

@@ -168,7 +168,7 @@ public sealed class ClientTransactionTests
         Assert.Equal("MAIL FROM:<a@example.com>|", slow.Said());
     }
 
-    /// <summary>A transaction without a network.</summary>
+    /// <summary>Runs a transaction without a network.</summary>
     private sealed class Play
     {
         public Play(ClientEnvelope envelope, HostExtensions extensions, bool resetsFirst = false)
@@ -181,7 +181,7 @@ public sealed class ClientTransactionTests
 
         public ArrayBufferWriter<byte> Output { get; } = new();
 
-        /// <summary>What was written since the last call; "|" stands for CRLF.</summary>
+        /// <summary>Returns what was written since the last call. "|" stands for CRLF.</summary>
         public string Said()
         {
             var text = Encoding.UTF8.GetString(Output.WrittenSpan).Replace("\r\n", "|", StringComparison.Ordinal);

@@ -5,10 +5,12 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Smtp;
 
-/// <summary>Which addresses a message tries, and in what order, when some of them are dead.</summary>
+/// <summary>Tests which addresses are tried, and in what order, when some of them are unreachable.</summary>
 public sealed class DeadHostTests
 {
-    /// <summary>Loopback's broadcast address, to which TCP says "network unreachable" without a packet.</summary>
+    /// <summary>
+    /// The loopback broadcast address. A TCP connect fails with "network unreachable" without sending a packet.
+    /// </summary>
     private static readonly IPAddress NoNetwork = IPAddress.Parse("127.255.255.255");
 
     [Fact]
@@ -102,7 +104,9 @@ public sealed class DeadHostTests
         Assert.Equal((2, 0), (outside.Count("connections_failed:refused"), farther.Connections));
     }
 
-    /// <summary>Hosts of the tests listen at 127.0.0.1 alone.</summary>
+    /// <summary>
+    /// Returns loopback addresses that refuse connections, because test servers listen only on 127.0.0.1.
+    /// </summary>
     private static IPAddress[] Refusing(int from, int count) =>
         [.. Enumerable.Range(from, count).Select(static last => new IPAddress([127, 0, 0, (byte)last]))];
 

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Smtp;
 
-/// <summary>Which servers and transactions one attempt uses, and which reply it reports.</summary>
+/// <summary>Tests which servers and transactions one attempt uses, and which reply it reports.</summary>
 public sealed class DeliveryAttemptTests
 {
     private static readonly string[] Members = [.. Enumerable.Range(0, 20).Select(i => $"m{i}@example.test")];

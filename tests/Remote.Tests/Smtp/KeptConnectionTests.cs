@@ -232,8 +232,8 @@ public sealed class KeptConnectionTests
     }
 
     /// <summary>
-    /// What the host took is what it is said to have taken, and each end that it left open is counted, whenever it
-    /// closes its connections.
+    /// Whenever the server closes its connections, the reported deliveries must match what it accepted, and every
+    /// unanswered end of data must be counted.
     /// </summary>
     [Fact]
     public async Task A_host_that_closes_at_random_loses_and_doubles_nothing()

@@ -12,7 +12,9 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Remote.Tests.Smtp;
 
-/// <summary>A transport with all around it: routes to hosts of the test, bodies in memory, its metrics.</summary>
+/// <summary>
+/// An SMTP transport with test doubles for its dependencies: routes to test servers, in-memory bodies and metrics.
+/// </summary>
 internal sealed class Outside : IRouteFinder, IBodyStore, IMeterFactory, IAsyncDisposable
 {
     public const string Text = "Subject: hello\r\n\r\n.one\r\ntwo\r\n";
@@ -58,7 +60,7 @@ internal sealed class Outside : IRouteFinder, IBodyStore, IMeterFactory, IAsyncD
 
     public TlsExemptions Exemptions { get; init; }
 
-    /// <summary>The demands for TLS come from the domain's policy, not from a route.</summary>
+    /// <summary>Whether the TLS requirements come from the domain's policy instead of a route.</summary>
     public bool HasPolicy { get; init; }
 
     public Exception? StoreFault { get; set; }
@@ -67,7 +69,7 @@ internal sealed class Outside : IRouteFinder, IBodyStore, IMeterFactory, IAsyncD
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
-    /// <summary>Each step of the client has this long.</summary>
+    /// <summary>Returns timeouts that allow this long for each step of the client.</summary>
     public static SmtpClientTimes Short(int milliseconds = 300)
     {
         var time = TimeSpan.FromMilliseconds(milliseconds);
@@ -88,14 +90,14 @@ internal sealed class Outside : IRouteFinder, IBodyStore, IMeterFactory, IAsyncD
         return this;
     }
 
-    /// <summary>The host that was added last comes from a signed MX record.</summary>
+    /// <summary>Marks the last added host as coming from a DNSSEC-signed MX record.</summary>
     public Outside Signed()
     {
         _hosts[^1] = _hosts[^1] with { IsNameTrusted = true };
         return this;
     }
 
-    /// <summary>The domain has other hosts from now on.</summary>
+    /// <summary>Removes the domain's hosts, so that the test can add others.</summary>
     public Outside Forget()
     {
         _hosts.Clear();
@@ -108,7 +110,7 @@ internal sealed class Outside : IRouteFinder, IBodyStore, IMeterFactory, IAsyncD
         return this;
     }
 
-    /// <summary>Sum of a counter; behind a colon one of its tags' values.</summary>
+    /// <summary>Returns the sum of a counter. Append a colon and a tag value to the name to filter by it.</summary>
     public long Count(string name) => _counts.GetValueOrDefault(name);
 
     public Task<TransferEnd> SendAsync(params string[] recipients) => SendAsync(Mail(recipients));
@@ -174,7 +176,7 @@ internal sealed class Outside : IRouteFinder, IBodyStore, IMeterFactory, IAsyncD
     private static byte[] Stored(string text) => Encoding.UTF8.GetBytes("Return-Path: <alice@example.com>\r\n" + text);
 }
 
-/// <summary>Short words for what a transfer came to.</summary>
+/// <summary>Summarizes the result of a transfer as short text.</summary>
 internal static class Ends
 {
     public static ImmutableArray<RecipientEnd> Answers(this TransferEnd end) =>

@@ -8,8 +8,8 @@ using System.Text;
 namespace MailCluster.Remote.Tests.Smtp;
 
 /// <summary>
-/// A host on a free port of this machine that does with each connection what the test says, in plain octets: so it can
-/// be wrong in any way.
+/// A fake SMTP server on a free local port. The test scripts each connection at the byte level, so it can misbehave in
+/// any way.
 /// </summary>
 internal sealed class ScriptedHost : IAsyncDisposable
 {
@@ -29,10 +29,10 @@ internal sealed class ScriptedHost : IAsyncDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
-    /// <summary>Accepted so far.</summary>
+    /// <summary>The number of connections accepted so far.</summary>
     public int Connections => Volatile.Read(ref _count);
 
-    /// <summary>All lines that clients sent, in order, without their ends.</summary>
+    /// <summary>All lines that clients sent, in order and without line endings.</summary>
     public ConcurrentQueue<string> Lines { get; } = [];
 
     public async ValueTask DisposeAsync()
@@ -71,7 +71,7 @@ internal sealed class ScriptedHost : IAsyncDisposable
             catch (Exception e) when (e is IOException or OperationCanceledException or EndOfStreamException
                 or System.Security.Authentication.AuthenticationException)
             {
-                // The client went, or the test is over.
+                // The client has disconnected, or the test is over.
             }
         }
     }
@@ -80,12 +80,12 @@ internal sealed class ScriptedHost : IAsyncDisposable
     {
         private Stream _stream = stream;
 
-        /// <summary>1 for the first connection.</summary>
+        /// <summary>The number of this connection, starting at 1.</summary>
         public int Number => number;
 
         public async Task SayAsync(string text) => await _stream.WriteAsync(Encoding.Latin1.GetBytes(text), end);
 
-        /// <summary>Without its CRLF; throws when the client has gone.</summary>
+        /// <summary>Reads a line without its CRLF. Throws if the client has disconnected.</summary>
         public async Task<string> HearAsync()
         {
             var line = new List<byte>();
@@ -108,7 +108,7 @@ internal sealed class ScriptedHost : IAsyncDisposable
             return all;
         }
 
-        /// <summary>Hears one line and answers it.</summary>
+        /// <summary>Reads one line and answers it.</summary>
         public async Task<string> AnswerAsync(string reply)
         {
             var line = await HearAsync();
@@ -116,7 +116,7 @@ internal sealed class ScriptedHost : IAsyncDisposable
             return line;
         }
 
-        /// <summary>Up to the line with the final dot.</summary>
+        /// <summary>Reads lines up to the final dot.</summary>
         public async Task<List<string>> HearMessageAsync()
         {
             List<string> lines = [];
@@ -134,7 +134,7 @@ internal sealed class ScriptedHost : IAsyncDisposable
             await HelloAsync(extensions);
         }
 
-        /// <param name="extensions">Keywords with a blank between them.</param>
+        /// <param name="extensions">The EHLO keywords, separated by spaces.</param>
         public async Task HelloAsync(string extensions = "")
         {
             var lines = extensions.Split(' ', StringSplitOptions.RemoveEmptyEntries)
@@ -144,7 +144,7 @@ internal sealed class ScriptedHost : IAsyncDisposable
                 (line, index) => $"250{(index == lines.Length - 1 ? ' ' : '-')}{line}\r\n")));
         }
 
-        /// <summary>Takes messages until the client goes.</summary>
+        /// <summary>Accepts messages until the client disconnects.</summary>
         public async Task TakeAllAsync()
         {
             while (true)
@@ -160,7 +160,7 @@ internal sealed class ScriptedHost : IAsyncDisposable
             }
         }
 
-        /// <summary>Silent until the client goes or the test is over.</summary>
+        /// <summary>Stays silent until the client disconnects or the test is over.</summary>
         public async Task StayAsync()
         {
             var octets = new byte[4096];

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Remote.Tests.Smtp;
 
-/// <summary>Postfix's smtp-sink as the host: a server that others wrote.</summary>
+/// <summary>Tests delivery to a third-party server, Postfix's smtp-sink.</summary>
 public sealed class SinkTests
 {
     [Theory]
@@ -53,12 +53,14 @@ public sealed class SinkTests
         Assert.Equal(options == "-q ." ? 1 : 0, outside.Count("unknown_ends"));
     }
 
-    /// <summary>The program as a child of the test.</summary>
+    /// <summary>Runs smtp-sink as a child process.</summary>
     private sealed class Sink : IDisposable
     {
         private const string Program = "/usr/sbin/smtp-sink";
 
-        /// <summary>For someone else to take the port between its choice and the program's start.</summary>
+        /// <summary>
+        /// Startup is retried, because another process can take the chosen port before smtp-sink binds it.
+        /// </summary>
         private const int Attempts = 10;
 
         private readonly Process _process;

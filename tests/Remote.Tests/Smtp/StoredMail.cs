@@ -7,22 +7,22 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Remote.Tests.Smtp;
 
 /// <summary>
-/// Messages as they are stored, without our Return-Path: line. Nothing is converted: what a host cannot take is
-/// unsuitable for it.
+/// Supplies messages as they are stored, without our Return-Path: line. Nothing is converted, so a message that a
+/// server does not support is reported as unsuitable.
 /// </summary>
 internal sealed class StoredMail(IBodyStore bodies, TlsExemptions exemptions = default) : IOutgoingMail
 {
     /// <summary>
-    /// Read to find the end of the first line. Default 4 KiB: most messages are in it as a whole, so that the store is
-    /// asked once for them.
+    /// The number of bytes read to find the end of the first line. Most messages fit entirely, so they need only one
+    /// read from the store.
     /// </summary>
     private const int HeadOctets = 4096;
 
-    /// <summary>RFC 6152 §3, RFC 3030 §3: conversion was not possible.</summary>
+    /// <summary>The failure for a message that would need conversion (RFC 6152 §3, RFC 3030 §3).</summary>
     private static readonly OutgoingText.Unsuitable NoEightBit = new(
         new RemoteReply(0, "5.6.3", "The message has octets that the host does not take, and is not converted"));
 
-    /// <summary>RFC 6531 §3.5, status 5.6.7 of §3.7.4.</summary>
+    /// <summary>The failure for a message that needs SMTPUTF8 (RFC 6531 §3.5, with status 5.6.7 from §3.7.4).</summary>
     private static readonly OutgoingText.Unsuitable NoSmtpUtf8 = new(
         new RemoteReply(0, "5.6.7", "The message has UTF-8 in its header, which the host does not take"));
 
@@ -54,12 +54,12 @@ internal sealed class StoredMail(IBodyStore bodies, TlsExemptions exemptions = d
     public ValueTask<TlsExemptions> ReadExemptionsAsync(Transfer transfer, CancellationToken cancellationToken) =>
         ValueTask.FromResult(exemptions);
 
-    /// <summary>0 when it is not ours: nothing of a message is lost.</summary>
+    /// <summary>Returns the length of our Return-Path: line, or 0 if the message does not start with one.</summary>
     private static int FirstLineOctets(ReadOnlySpan<byte> head) =>
         head.StartsWith("Return-Path:"u8) ? head.IndexOf((byte)'\n') + 1 : 0;
 
-    /// <param name="head">The beginning of the body, which is not read again.</param>
-    /// <param name="skipped">Octets of the body before the first that is shown.</param>
+    /// <param name="head">The start of the body, which has already been read.</param>
+    /// <param name="skipped">The number of bytes to skip at the start of the body.</param>
     private sealed class StoredOctets(
         IBodyStore bodies, BodyId body, ReadOnlyMemory<byte> head, int skipped, long length) : IOctets
     {

@@ -4,8 +4,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace MailCluster.Remote.Tests.Smtp;
 
 /// <summary>
-/// An authority of its own for each test, and certificates that another one gives on its behalf. All have the same
-/// names: only their keys tell them apart.
+/// A separate root CA for each test, with an intermediate CA that issues server certificates. All instances use the
+/// same names and differ only in their keys.
 /// </summary>
 internal sealed class TestCertificates : IDisposable
 {
@@ -22,14 +22,16 @@ internal sealed class TestCertificates : IDisposable
 
     public X509Certificate2 Root { get; }
 
-    /// <summary>What signs the certificates of hosts; hosts send it.</summary>
+    /// <summary>The intermediate CA, which signs server certificates. Servers send it in their chain.</summary>
     public X509Certificate2 Authority { get; }
 
     private static DateTimeOffset From => TimeProvider.System.GetUtcNow().AddDays(-30);
 
-    /// <param name="isExpired">Its time ended yesterday.</param>
-    /// <param name="namesIssuerKey">False: it says the issuer's name only, and any key might have signed it.</param>
-    /// <param name="name">The alternative name; null: the certificate has none.</param>
+    /// <param name="isExpired">Whether the certificate expired yesterday.</param>
+    /// <param name="namesIssuerKey">
+    /// If false, the certificate identifies its issuer only by name and not by key.
+    /// </param>
+    /// <param name="name">The subject alternative name, or null for none.</param>
     public X509Certificate2 For(
         string? name, bool isExpired = false, bool namesIssuerKey = true, string commonName = "host")
     {

@@ -69,7 +69,7 @@ public sealed class TlsTests : IDisposable
         var end = await outside.SendAsync();
         if (answer.Contains("handshake", StringComparison.Ordinal))
         {
-            // Octets behind the 220 may have been put there by someone in between: no second attempt.
+            // Bytes after the 220 may have been injected by an attacker, so there is no second attempt.
             Assert.Equal("4.7.5", Assert.IsType<TransferEnd.Unreachable>(end).Reply.Status);
             return;
         }
@@ -179,7 +179,7 @@ public sealed class TlsTests : IDisposable
             status == "2.0.0", host.Lines.Contains("MAIL FROM:<alice@example.com> REQUIRETLS"));
     }
 
-    /// <param name="answer">What the host says before it closes; null: it stays silent.</param>
+    /// <param name="answer">The server's reply before it closes the connection, or null for no reply.</param>
     [Theory]
     [InlineData(null)]
     [InlineData("")]

@@ -3,9 +3,8 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Fuzz.Targets;
 
 /// <summary>
-/// RFC 5321 §4.5.2: what was stuffed comes out as it was; the end is found at the same octet in every split; the
-/// counter
-/// says what the stuffer sends.
+/// Checks dot-stuffing (RFC 5321 §4.5.2). Unstuffing must restore the input, the end must be found at the same byte
+/// however the input is split, and the counted size must match the stuffed output.
 /// </summary>
 public sealed class DotStuffingTarget : IFuzzTarget
 {

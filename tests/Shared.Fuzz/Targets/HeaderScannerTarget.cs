@@ -2,7 +2,7 @@ using MailCluster.Shared.Mime;
 
 namespace MailCluster.Shared.Fuzz.Targets;
 
-/// <summary>RFC 5322 §2.2: the same findings in every split.</summary>
+/// <summary>The header scanner (RFC 5322 §2.2) must give the same results however the input is split.</summary>
 public sealed class HeaderScannerTarget : IFuzzTarget
 {
     public static string Name => "header-scanner";

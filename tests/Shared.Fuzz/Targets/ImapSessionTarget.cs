@@ -6,8 +6,8 @@ using MailCluster.Testing;
 namespace MailCluster.Shared.Fuzz.Targets;
 
 /// <summary>
-/// A whole session (RFC 9051 §3) brought into one of its states by the first octet, then fed with the rest, at once and
-/// octet by octet: the same conversation, whole responses, and the effects in an order that the shell can follow.
+/// Fuzzes a whole IMAP session (RFC 9051 §3). The first byte selects the starting state, and the rest is fed both at
+/// once and byte by byte. Both runs must give the same conversation, complete responses and a valid order of effects.
 /// </summary>
 public sealed class ImapSessionTarget : IFuzzTarget
 {
@@ -40,7 +40,7 @@ public sealed class ImapSessionTarget : IFuzzTarget
         var whole = Play(new ReadOnlySequence<byte>(octets), settings);
         if (whole.Contains("E: StartTls", StringComparison.Ordinal))
         {
-            // What was pipelined behind STARTTLS is dropped, so how much came with it is part of the input.
+            // Input pipelined after STARTTLS is dropped, so the result depends on how the input is split.
             return;
         }
 

@@ -5,7 +5,9 @@ using MailCluster.Testing;
 
 namespace MailCluster.Shared.Fuzz.Targets;
 
-/// <summary>RFC 5321 §2.3.8: the same lines in every split, none longer than the limit.</summary>
+/// <summary>
+/// The framer (RFC 5321 §2.3.8) must give the same lines however the input is split, none longer than the limit.
+/// </summary>
 public sealed class LineFramerTarget : IFuzzTarget
 {
     private const int Max = 64;

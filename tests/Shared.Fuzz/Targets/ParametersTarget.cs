@@ -6,8 +6,8 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Fuzz.Targets;
 
 /// <summary>
-/// RFC 5321 §4.1.2, esmtp-param; RFC 1870, 6152, 6531, 4954, 3461, 6533 for the values; domains and literals on the
-/// way.
+/// Fuzzes ESMTP parameters (RFC 5321 §4.1.2), their values (RFC 1870, 6152, 6531, 4954, 3461, 6533), domains and
+/// address literals.
 /// </summary>
 public sealed class ParametersTarget : IFuzzTarget
 {

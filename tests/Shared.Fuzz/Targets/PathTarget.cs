@@ -6,8 +6,8 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Shared.Fuzz.Targets;
 
 /// <summary>
-/// RFC 5321 §4.1.2: a path that was read, written and read again is the same path, and has nothing that could break a
-/// header.
+/// A parsed path (RFC 5321 §4.1.2) must survive formatting and parsing again, and must contain nothing that could break
+/// a header.
 /// </summary>
 public sealed class PathTarget : IFuzzTarget
 {

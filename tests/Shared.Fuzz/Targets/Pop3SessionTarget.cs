@@ -6,9 +6,9 @@ using MailCluster.Testing;
 namespace MailCluster.Shared.Fuzz.Targets;
 
 /// <summary>
-/// A whole session (RFC 1939 §3) brought into one of its states by the first octet, then fed with the rest, at once and
-/// octet by octet: the same conversation, every reply well-formed, the effects in an order that the shell can follow,
-/// and nothing removed that was not marked (I5).
+/// Fuzzes a whole POP3 session (RFC 1939 §3). The first byte selects the starting state, and the rest is fed both at
+/// once and byte by byte. Both runs must give the same conversation, well-formed replies and a valid order of effects,
+/// and may remove only marked messages (I5).
 /// </summary>
 public sealed class Pop3SessionTarget : IFuzzTarget
 {
@@ -47,7 +47,7 @@ public sealed class Pop3SessionTarget : IFuzzTarget
         var whole = Play(new ReadOnlySequence<byte>(octets), settings);
         if (whole.Contains("E: StartTls", StringComparison.Ordinal))
         {
-            // What was pipelined behind STLS is dropped, so how much came with it is part of the input (RFC 2595 §4).
+            // Input pipelined after STLS is dropped (RFC 2595 §4), so the result depends on how the input is split.
             return;
         }
 
@@ -93,7 +93,7 @@ public sealed class Pop3SessionTarget : IFuzzTarget
         }
     }
 
-    /// <summary>RFC 1939 §3, STANXPOP3-C0001, RFC 5034 §4.</summary>
+    /// <summary>Checks that a reply is well-formed (RFC 1939 §3, STANXPOP3-C0001, RFC 5034 §4).</summary>
     private static void Inspect(Pop3Reply reply)
     {
         var text = reply.ToString();

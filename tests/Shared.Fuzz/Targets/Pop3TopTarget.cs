@@ -3,8 +3,8 @@ using MailCluster.Shared.Pop3;
 namespace MailCluster.Shared.Fuzz.Targets;
 
 /// <summary>
-/// TOP (RFC 1939 §7) over any octets: the first octet is the number of lines, the second the size of the pieces.
-/// However a message is cut, what is taken is what a line-by-line reading takes.
+/// Fuzzes TOP (RFC 1939 §7). The first byte is the number of lines and the second is the chunk size. However the
+/// message is split, the result must match a simple line-by-line implementation.
 /// </summary>
 public sealed class Pop3TopTarget : IFuzzTarget
 {

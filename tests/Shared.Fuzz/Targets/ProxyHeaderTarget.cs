@@ -5,7 +5,8 @@ using MailCluster.Testing;
 namespace MailCluster.Shared.Fuzz.Targets;
 
 /// <summary>
-/// PROXY protocol §2: bounded, the same in every split, and every proper prefix of a header needs more.
+/// A PROXY header (PROXY protocol §2) must be bounded in size and parse the same however it is split. Every proper
+/// prefix of a header must be reported as incomplete.
 /// </summary>
 public sealed class ProxyHeaderTarget : IFuzzTarget
 {

@@ -3,7 +3,8 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Shared.Fuzz.Targets;
 
 /// <summary>
-/// RFC 4648 §4 as RFC 4954 §4 and RFC 5034 §4 read it: what is taken has nothing foreign in it and means one thing.
+/// Fuzzes base64 (RFC 4648 §4) as used by RFC 4954 §4 and RFC 5034 §4. Accepted input must contain only valid
+/// characters and be unambiguous.
 /// </summary>
 public sealed class SaslBase64Target : IFuzzTarget
 {

@@ -4,9 +4,9 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Shared.Fuzz.Targets;
 
 /// <summary>
-/// Every mechanism (RFC 4616, RFC 4752, RFC 5802, NTLM), chosen by the first octet, fed with the lines of the rest as
-/// responses. Nobody gets in who was not let in: no success without an accepted password or an established context,
-/// none by guessing a SCRAM proof, and none for another name than the context's.
+/// Fuzzes every SASL mechanism (RFC 4616, RFC 4752, RFC 5802, NTLM). The first byte selects the mechanism, and the
+/// remaining lines are the responses. Authentication must never succeed without an accepted password or an established
+/// context, with a guessed SCRAM proof, or for a name other than the context's.
 /// </summary>
 public sealed class SaslTarget : IFuzzTarget
 {
@@ -50,8 +50,8 @@ public sealed class SaslTarget : IFuzzTarget
     }
 
     /// <summary>
-    /// Answers as a context would: what a token means is in its last octet. Wrapping changes nothing, so that every
-    /// choice of a layer can be made.
+    /// Fakes a security context. A token's last byte selects the result. Wrapping leaves the data unchanged, so the
+    /// input can choose any security layer.
     /// </summary>
     private sealed class Shell
     {

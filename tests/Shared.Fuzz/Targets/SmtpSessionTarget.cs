@@ -5,9 +5,9 @@ using MailCluster.Testing;
 namespace MailCluster.Shared.Fuzz.Targets;
 
 /// <summary>
-/// A whole session (RFC 5321 §4.1.4) brought into one of its states by the first octet, then fed with the rest, at once
-/// and
-/// octet by octet: the same conversation, every reply well-formed, the effects in an order that the shell can follow.
+/// Fuzzes a whole SMTP session (RFC 5321 §4.1.4). The first byte selects the starting state, and the rest is fed both
+/// at once and byte by byte. Both runs must give the same conversation, well-formed replies and a valid order of
+/// effects.
 /// </summary>
 public sealed class SmtpSessionTarget : IFuzzTarget
 {
@@ -55,7 +55,7 @@ public sealed class SmtpSessionTarget : IFuzzTarget
         var whole = Play(octets, settings, out var isTls);
         if (isTls)
         {
-            // What was pipelined behind STARTTLS is dropped: how much came with it is input too (RFC 3207 §4.2).
+            // Input pipelined after STARTTLS is dropped (RFC 3207 §4.2), so the result depends on how it is split.
             return;
         }
 
@@ -107,7 +107,10 @@ public sealed class SmtpSessionTarget : IFuzzTarget
         }
     }
 
-    /// <summary>RFC 5321 §4.2, §4.5.3.1.5; RFC 2034 §4: the class of the enhanced code is the first digit.</summary>
+    /// <summary>
+    /// Checks that a reply is well-formed (RFC 5321 §4.2, §4.5.3.1.5), and that the class of its enhanced code matches
+    /// its first digit (RFC 2034 §4).
+    /// </summary>
     private static void Inspect(SmtpReply reply)
     {
         var text = reply.ToString();

@@ -7,7 +7,7 @@ namespace MailCluster.Shared.Tests.Accounts;
 
 public sealed class ScramSha256Tests
 {
-    /// <summary>From the exchange of RFC 7677 §3: its proof and signature are the test of every key.</summary>
+    /// <summary>The proof and signature from the example in RFC 7677 §3 verify all of the derived keys.</summary>
     [Fact]
     public void Vectors_of_RFC_7677_section_3_hold()
     {
@@ -54,8 +54,8 @@ public sealed class ScramSha256Tests
     }
 
     /// <summary>
-    /// The proofs of clients that normalize (RFC 4013 §2.2) and of those that do not; "m³µ´" is "m3μ" and an accent on
-    /// a space.
+    /// Covers clients that normalize the password (RFC 4013 §2.2) and clients that do not. "m³µ´" normalizes to "m3μ"
+    /// followed by a space with a combining accent.
     /// </summary>
     [Theory]
     [InlineData("m³µ´")]
@@ -70,7 +70,7 @@ public sealed class ScramSha256Tests
         Assert.False(ScramSha256.VerifyProof(keys, "message"u8, ProofOf("m3µ´"), out _));
     }
 
-    /// <summary>Keys of version 0.3.0, which were made of what was typed.</summary>
+    /// <summary>Version 0.3.0 derived the credentials from the password as typed.</summary>
     [Fact]
     public void Keys_from_before_normalization_match_and_can_be_completed()
     {
@@ -92,7 +92,7 @@ public sealed class ScramSha256Tests
     private static byte[] Salted(string text) =>
         Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(text), "salt"u8, 10, HashAlgorithmName.SHA256, 32);
 
-    /// <summary>By hand, so that no preparation of ours takes part (RFC 5802 §3).</summary>
+    /// <summary>Computes the proof (RFC 5802 §3) independently of the product's password preparation.</summary>
     private static byte[] ProofOf(string text)
     {
         var clientKey = HMACSHA256.HashData(Salted(text), "Client Key"u8);

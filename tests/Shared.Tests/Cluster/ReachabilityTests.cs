@@ -9,14 +9,14 @@ public sealed class ReachabilityTests
 
     [Theory]
     [InlineData("1: 2: 3:", "")]
-    [InlineData("1:23 2:1 3:1", "1")] // cut off from both
-    [InlineData("1:23 2: 3:", "1")] // and only it says so
+    [InlineData("1:23 2:1 3:1", "1")] // node 1 is cut off from both others
+    [InlineData("1:23 2: 3:", "1")] // only node 1 reports the problem
     [InlineData("1: 2:1 3:1", "1")]
-    [InlineData("1:2 2:1", "2")] // of two the one that started last
-    [InlineData("1:2 2:1 3:", "2")] // these two miss each other, all reach the third
+    [InlineData("1:2 2:1", "2")] // of two nodes, the newer one leaves
+    [InlineData("1:2 2:1 3:", "2")] // 1 and 2 cannot reach each other, but both reach 3
     [InlineData("1:34 2:34 3:12 4:12", "43")] // two halves
     [InlineData("1:345 2:345 3:12 4:12 5:12", "21")] // the larger part stays
-    [InlineData("1:9 2:", "")] // of one that is not there any more
+    [InlineData("1:9 2:", "")] // the unreachable node has already left
     public void The_largest_part_that_reaches_each_other_stays(string nodes, string outside) => Assert.Equal(
         outside, string.Concat(Reachability.Outside([.. nodes.Split(' ').Select(Row)], s_fresh).Select(
             peer => peer.Id.Value)));
@@ -31,7 +31,7 @@ public sealed class ReachabilityTests
         Assert.Empty(Reachability.Outside([Row("1:2"), silent], s_fresh));
     }
 
-    /// <summary>"1:23": node 1, which does not reach 2 and 3.</summary>
+    /// <summary>Parses a row such as "1:23", which means that node 1 cannot reach nodes 2 and 3.</summary>
     private static NodeRow Row(string text) => new(
         new(text[0] - '0'), "n", new(10 + text[0]), "n:1", NodeState.Up, TimeSpan.FromSeconds(2), "1", 2)
     {

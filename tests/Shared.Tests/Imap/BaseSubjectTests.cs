@@ -5,7 +5,7 @@ namespace MailCluster.Shared.Tests.Imap;
 
 public sealed class BaseSubjectTests
 {
-    // RFC 5256 §2.1, step by step.
+    // The cases follow the steps of RFC 5256 §2.1.
     [Theory]
     [InlineData("lunch", "lunch")]
     [InlineData("Re: lunch", "lunch")]
@@ -25,7 +25,7 @@ public sealed class BaseSubjectTests
     public void A_subject_is_sorted_without_what_replies_add(string subject, string expected) =>
         Assert.Equal(expected, BaseSubject.Of(subject));
 
-    // With work that grows by the square of its length this would take hours.
+    // A quadratic algorithm would take hours for this.
     [Theory]
     [InlineData("[a]", "")]
     [InlineData("[a] re:", "")]

@@ -8,12 +8,12 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Imap;
 
-/// <summary>Commands that clients and migration tools send and that Dovecot accepts.</summary>
+/// <summary>Tests commands that clients and migration tools send and that Dovecot accepts.</summary>
 public sealed class ClientToleranceTests
 {
     private const string Message = "{8+}\r\nA: b\r\n\r\n";
 
-    /// <summary>The time of the transcript peer's session.</summary>
+    /// <summary>The current time in the transcript peer's session.</summary>
     private const string Now = "2001-09-09 01:46:40Z";
 
     private readonly List<ImapEffect> _effects = [];

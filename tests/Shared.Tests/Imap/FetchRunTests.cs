@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Imap;
 
-/// <summary>Which pipelined commands are answered together, and that each gets its own reply.</summary>
+/// <summary>Tests which pipelined commands are answered together, and that each gets its own reply.</summary>
 public sealed class FetchRunTests
 {
     private const string First = "a UID FETCH 1 (BODY.PEEK[])";

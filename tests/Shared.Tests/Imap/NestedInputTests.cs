@@ -72,7 +72,7 @@ public sealed class NestedInputTests
     public void Lists_that_open_without_end_are_refused(string start) =>
         Assert.Matches("^S: a BAD [^\n]+\nC: b NOOP\nS: b OK NOOP completed\n$", Play(start + Repeat("(", 500_000)));
 
-    /// <summary>Returns a program, and a bit for each of eight messages that it matches.</summary>
+    /// <summary>Returns random search criteria, and a bit mask of which of eight messages match them.</summary>
     private static (string Program, int Found) RandomSearch(Random random, int depth)
     {
         if (depth == 0 || random.Next(8) == 0)
@@ -97,7 +97,9 @@ public sealed class NestedInputTests
     private static void AssertBad(string command, string text) =>
         Assert.Equal($"S: a BAD {text}\nC: b NOOP\nS: b OK NOOP completed\n", Play(command));
 
-    /// <summary>The transcript after the command, with a NOOP behind it. No line is refused for its length.</summary>
+    /// <summary>
+    /// Sends the command and a NOOP, with no line length limit, and returns the resulting transcript.
+    /// </summary>
     private static string Play(string command, int messages = 1)
     {
         var start = $"options: messages={messages} select\nC: a {command}\n";

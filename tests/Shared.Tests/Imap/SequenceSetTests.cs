@@ -6,7 +6,9 @@ namespace MailCluster.Shared.Tests.Imap;
 
 public sealed class SequenceSetTests
 {
-    /// <summary>A folder that was moved in has UIDs from 1,700,000,000 on: nobody counts up to there.</summary>
+    /// <summary>
+    /// A migrated folder has UIDs above 1,700,000,000, so ranges must not be enumerated one UID at a time.
+    /// </summary>
     [Theory]
     [InlineData("1:9,20:4000000000", "1 0")]
     [InlineData("5,8:9,20:30", "5 5 8 30")]

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Limits;
 
-/// <summary>A queue stands when everybody has to wait too long; a burst and a lone straggler are none.</summary>
+/// <summary>
+/// A queue is overloaded only when every entry waits too long. A burst or a single slow entry does not count.
+/// </summary>
 public sealed class QueueLevelTests
 {
     private static readonly QueueLimits Limits = new(Target: 50, Interval: 100, Samples: 2, Memory: 1000);
@@ -11,15 +13,15 @@ public sealed class QueueLevelTests
     [Theory]
     [InlineData("0:51 99:51", false)] // not for long enough
     [InlineData("0:51 100:51", true)]
-    [InlineData("0:50 100:50 200:50", false)] // in time
-    [InlineData("0:51 50:50 100:51", false)] // somebody was in time
+    [InlineData("0:50 100:50 200:50", false)] // all on time
+    [InlineData("0:51 50:50 100:51", false)] // one sample was on time
     [InlineData("0:51 50:50 100:51 199:51", false)]
     [InlineData("0:51 50:50 100:51 200:51", true)]
-    [InlineData("500:900", false)] // one alone, however late
-    [InlineData("0:51 999:51", true)] // nobody came between
-    [InlineData("0:51 1000:51", false)] // nobody came for so long that the first is forgotten
-    [InlineData("0:51 100:51 110:50", false)] // in time again
-    [InlineData("0:51 100:51 110:50 1109:51", true)] // it stood a moment ago: no new interval
+    [InlineData("500:900", false)] // a single sample, however late
+    [InlineData("0:51 999:51", true)] // no sample in between
+    [InlineData("0:51 1000:51", false)] // the first sample has expired
+    [InlineData("0:51 100:51 110:50", false)] // on time again
+    [InlineData("0:51 100:51 110:50 1109:51", true)] // recently overloaded, so no new interval is needed
     [InlineData("0:51 100:51 110:50 1110:51", false)]
     public void All_have_to_wait_too_long_for_an_interval(string samples, bool stands) =>
         Assert.Equal(stands, Play(samples, out var last).StandsUntil > last);
@@ -30,7 +32,7 @@ public sealed class QueueLevelTests
         var queue = Play("0:51 100:51", out _);
 
         Assert.Equal(1100, queue.StandsUntil);
-        // The node let everybody in meanwhile: a single late one proves nothing again.
+        // The overload has expired, so a single late sample does not start a new one.
         Assert.Equal(0, queue.Next(51, 1100, Limits).StandsUntil);
     }
 
@@ -87,7 +89,7 @@ public sealed class QueueLevelTests
         var random = new Random(seed);
         for (var run = 0; run < 1000; run++)
         {
-            // Users are let in up to a higher target: whenever they are shed, so are strangers.
+            // Users have a higher delay target, so unauthenticated clients are shed whenever users are.
             QueueLevel strangers = default;
             QueueLevel users = default;
             var now = 0L;

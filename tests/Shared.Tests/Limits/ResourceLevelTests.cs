@@ -3,7 +3,9 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Limits;
 
-/// <summary>OXSMTP-EV-12: at each threshold and one octet beyond it, on the way down and on the way back.</summary>
+/// <summary>
+/// Tests OXSMTP-EV-12 at each threshold and one byte beyond it, as resources run low and as they recover.
+/// </summary>
 public sealed class ResourceLevelTests
 {
     private static readonly ResourceThresholds Thresholds = new(1000, 2000);

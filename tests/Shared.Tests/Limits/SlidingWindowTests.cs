@@ -72,8 +72,8 @@ public sealed class SlidingWindowTests
     }
 
     /// <summary>
-    /// Against a list of times. Never more than the limit in 60 s, whatever part of a second they began in; and what is
-    /// refused would have been too much in 61 s.
+    /// Compares the window with a plain list of times. No 60 s period may exceed the limit, wherever it starts. A
+    /// request may be rejected only if it would exceed the limit within 61 s.
     /// </summary>
     [Fact]
     public void No_sixty_seconds_hold_more_than_the_limit_and_no_refusal_is_more_than_a_second_late()

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Mailboxes;
 
-/// <summary>Views beside a plain list that is changed in the same way.</summary>
+/// <summary>Compares folder views with a plain list that gets the same changes.</summary>
 public sealed class FolderViewTests
 {
     [Fact]
@@ -83,7 +83,7 @@ public sealed class FolderViewTests
         Assert.Equal(1, next.Since(view).Added);
     }
 
-    /// <summary>As a client follows the responses.</summary>
+    /// <summary>Updates the list as a client does from the server's responses.</summary>
     private static void Tell(List<FolderMessage> client, FolderDifference difference, FolderView view)
     {
         for (var i = difference.Removed.Count - 1; i >= 0; i--)

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Mime;
 
-/// <summary>RFC 8601 §5.</summary>
+/// <summary>Tests the removal of forged Authentication-Results fields (RFC 8601 §5).</summary>
 public sealed class ForgedResultsTests
 {
     private const string Ours = "mx.example.net";
@@ -56,7 +56,7 @@ public sealed class ForgedResultsTests
     }
 
     /// <summary>
-    /// Pieces of fields in any order: what is left has no field of ours, and a second pass changes nothing.
+    /// Builds random headers. The output must have no field in our name, and a second pass must change nothing.
     /// </summary>
     [Fact]
     public void Of_any_header_the_rest_stays_as_it_is()

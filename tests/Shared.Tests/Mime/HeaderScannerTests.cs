@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Mime;
 
-/// <summary>RFC 5322 §2.2, RFC 5321 §6.3, OXSMTP-EV-05, EV-06, EV-09.</summary>
+/// <summary>Tests header scanning (RFC 5322 §2.2, RFC 5321 §6.3, OXSMTP-EV-05, EV-06, EV-09).</summary>
 public sealed class HeaderScannerTests
 {
     [Theory]
@@ -33,7 +33,7 @@ public sealed class HeaderScannerTests
         }
     }
 
-    /// <summary>"|" stands where the empty line is missing, "~" where the blank of a folded line is.</summary>
+    /// <summary>"|" marks a missing empty line, and "~" marks the missing space of a folded line.</summary>
     [Theory]
     [InlineData("|Disk full\r\nreplace it\r\n")]
     [InlineData("|Alarm")]
@@ -76,7 +76,7 @@ public sealed class HeaderScannerTests
         }
     }
 
-    /// <summary>"|" stands behind what is no part of the message.</summary>
+    /// <summary>"|" marks the end of the prefix that is not part of the message.</summary>
     [Theory]
     [InlineData("From root Mon Nov 14 23:42 UTC 2016\r\n|Date: x\r\n\r\ndone\r\n")]
     [InlineData("From root@zone7 Mon Nov 14 23:42:07 2016\n|Date: x\n\ndone\n")]

@@ -75,7 +75,7 @@ public sealed class SubmissionFilterTests
     public void Message_ids_are_checked_by_rfc_5322(string value, bool isValid) =>
         Assert.Equal(isValid, FieldSyntax.IsMessageId(Encoding.UTF8.GetBytes(value)));
 
-    /// <summary>In pieces of several sizes, down to single bytes.</summary>
+    /// <summary>Filters the message in chunks of several sizes, down to single bytes.</summary>
     private static void AssertFiltered(string message, string expected)
     {
         foreach (var size in (int[])[1, 2, 3, 7, 64, 100_000])

@@ -6,8 +6,8 @@ using Xunit;
 namespace MailCluster.Shared.Tests.Pop3;
 
 /// <summary>
-/// Every command with every argument that is no good: -ERR, nothing is marked, and the next command is taken as if
-/// nothing had been.
+/// Tries every command with every invalid argument. The reply must be -ERR, nothing may be marked, and the next command
+/// must work normally.
 /// </summary>
 public sealed class Pop3BadInputTests
 {
@@ -53,7 +53,7 @@ public sealed class Pop3BadInputTests
         return cases;
     }
 
-    /// <summary>Three messages, the third of them marked.</summary>
+    /// <summary>The maildrop has three messages, and the third is marked for deletion.</summary>
     [Theory]
     [Trait("Requirement", "STANXPOP3-V0001")]
     [MemberData(nameof(Arguments))]
@@ -105,7 +105,7 @@ public sealed class Pop3BadInputTests
         Assert.Equal("+OK 3 66\r\n", Say(session, "STAT"));
     }
 
-    /// <summary>What is not known is told from what is refused: the texts differ, and a client may go on.</summary>
+    /// <summary>Unknown commands and rejected commands get different texts, and the session continues.</summary>
     [Theory]
     [Trait("Requirement", "STANXPOP3-V0001")]
     [InlineData("XTND", "-ERR Unknown command\r\n")]
@@ -124,7 +124,7 @@ public sealed class Pop3BadInputTests
         Assert.Equal("+OK\r\n", Say(session, "NOOP"));
     }
 
-    /// <summary>RFC 1939 §3 as STANXPOP3-C0001 has it, over every reply that any command can give.</summary>
+    /// <summary>Checks every reply of every command against RFC 1939 §3, as STANXPOP3-C0001 interprets it.</summary>
     [Fact]
     [Trait("Requirement", "STANXPOP3-C0001")]
     public void No_status_line_is_longer_than_512_octets_or_two_lines()

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Pop3;
 
-/// <summary>Random sessions against a list that anyone can check by eye.</summary>
+/// <summary>Compares random sessions with a simple list-based model.</summary>
 public sealed class Pop3ModelTests
 {
     [Fact]

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Pop3;
 
-/// <summary>What a transcript cannot show.</summary>
+/// <summary>Tests session behavior that transcripts cannot show.</summary>
 public sealed class Pop3SessionTests
 {
     private static readonly SaslIdentity Identity = new(new AccountId(7), new TenantId(1), "alice@example.test");
@@ -82,7 +82,7 @@ public sealed class Pop3SessionTests
         Assert.Equal(0, second);
     }
 
-    /// <summary>STANXPOP3-E0006: the limit of commands does not bind SASL responses.</summary>
+    /// <summary>The command length limit does not apply to SASL responses (STANXPOP3-E0006).</summary>
     [Fact]
     public void Sasl_response_may_have_65536_octets_and_a_command_may_not()
     {

@@ -5,8 +5,8 @@ using Xunit;
 namespace MailCluster.Shared.Tests.Pop3;
 
 /// <summary>
-/// tests/Transcripts/pop3: what the server says to the letter, however its input is cut.
-/// MAILCLUSTER_REWRITE_TRANSCRIPTS=1 rewrites the files; commit that only when you understand what changed.
+/// Checks the server's exact output against tests/Transcripts/pop3, however the input is split.
+/// MAILCLUSTER_REWRITE_TRANSCRIPTS=1 rewrites the files. Commit the result only if you understand the changes.
 /// </summary>
 public sealed class Pop3TranscriptTests
 {

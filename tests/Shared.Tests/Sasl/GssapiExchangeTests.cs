@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Sasl;
 
-/// <summary>RFC 4752 §3.1, §3.2.</summary>
+/// <summary>Tests the GSSAPI mechanism (RFC 4752 §3.1, §3.2).</summary>
 public sealed class GssapiExchangeTests
 {
     private static readonly SaslStep.Failed Malformed = new(SaslFailure.Malformed);
@@ -62,7 +62,9 @@ public sealed class GssapiExchangeTests
         Assert.Equal(Malformed, exchange.Respond(Reply));
     }
 
-    /// <summary>As System.Net.Mail and Windows do it (RFC 4178); the context knows what was chosen inside.</summary>
+    /// <summary>
+    /// System.Net.Mail and Windows use SPNEGO (RFC 4178). The security context knows which mechanism was negotiated.
+    /// </summary>
     [Fact]
     public void Kerberos_may_come_wrapped_in_Spnego()
     {
@@ -214,7 +216,9 @@ public sealed class GssapiExchangeTests
         return exchange;
     }
 
-    /// <summary>The choice has come, and its octets are asked for.</summary>
+    /// <summary>
+    /// Returns an exchange that has received the client's choice of security layer and is waiting to unwrap it.
+    /// </summary>
     private static ISaslExchange AtChoice(RealmMap? realms = null, string name = "alice@EXAMPLE.TEST")
     {
         var exchange = New(realms);

@@ -56,10 +56,12 @@ public sealed class NtlmExchangeTests
         Assert.Equal(BadCredentials, AtAuthenticate().Answer(Established(name)));
     }
 
-    /// <summary>As curl sends it for "-u alice@example.test:…"; an address is no user of a realm.</summary>
+    /// <summary>
+    /// curl sends this for "-u alice@example.test:…". The address must not be mapped as a user of a realm.
+    /// </summary>
     [Theory]
     [InlineData("Alice@example.test")]
-    [InlineData(@"\Alice@example.test")] // with the empty domain that the context was told
+    [InlineData(@"\Alice@example.test")] // with the empty domain that the client sent
     public void A_mail_address_is_the_user_who_has_it(string name)
     {
         var realms = new RealmMap([KeyValuePair.Create("example.test", "other.test")]);

@@ -44,7 +44,7 @@ public sealed class PasswordExchangeTests
         Assert.Equal(Malformed, New("PLAIN").Begin((byte[])[0, (byte)'x', 0, 0xED, 0xA0, 0x80]));
     }
 
-    /// <summary>RFC 4616 §2: at least 255 octets; ours end at 1024.</summary>
+    /// <summary>RFC 4616 §2 requires support for at least 255 bytes. Our limit is 1024.</summary>
     [Fact]
     public void Plain_takes_long_names_and_passwords_up_to_the_limit()
     {

@@ -19,7 +19,7 @@ public sealed class ScramSha256ExchangeTests
 
     private static readonly SaslIdentity Identity = new(new AccountId(5), new TenantId(1), "user@example.test");
 
-    /// <summary>RFC 7677 §3, octet for octet.</summary>
+    /// <summary>Replays the example in RFC 7677 §3, byte for byte.</summary>
     [Fact]
     public void Exchange_of_RFC_7677_section_3_succeeds()
     {
@@ -32,7 +32,7 @@ public sealed class ScramSha256ExchangeTests
         Assert.Equal(new SaslStep.Succeeded(Identity), exchange.Respond(ReadOnlyMemory<byte>.Empty));
     }
 
-    /// <summary>All have one salt; the proof tells which password it was.</summary>
+    /// <summary>All of a user's passwords share one salt, and the proof identifies which one was used.</summary>
     [Fact]
     public void An_app_password_succeeds_as_itself()
     {
@@ -146,7 +146,7 @@ public sealed class ScramSha256ExchangeTests
         Assert.IsType<SaslStep.Failed>(New().Begin(Octets("n,,n=user,r=" + new string('a', 257))));
     }
 
-    /// <summary>RFC 5802 §6: the list of mechanisms was tampered with.</summary>
+    /// <summary>The "y" flag then means that the list of mechanisms was tampered with (RFC 5802 §6).</summary>
     [Fact]
     public void Y_is_refused_where_channel_binding_is_offered()
     {

@@ -7,8 +7,8 @@ using Xunit;
 namespace MailCluster.Shared.Tests.Smtp;
 
 /// <summary>
-/// Every malformed command, parameter, address, base64 and chunk size: the reply its RFC names, one protocol error, a
-/// session that goes on, and 421 4.7.0 for the sixth.
+/// Every malformed command, parameter, address, base64 value and chunk size must get the reply that its RFC specifies
+/// and count as one protocol error. The session continues, until the sixth error gets 421 4.7.0.
 /// </summary>
 public sealed class BadInputTests
 {
@@ -22,7 +22,7 @@ public sealed class BadInputTests
         get
         {
             TheoryData<string, string, string> rows = [];
-            // RFC 5321 §4.2.2, §4.2.4: 500 what is no command, 501 its arguments, 503 its place
+            // RFC 5321 §4.2.2, §4.2.4: 500 for an unknown command, 501 for bad arguments, 503 for a bad sequence
             Add(rows, "", "500 5.5.2", "", " NOOP", "\0", "\u00ff\u00fe\u00fd", "MAIL\tFROM:<>", "N\u00d6OP",
                 "@");
             Add(rows, "", "500 5.5.1", "XFOO", "NOOPE", "PROXY TCP4 192.0.2.7 192.0.2.1 4711 25",
@@ -34,7 +34,7 @@ public sealed class BadInputTests
             Add(rows, Greeted, "503 5.5.1", "RCPT TO:<a@b.test>", "DATA", "BDAT 0", "BDAT 0 LAST");
             Add(rows, Greeted, "501 5.5.4", "MAIL", "MAIL FROM", "MAIL FROM <a@b.test>", "MAIL TO:<a@b.test>",
                 "VRFY", "EXPN");
-            // RFC 5321 §4.1.2; RFC 3463 §3.2: X.1.7 the sender's, X.1.3 the recipient's address
+            // RFC 5321 §4.1.2; RFC 3463 §3.2: X.1.7 for a bad sender address, X.1.3 for a bad recipient address
             Add(rows, Greeted, "501 5.1.7", "MAIL FROM:", "MAIL FROM:<a@b.test", "MAIL FROM:<a@>",
                 "MAIL FROM:<a b@c.test>", "MAIL FROM:<a@b@c.test>", "MAIL FROM:<a,b@c.test>", "MAIL FROM:<a@[1.2.3]>",
                 "MAIL FROM:<a@[1.2.3.256]>", "MAIL FROM:<a@[IPv6:1::2::3]>", "MAIL FROM:<\"a@b.test>",
@@ -46,7 +46,7 @@ public sealed class BadInputTests
                 "RCPT TO:<\"\0\"@c.test>", "RCPT TO:<a@[IPv6:]>");
             Add(rows, Sender, "501 5.5.4", "RCPT", "RCPT TO", "RCPT FROM:<a@b.test>",
                 "RCPT TO:<a@b.test>NOTIFY=NEVER", "RCPT TO:<a@b.test> =");
-            // RFC 5321 §4.1.1.11: 555 for what is not known; RFC 1870 §6, RFC 6152 §2, RFC 6531 §3.4, RFC 4954 §5:
+            // RFC 5321 §4.1.1.11: 555 for an unknown parameter; RFC 1870 §6, RFC 6152 §2, RFC 6531 §3.4, RFC 4954 §5:
             // 501 for a bad value
             Add(rows, Greeted, "555 5.5.4", "MAIL FROM:<> FOO", "MAIL FROM:<> FOO=bar", "MAIL FROM:<> RET=FULL",
                 "MAIL FROM:<> SIZE=1 X-A=1");
@@ -58,7 +58,7 @@ public sealed class BadInputTests
                 "MAIL FROM:<> BODY=7BIT BODY=7BIT", "MAIL FROM:<> SMTPUTF8=1", "MAIL FROM:<> AUTH",
                 "MAIL FROM:<> AUTH=+4", "MAIL FROM:<> AUTH=a=b", "MAIL FROM:<> =1", "MAIL FROM:<> -A=1",
                 "MAIL FROM:<>SIZE=1");
-            // RFC 4954 §4: 501 what cannot be decoded or cancels, 504 the mechanism; §4.2 500 5.5.6 the line
+            // RFC 4954 §4: 501 if undecodable or cancelled, 504 for a bad mechanism; §4.2: 500 5.5.6 for a long line
             Add(rows, Greeted, "501 5.5.4", "AUTH", "AUTH !", "AUTH NTLM\u00e4", "AUTH ABCDEFGHIJKLMNOPQRSTU");
             Add(rows, Greeted, "504 5.5.4", "AUTH CRAM-MD5", "AUTH X");
             Add(rows, Greeted, "501 5.5.2", "AUTH PLAIN ====", "AUTH PLAIN YQ", "AUTH PLAIN YR==",
@@ -132,7 +132,7 @@ public sealed class BadInputTests
         return peer;
     }
 
-    /// <summary>A line; what ends in LF already, or holds a chunk, is sent as it is.</summary>
+    /// <summary>Sends a line and adds CRLF, unless the input already ends in LF or contains a chunk.</summary>
     private static void Feed(SmtpTranscriptPeer peer, string input) => peer.Feed(new ReadOnlySequence<byte>(
         Encoding.Latin1.GetBytes(input.Contains('\n', StringComparison.Ordinal) ? input : input + "\r\n")));
 

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Smtp;
 
-/// <summary>RFC 5321 §4.1.4, §4.4.</summary>
+/// <summary>Tests the HELO and EHLO argument (RFC 5321 §4.1.4, §4.4).</summary>
 public sealed class HeloNameTests
 {
     [Theory]

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Smtp;
 
-/// <summary>RFC 5321 §4.1.2, §4.1.3, §4.5.3.1; RFC 6531 §3.3; RFC 7103 §7.1.</summary>
+/// <summary>Tests address parsing (RFC 5321 §4.1.2, §4.1.3, §4.5.3.1; RFC 6531 §3.3; RFC 7103 §7.1).</summary>
 public sealed class MailPathTests
 {
     private static readonly string Label = new('d', 63);
@@ -14,7 +14,7 @@ public sealed class MailPathTests
     private static readonly string Verp =
         "bounce+firstname.familyname==a==department.university.test==announce-list==5288513";
 
-    /// <summary>Paths that a sender and a recipient may have.</summary>
+    /// <summary>Paths that are valid for both senders and recipients.</summary>
     public static TheoryData<string, string, string?> Valid => new()
     {
         { "<a@b>", "a", "b" },
@@ -44,7 +44,7 @@ public sealed class MailPathTests
         { "a@[192.0.2.1]", "a", "[192.0.2.1]" },
     };
 
-    /// <summary>What only a sender may be.</summary>
+    /// <summary>Paths that are valid only for senders.</summary>
     public static TheoryData<string, string, string?> ValidReverse => new()
     {
         { "<>", "", null },
@@ -105,7 +105,7 @@ public sealed class MailPathTests
         cursor = new AsciiCursor(Encoding.UTF8.GetBytes($"<a{longest}@b>"));
         Assert.False(MailPath.TryParseReverse(ref cursor, out _));
 
-        // What has to be quoted becomes longer.
+        // A local part that needs quoting becomes longer.
         cursor = new AsciiCursor(Encoding.UTF8.GetBytes($"<{longest.Replace("aaa", "a\\a", StringComparison.Ordinal)}@b>"));
         Assert.False(MailPath.TryParseReverse(ref cursor, out _));
     }

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Smtp;
 
-/// <summary>RFC 3461 §4, §4.2; RFC 6533 §3.</summary>
+/// <summary>Tests the ORCPT parameter (RFC 3461 §4, §4.2; RFC 6533 §3).</summary>
 [Trait("Requirement", "EX07-RFC-3461")]
 public sealed class OriginalRecipientTests
 {

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Smtp;
 
-/// <summary>Sender Rewriting Scheme: SRS0 at the first host that forwards, SRS1 at all others.</summary>
+/// <summary>
+/// Tests the Sender Rewriting Scheme: SRS0 at the first forwarding server, and SRS1 at all later ones.
+/// </summary>
 public sealed class SenderRewritingTests
 {
     private static readonly DateTimeOffset Now = new(2026, 11, 21, 2, 0, 0, TimeSpan.Zero);

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Smtp;
 
-/// <summary>What no transcript can show: answers, ends and memory.</summary>
+/// <summary>
+/// Tests what transcripts cannot show: answers to the session's requests, how it ends, and its memory use.
+/// </summary>
 public sealed class SmtpSessionTests
 {
     private static readonly DateTimeOffset Now = new(2026, 11, 21, 2, 0, 0, TimeSpan.Zero);

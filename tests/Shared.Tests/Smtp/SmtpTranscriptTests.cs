@@ -5,9 +5,8 @@ using Xunit;
 namespace MailCluster.Shared.Tests.Smtp;
 
 /// <summary>
-/// Golden sessions (tests/Transcripts/smtp). MAILCLUSTER_REWRITE_TRANSCRIPTS=1 writes them anew: commit the change only
-/// if you
-/// understand what caused it.
+/// Checks the server's exact output against tests/Transcripts/smtp. MAILCLUSTER_REWRITE_TRANSCRIPTS=1 rewrites the
+/// files. Commit the result only if you understand the changes.
 /// </summary>
 public sealed class SmtpTranscriptTests
 {
@@ -49,7 +48,7 @@ public sealed class SmtpTranscriptTests
         var expected = File.ReadAllText(Path.Combine(Folder, name + ".txt"));
         if (expected.Contains("\nR: STARTTLS", StringComparison.Ordinal))
         {
-            // What comes after the handshake belongs to TLS: octet by octet there is nothing pipelined to drop.
+            // Skip this transcript: when bytes arrive one by one, nothing is pipelined after STARTTLS to be dropped.
             return;
         }
 

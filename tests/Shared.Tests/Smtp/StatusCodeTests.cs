@@ -5,11 +5,11 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Smtp;
 
-/// <summary>The one table of replies against the registry of enhanced status codes (RFC 3463, RFC 5248).</summary>
+/// <summary>Checks the table of replies against the registry of enhanced status codes (RFC 3463, RFC 5248).</summary>
 public sealed class StatusCodeTests
 {
     /// <summary>
-    /// subject.detail of RFC 3463 §3 and of the RFCs that added to it (3886, 4468, 4865, 4954, 6531, 7505).
+    /// The subject.detail codes from RFC 3463 §3 and the RFCs that extend it (3886, 4468, 4865, 4954, 6531, 7505).
     /// </summary>
     private static readonly HashSet<string> Registered =
     [
@@ -33,7 +33,7 @@ public sealed class StatusCodeTests
     public void Every_reply_has_a_registered_code_of_its_class(string name)
     {
         var reply = Reply(name);
-        // RFC 2034 §3: no code in 3yz.
+        // 3yz replies have no enhanced code (RFC 2034 §3).
         Assert.Equal(reply.Code / 100 == 3, reply.Enhanced is null);
         if (reply.Enhanced is { } enhanced)
         {

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Smtp;
 
-/// <summary>RFC 5321 §4.4, RFC 3848, RFC 6532, RFC 6409 §8.</summary>
+/// <summary>Tests the header fields that the server adds (RFC 5321 §4.4, RFC 3848, RFC 6532, RFC 6409 §8).</summary>
 public sealed class TraceHeadersTests
 {
     private static readonly DateTimeOffset Now = new(2026, 1, 5, 2, 3, 4, TimeSpan.FromHours(-3.5));

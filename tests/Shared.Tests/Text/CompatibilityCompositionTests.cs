@@ -8,12 +8,12 @@ namespace MailCluster.Shared.Tests.Text;
 public sealed class CompatibilityCompositionTests
 {
     /// <summary>
-    /// Lines of NormalizationTest.txt of the Unicode Character Database 15.0.0 (© Unicode, Inc.), first and fourth
-    /// column, chosen for their rules.
+    /// The cases are the first and fourth columns of lines from NormalizationTest.txt in the Unicode Character Database
+    /// 15.0.0 (© Unicode, Inc.), chosen to cover the rules.
     /// </summary>
     [Theory]
     [InlineData("1E0A 0323", "1E0C 0307")] // the lower mark goes first
-    [InlineData("1E0C 0307 031B", "1E0C 031B 0307")] // what cannot compose stays
+    [InlineData("1E0C 0307 031B", "1E0C 031B 0307")] // a mark that cannot compose is kept
     [InlineData("05B8 05B9 05B1 0591 05C3 05B0 05AC 059F", "05B1 05B8 05B9 0591 05C3 05B0 05AC 059F")]
     [InlineData("0061 0315 0300 05AE 0062", "00E0 05AE 0315 0062")]
     [InlineData("0344", "0308 0301")] // excluded from composition
@@ -32,8 +32,8 @@ public sealed class CompatibilityCompositionTests
         Assert.Equal(expected, Codes(CompatibilityComposition.Normalize(TextOf(source))));
 
     /// <summary>
-    /// Every character of the planes that have any to normalize, with an accent behind it and itself behind that. The
-    /// hash was made of what ICU 72 (Unicode 15.0) gives for the same texts.
+    /// Normalizes every character in the planes that have normalizable ones, followed by an accent and by the character
+    /// again. The expected hash comes from the output of ICU 72 (Unicode 15.0) for the same texts.
     /// </summary>
     [Fact]
     public void All_characters_are_as_ICU_has_them()

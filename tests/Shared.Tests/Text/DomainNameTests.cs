@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Text;
 
-/// <summary>RFC 5890 §2.3.2.4, UTS 46 without its transitional part.</summary>
+/// <summary>Tests internationalized domain names (RFC 5890 §2.3.2.4, UTS 46 without transitional processing).</summary>
 public sealed class DomainNameTests
 {
     [Theory]

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Wire;
 
-/// <summary>RFC 5321 §4.1.1.4, §4.5.2; RFC 1939 §3.</summary>
+/// <summary>Tests dot-stuffing (RFC 5321 §4.1.1.4, §4.5.2; RFC 1939 §3).</summary>
 public sealed class DotStuffingTests
 {
     [Theory]

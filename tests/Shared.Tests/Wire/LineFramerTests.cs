@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Wire;
 
-/// <summary>RFC 5321 §2.3.8, §4.5.3.1.9.</summary>
+/// <summary>Tests splitting input into lines (RFC 5321 §2.3.8, §4.5.3.1.9).</summary>
 public sealed class LineFramerTests
 {
     [Fact]

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Shared.Tests.Wire;
 
-/// <summary>PROXY protocol §2.1 (text) and §2.2 (binary).</summary>
+/// <summary>Tests PROXY protocol headers: §2.1 (text) and §2.2 (binary).</summary>
 public sealed class ProxyHeaderTests
 {
     private const string Start = @"\r\n\r\n\x00\r\nQUIT\n";
