@@ -9,7 +9,7 @@ namespace MailCluster.Integration;
 
 /// <summary>
 /// Stores that a released version left behind (Stored, each made by make.py with that version) open whole: every
-/// message, unique-id, password and alias is as it was, and numbers go on above those that were given.
+/// message, unique-id, password, alias, folder and flag is as it was, and numbers go on above those that were given.
 /// </summary>
 [Trait("Group", "quick")]
 public sealed class StoredDataTests
@@ -18,6 +18,7 @@ public sealed class StoredDataTests
 
     [Theory]
     [InlineData("0.3.0")]
+    [InlineData("0.4.0")]
     public void An_embedded_store_of_a_released_version_opens_whole(string version)
     {
         using Workplace workplace = new();
@@ -28,6 +29,7 @@ public sealed class StoredDataTests
 
     [Theory]
     [InlineData("0.3.0")]
+    [InlineData("0.4.0")]
     public async Task A_database_of_a_released_version_opens_whole(string version)
     {
         Tool.Require("psql");
@@ -50,8 +52,10 @@ public sealed class StoredDataTests
     {
         JsonNode expected =
             JsonNode.Parse(File.ReadAllText(Path.Combine(Folder, version, "expected.json")))![store]!;
+        ImapNode.Configure(settings);
         using Node node = Node.Start(settings);
-        Assert.True(JsonNode.DeepEquals(expected, Read(node)), $"{Read(node)}\n is not\n{expected}");
+        JsonNode found = Read(node, withFolders: expected["folders"] is not null);
+        Assert.True(JsonNode.DeepEquals(expected, found), $"{found}\n is not\n{expected}");
 
         using (Dialogue dialogue = Dialogue.Smtp(node.Smtp))
         {
@@ -63,7 +67,7 @@ public sealed class StoredDataTests
             dialogue.Ask("QUIT", "221");
         }
 
-        JsonNode now = Read(node);
+        JsonNode now = Read(node, withFolders: false);
         foreach (string user in (string[])["alice@example.test", "bob@example.test"])
         {
             JsonArray before = expected[user]!["messages"]!.AsArray();
@@ -76,9 +80,13 @@ public sealed class StoredDataTests
         Assert.Equal(0, node.Stop());
     }
 
-    /// <summary>With Python's poplib, as the data set was read when it was made.</summary>
-    private static JsonNode Read(Node node) =>
-        JsonNode.Parse(Tool.Run("python3", Path.Combine(Folder, "make.py"), "--read", node.Pop3.ToString()))!;
+    /// <summary>With Python's poplib and imaplib, as the data set was read when it was made.</summary>
+    private static JsonNode Read(Node node, bool withFolders)
+    {
+        string[] imaps = withFolders ? [node.Endpoint("imaps").ToString()] : [];
+        return JsonNode.Parse(
+            Tool.Run("python3", [Path.Combine(Folder, "make.py"), "--read", node.Pop3.ToString(), .. imaps]))!;
+    }
 
     private static long Uidl(JsonNode message) =>
         long.Parse(message["uidl"]!.GetValue<string>(), CultureInfo.InvariantCulture);

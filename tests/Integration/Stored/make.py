@@ -1,14 +1,16 @@
 #!/usr/bin/env python3
 """Makes a data set with a built program, so that later versions can be shown to open it whole.
 
-  make.py PROGRAM FOLDER     as root; PROGRAM is a built `mailcluster`
-  make.py --read HOST:PORT   what a node has now, as expected.json has it; HOST:PORT is its POP3
+  make.py PROGRAM FOLDER       as root; PROGRAM is a built `mailcluster`
+  make.py --read POP3 [IMAPS]  what a node has now, as expected.json has it; both are HOST:PORT
 
 Writes FOLDER/sqlite.tar.gz (a data directory), FOLDER/postgres.sql.gz (a dump) and FOLDER/expected.json: what every
-mailbox holds, as POP3 gives it. One folder for each format that was ever released; docs/upgrading.md lists them.
+mailbox holds, as POP3 gives it, and one user's IMAP folders. One folder for each format that was ever released;
+docs/upgrading.md lists them.
 """
 import gzip
 import hashlib
+import imaplib
 import json
 import os
 import pathlib
@@ -46,6 +48,8 @@ def start(program, work, store):
         "Http": {"Endpoint": "127.0.0.1:0"},
         "BackPressure": {"MinFreeDisk": 0, "MaxTurnDelay": "00:00:00", "MaxCommitDelay": "00:00:00"},
         **store}}
+    if not subprocess.check_output([program, "--version"], text=True).startswith("0.3."):
+        config["MailCluster"]["Imap"] = {"Bindings": [{"Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit"}]}
     path = f"{work}/node.json"
     pathlib.Path(path).write_text(json.dumps(config))
     ready = pathlib.Path(f"{work}/ready")
@@ -97,6 +101,46 @@ def fill(program, node, work):
     pop3 = login(node, "alice@example.test")
     pop3.dele(2)
     pop3.quit()
+    if "imaps" in node:
+        fill_folders(node)
+
+
+def imap_login(node):
+    imap = imaplib.IMAP4_SSL(*address(node["imaps"]))
+    imap.login("alice@example.test", USERS["alice@example.test"])
+    return imap
+
+
+def ok(answer):
+    if answer[0] != "OK":
+        raise RuntimeError(answer)
+    return [line.decode() for line in answer[1] if line]
+
+
+def fill_folders(node):
+    with imap_login(node) as imap:
+        ok(imap.create("Work/2026"))
+        for number, flags in enumerate([r"(\Seen $Label1)", r"(\Flagged todo)", r"(\Deleted)", "(todo)", r"(\Seen)"]):
+            ok(imap.append("Work/2026", flags, None, b"Subject: note %d\r\n\r\nfindable\r\n" % number))
+        ok(imap.select("Work/2026"))
+        ok(imap.uid("COPY", "1:2", "Archive"))
+        ok(imap.uid("MOVE", "4", "Trash"))
+        ok(imap.expunge())
+        ok(imap.uid("STORE", "5", "+FLAGS", r"(\Deleted \Answered)"))
+
+
+def folders(node):
+    """Reading also fills the cache of envelopes and the full-text index, so the stored data has both."""
+    found = {}
+    with imap_login(node) as imap:
+        for line in ok(imap.list()):
+            name = line.split(' "/" ')[1]
+            status = ok(imap.status(name, "(MESSAGES UNSEEN DELETED RECENT SIZE UIDNEXT UIDVALIDITY HIGHESTMODSEQ)"))
+            ok(imap.select(name, readonly=True))
+            ok(imap.uid("FETCH", "1:*", "ENVELOPE"))
+            found[name.strip('"')] = status + ok(imap.uid("SEARCH", "BODY", "findable")) + ok(
+                imap.uid("FETCH", "1:*", "(FLAGS INTERNALDATE RFC822.SIZE MODSEQ)"))
+    return found
 
 
 def login(node, user):
@@ -119,6 +163,8 @@ def contents(node):
             "password": USERS[user],
             "messages": [{"uidl": one, "sha256": hashlib.sha256(text).hexdigest()} for one, text in zip(ids, texts)]}
         pop3.quit()
+    if "imaps" in node:
+        found["folders"] = folders(node)
     return found
 
 
@@ -177,7 +223,7 @@ def postgres(program, folder):
 
 def main():
     if sys.argv[1] == "--read":
-        print(json.dumps(contents({"pop3": sys.argv[2]})))
+        print(json.dumps(contents(dict(zip(["pop3", "imaps"], sys.argv[2:])))))
         return
     program, folder = os.path.abspath(sys.argv[1]), pathlib.Path(sys.argv[2])
     folder.mkdir(parents=True, exist_ok=True)
