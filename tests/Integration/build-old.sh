@@ -1,22 +1,27 @@
 #!/usr/bin/env bash
-# Builds version 0.3.0, the last before Akka.NET, into artifacts/0.3.0 for UpgradeTests; once.
-# A shallow clone or an export lacks its commit: then nothing is built, and that is no failure.
+# Builds the released versions into artifacts/VERSION, once, for UpgradeTests and RollingUpgradeTests.
+# A shallow clone or an export lacks their commits: then nothing is built, and that is no failure.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-commit=c44cc539b36296b90fb826cee7cd628ba54e9d8f
-target=$PWD/artifacts/0.3.0
 
-[ ! -x "$target/mailcluster" ] || exit 0
-if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-  echo "Commit ${commit:0:7} is not in this checkout, so the upgrade from its program is not tested."
-  exit 0
-fi
+# build VERSION COMMIT
+build() (
+  target=$PWD/artifacts/$1 commit=$2
+  [ ! -x "$target/mailcluster" ] || exit 0
+  if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+    echo "Commit ${commit:0:7} is not in this checkout, so the upgrade from its program is not tested."
+    exit 0
+  fi
 
-# Outside of this tree, whose build settings would apply to it.
-source=$(mktemp -d)
-trap 'rm -rf "$source" "$target.new"' EXIT
-git archive "$commit" | tar -x -C "$source"
-dotnet build "$source/src/Frontend" -c Release -v q -nodereuse:false -o "$target.new" \
-  -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false
-rm -rf "$target"
-mv "$target.new" "$target"
+  # Outside of this tree, whose build settings would apply to it.
+  source=$(mktemp -d)
+  trap 'rm -rf "$source" "$target.new"' EXIT
+  git archive "$commit" | tar -x -C "$source"
+  dotnet build "$source/src/Frontend" -c Release -v q -nodereuse:false -o "$target.new" \
+    -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false
+  rm -rf "$target"
+  mv "$target.new" "$target"
+)
+
+build 0.3.0 c44cc539b36296b90fb826cee7cd628ba54e9d8f
+build 0.4.0 55e07b583c14517c86cf9715cf0bd65bf1b11358
