@@ -26,6 +26,12 @@ internal static class PostgresMigrator
     /// </summary>
     private const string ShortWaits = "SET LOCAL lock_timeout = 1000";
 
+    /// <summary>
+    /// A script takes longer the larger the store is, and other starting nodes wait for it. TCP keep-alives detect a
+    /// server that is gone.
+    /// </summary>
+    private const int NoTimeout = 0;
+
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
     /// <summary>After this many attempts the migration fails with an error about the locked table.</summary>
@@ -182,7 +188,7 @@ internal static class PostgresMigrator
         NpgsqlConnection connection, string sql, CancellationToken cancellationToken)
     {
 #pragma warning disable CA2100 // a script of this program
-        await using var command = new NpgsqlCommand(sql, connection);
+        await using var command = new NpgsqlCommand(sql, connection) { CommandTimeout = NoTimeout };
 #pragma warning restore CA2100
         _ = await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
@@ -191,7 +197,7 @@ internal static class PostgresMigrator
         NpgsqlConnection connection, string sql, CancellationToken cancellationToken)
     {
 #pragma warning disable CA2100 // a constant of this program
-        await using var command = new NpgsqlCommand(sql, connection);
+        await using var command = new NpgsqlCommand(sql, connection) { CommandTimeout = NoTimeout };
 #pragma warning restore CA2100
         return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false);
     }

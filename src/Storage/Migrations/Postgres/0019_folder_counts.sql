@@ -1,10 +1,22 @@
+-- Takes every lock that this script and the next five need, before the steps that take long on a large store. Queries
+-- of running nodes queue up behind those steps while they hold other tables, so a later request would deadlock with
+-- them and the migration would start over. Writers are stopped first, in the order in which a commit locks.
+LOCK TABLE message, mailbox, keyword, traffic IN SHARE ROW EXCLUSIVE MODE;
+LOCK TABLE message_cache, indexed_text, account, folder, message IN ACCESS EXCLUSIVE MODE;
+
+-- An interrupted CREATE INDEX CONCURRENTLY (see below) leaves an index that no query can use.
+DO $$
+BEGIN
+    IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('message_folder') AND NOT indisvalid) THEN
+        DROP INDEX message_folder;
+    END IF;
+END
+$$;
+
 -- Finds the messages of one folder. The index is partial so that only queries that say "removed IS NULL" can use it:
 -- a lookup by message number must never be planned as a scan of the folder. A large installation can build
 -- the index before the upgrade, with CREATE INDEX CONCURRENTLY.
 CREATE INDEX IF NOT EXISTS message_folder ON message (mailbox, folder, uid) WHERE removed IS NULL;
-
--- No message may change between the count and the triggers. A delivery also locks this table before "folder".
-LOCK TABLE message IN SHARE ROW EXCLUSIVE MODE;
 
 -- The counts that STATUS reports. Triggers maintain them, so they stay correct while nodes of the previous version
 -- still write during a rolling upgrade. Flag 1 is \Seen and flag 8 is \Deleted.
