@@ -144,8 +144,8 @@ internal sealed partial class UpgradeMail(int users)
 
     private static string Text(string subject) => $"Subject: {subject}\r\n\r\nThe body of {subject}.\r\n";
 
-    private static long Number(string line, string item) =>
-        long.Parse(line.Split(' ', '(', ')').SkipWhile(word => word != item).ElementAt(1), CultureInfo.InvariantCulture);
+    private static long Number(string line, string item) => long.Parse(
+        line.Split(' ', '(', ')').SkipWhile(word => word != item).ElementAt(1), CultureInfo.InvariantCulture);
 
     private static JsonElement Json(Node node, params string[] words) =>
         JsonElement.Parse(node.Admin([.. words, "--json"]));
