@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections.Frozen;
 using System.Text;
-using MailCluster.Messages;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 using MailCluster.Shared.Wire;

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using MailCluster.Messages;
 using MailCluster.Shared.Mime;
 
 namespace MailCluster.Messages.Surrogates;

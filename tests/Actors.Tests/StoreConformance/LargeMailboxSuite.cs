@@ -3,7 +3,6 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;

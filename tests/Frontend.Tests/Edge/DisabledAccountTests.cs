@@ -7,7 +7,6 @@ using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
-using MailCluster.Shared.Smtp;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
