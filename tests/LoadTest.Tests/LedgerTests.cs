@@ -112,7 +112,8 @@ public sealed class LedgerTests : IDisposable
         var other = Path.Combine(_folder.FullName, "other.ledger");
         File.WriteAllText(other, text.Replace("HEAD", head, StringComparison.Ordinal));
         Assert.Contains(
-            fault, Assert.Throws<LoadFaultException>(() => LedgerContents.Read(other)).Message, StringComparison.Ordinal);
+            fault, Assert.Throws<LoadFaultException>(() => LedgerContents.Read(other)).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]

@@ -64,7 +64,8 @@ internal static class ServeCommand
         isDemo && options.Imap.Bindings.IsEmpty
             ? options with { Imap = options.Imap with { Bindings = ImapOptions.DemoBindings } } : options;
 
-    private static async Task<int> RunAsync(Terminal terminal, ServeRequest request, CancellationToken cancellationToken)
+    private static async Task<int> RunAsync(
+        Terminal terminal, ServeRequest request, CancellationToken cancellationToken)
     {
         var loaded = ConfigurationLoader.Load(request.Config, request.Data);
         var options = PortOffset.Apply(WithImap(loaded.Options, request.Demo), request.PortOffset);

@@ -52,7 +52,8 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     /// Like <see cref="Tell"/>, but holds flag changes back until <see cref="TellFlags"/>. Simple clients take the
     /// first FETCH response for the one that they requested.
     /// </summary>
-    public void Advance(ImapSession session, FolderView next, ImapUpdates news, Func<FolderMessage, bool>? isKnown = null)
+    public void Advance(
+        ImapSession session, FolderView next, ImapUpdates news, Func<FolderMessage, bool>? isKnown = null)
     {
         if (ReferenceEquals(next, View))
         {

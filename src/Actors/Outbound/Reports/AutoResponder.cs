@@ -64,7 +64,8 @@ internal sealed class UnavailableMailboxes
 }
 
 internal sealed record AutoReplyDependencies(
-    IAutoReplyStore Store, SenderReports Reports, Spool Spool, UnavailableMailboxes Away, TimeProvider Time, ILogger Log);
+    IAutoReplyStore Store, SenderReports Reports, Spool Spool, UnavailableMailboxes Away, TimeProvider Time,
+    ILogger Log);
 
 /// <summary>
 /// Sends out-of-office replies one at a time. If its queue is full, a message gets no reply, but the sender's next

@@ -9,7 +9,8 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Search
 {
     public static readonly ImapCommandSpec Spec =
-        new("SEARCH", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid, ImapUpdates.WithoutRemovals)
+        new("SEARCH", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid,
+            ImapUpdates.WithoutRemovals)
         {
             ReadsView = true,
         };

@@ -6,7 +6,8 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Sort
 {
     public static readonly ImapCommandSpec Spec =
-        new("SORT", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid, ImapUpdates.WithoutRemovals)
+        new("SORT", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid,
+            ImapUpdates.WithoutRemovals)
         {
             ReadsView = true,
         };

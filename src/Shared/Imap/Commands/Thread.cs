@@ -4,7 +4,8 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Thread
 {
     public static readonly ImapCommandSpec Spec =
-        new("THREAD", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid, ImapUpdates.WithoutRemovals)
+        new("THREAD", ImapStates.Selected, ImapUpdates.WithoutRemovals, Execute, ExecuteByUid,
+            ImapUpdates.WithoutRemovals)
         {
             ReadsView = true,
         };
