@@ -8,7 +8,7 @@ using Xunit;
 namespace MailCluster.Actors.Tests.StoreConformance;
 
 /// <summary>
-/// Compares a store with a model under random deliveries, removals, faults, sweeps and crashes. MAILCLUSTER_TEST_SEED
+/// Compares a store with a model under random deliveries, removals, faults, sweeps and crashes. MAILCLUSTER_SEED
 /// replays one run.
 /// </summary>
 public abstract class ModelSuite(IStoreEngine engine) : StoreSuite(engine)
@@ -24,7 +24,7 @@ public abstract class ModelSuite(IStoreEngine engine) : StoreSuite(engine)
     [Fact]
     public async Task A_store_holds_what_was_committed_and_nothing_else_through_crashes()
     {
-        var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_TEST_SEED") is { } given
+        var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { } given
             ? int.Parse(given, CultureInfo.InvariantCulture)
             : Random.Shared.Next();
         var random = new Random(seed);
@@ -50,7 +50,7 @@ public abstract class ModelSuite(IStoreEngine engine) : StoreSuite(engine)
                 await Engine.SweepAsync(Store);
             }
 
-            await CompareAsync($"MAILCLUSTER_TEST_SEED={seed}, round {round}");
+            await CompareAsync($"MAILCLUSTER_SEED={seed}, round {round}");
         }
     }
 

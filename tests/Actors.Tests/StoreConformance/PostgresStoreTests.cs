@@ -68,7 +68,7 @@ public sealed class PostgresStoreTests : IDisposable
     [Fact]
     public async Task Units_of_several_lanes_keep_each_mailbox_in_its_order()
     {
-        var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_TEST_SEED") is { } given
+        var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { } given
             ? int.Parse(given, CultureInfo.InvariantCulture)
             : Random.Shared.Next();
         var random = new Random(seed);
@@ -105,7 +105,7 @@ public sealed class PostgresStoreTests : IDisposable
         {
             Assert.True(
                 await outcome == (isGood ? CommitOutcome.Committed : CommitOutcome.Refused),
-                $"MAILCLUSTER_TEST_SEED={seed}: {await outcome}, good: {isGood}");
+                $"MAILCLUSTER_SEED={seed}: {await outcome}, good: {isGood}");
         }
 
         foreach (var user in users)
