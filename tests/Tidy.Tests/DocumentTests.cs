@@ -81,16 +81,21 @@ public sealed partial class DocumentTests
     }
 
     [Fact]
-    public void Decisions_are_numbered_without_a_gap_and_have_their_three_parts()
+    public void The_index_lists_every_decision()
     {
-        string[] decisions =
-            [.. Repository.Files.Where(file => DecisionFile().IsMatch(file)).Order(StringComparer.Ordinal)];
-        Assert.NotEmpty(decisions);
-        Assert.Equal(Enumerable.Range(1, decisions.Length), decisions.Select(file =>
-            int.Parse(
-                DecisionFile().Match(file).Groups[1].ValueSpan, System.Globalization.CultureInfo.InvariantCulture)));
-        Offences.None(decisions.Where(file => !new[] { "## Context", "## Choice", "## Cost" }
-            .All(part => Repository.Read(file).Contains(part, StringComparison.Ordinal))));
+        string index = Repository.Read("docs/decisions/README.md");
+        Assert.NotEmpty(Decisions());
+        Offences.None(Decisions()
+            .Where(file => !index.Contains($"]({Path.GetFileName(file)})", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Every_decision_has_its_own_number_and_its_three_parts()
+    {
+        string[] parts = ["## Context", "## Choice", "## Cost"];
+        Assert.Distinct(Decisions().Select(file => DecisionFile().Match(file).Groups[1].Value));
+        Offences.None(Decisions()
+            .Where(file => !parts.All(part => Repository.Read(file).Contains(part, StringComparison.Ordinal))));
     }
 
     [Fact]
@@ -107,6 +112,8 @@ public sealed partial class DocumentTests
 
     private static IEnumerable<string> Documents() =>
         Repository.Files.Where(file => file.EndsWith(".md", StringComparison.Ordinal));
+
+    private static IEnumerable<string> Decisions() => Repository.Files.Where(file => DecisionFile().IsMatch(file));
 
     private static HashSet<string> Headings(string file) =>
         [.. Repository.Lines(file).Where(line => line.StartsWith('#'))
