@@ -72,11 +72,19 @@ internal static partial class Requirements
         text.Append(CultureInfo.InvariantCulture, $"""
             # Conformance
 
-            Every requirement of `tests/Conformance/requirements.md`, its state and the tests that carry its id.
-            `done`: a test shows it. `open`: no test yet, whether or not the behaviour is there. `info`: it says what to read, not what to do.
-            `later`: it waits for another part of the product, which is named. `out of scope`: it cannot concern a mail front-end; the reason is in
-            the requirement. The list is of 2007 where it names RFCs; their successors stand in brackets. Written by
-            `./test.sh --only Tidy.Tests --write-docs`; a test compares it with the tests that there are.
+            This page lists every requirement in `tests/Conformance/requirements.md`, with its
+            state and the tests that cover it. Where a requirement names an obsolete RFC, the current one follows in
+            parentheses.
+
+            | state | meaning |
+            | --- | --- |
+            | `done` | A test covers the requirement. |
+            | `open` | There is no test yet. The behaviour may or may not be implemented. |
+            | `later` | The requirement depends on another feature, which the row names. |
+            | `info` | The row is only informative, so there is nothing to test. |
+            | `out of scope` | The requirement does not apply to this server; requirements.md gives the reason. |
+
+            Do not edit this page. `./test.sh --only Tidy.Tests --write-docs` generates it from the tests.
 
             **{rows.Count} requirements: {Count("done")} done, {Count("open")} open, {Count("later")} later, {Count("info")} info, {Count("out of scope")} out of scope.**
 
