@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using MailCluster.Shared.Mime;
 using MimeKit;
 
 namespace MailCluster.Remote.Signing;
@@ -95,31 +96,52 @@ internal sealed class MimeCursor
     public void AddToField(ReadOnlySpan<byte> octets) =>
         _value?.Write(octets[..Math.Min(octets.Length, ValueOctetsMax - _value.WrittenCount)]);
 
+    /// <summary>
+    /// Reads irregular fields as mail clients do. If a multipart were taken for text, encoding it would destroy its
+    /// boundaries.
+    /// </summary>
     public void EndHeader()
     {
-        var type = _type.WrittenCount > 0 && ContentType.TryParse(_type.WrittenSpan.ToArray(), out var parsed)
-            ? parsed : null;
-        Region = Encoding.ASCII.GetString(_encoding.WrittenSpan).Split('(', ';')[0].Trim().ToLowerInvariant() switch
+        var field = ContentField.Parse(FieldText.Unfold(_type.WrittenSpan));
+        var type = string.Concat(field.Value.Split(' ', '\t')).ToLowerInvariant();
+        Region = ContentField.Parse(FieldText.Unfold(_encoding.WrittenSpan)).Value.ToLowerInvariant() switch
         {
-            "" or "7bit" or "8bit" or "binary" or "7-bit" or "8-bit" => MimeRegion.Unencoded,
+            "" or "7bit" or "8bit" or "binary" or "7-bit" or "8-bit" or "7 bit" or "8 bit" or "7bits" or "8bits" =>
+                MimeRegion.Unencoded,
             "quoted-printable" => MimeRegion.QuotedPrintable,
             "base64" => MimeRegion.Base64,
             _ => MimeRegion.Other,
         };
-        if (type?.IsMimeType("multipart", "*") is true)
+        if (type.StartsWith("multipart/", StringComparison.Ordinal))
         {
             Region = MimeRegion.Other;
-            if (type.Boundary is { Length: > 0 } boundary && _multiparts.Count < DepthMax)
+            if (BoundaryOf(field) is { Length: > 0 } boundary && _multiparts.Count < DepthMax)
             {
-                _multiparts.Add((Encoding.UTF8.GetBytes("--" + boundary), type.IsMimeType("multipart", "digest")));
+                _multiparts.Add(([.. "--"u8, .. boundary], type == "multipart/digest"));
             }
         }
-        else if (Region == MimeRegion.Unencoded && (type?.IsMimeType("message", "*") ?? _isInDigest))
+        else if (Region == MimeRegion.Unencoded
+            && (type.Length == 0 ? _isInDigest : type.StartsWith("message/", StringComparison.Ordinal)))
         {
-            var isMessage = type?.MediaSubtype.ToLowerInvariant() is null or "rfc822" or "global";
+            var isMessage = type is "" or "message/rfc822" or "message/global";
             BeginEntity(isMessage, isInDigest: false);
             Region = isMessage ? MimeRegion.Header : MimeRegion.Other;
         }
+    }
+
+    private byte[] BoundaryOf(ContentField field)
+    {
+        foreach (var (name, value) in field.Parameters)
+        {
+            if (name.Equals("boundary", StringComparison.OrdinalIgnoreCase))
+            {
+                return FieldText.Bytes(value);
+            }
+        }
+
+        // The parameter may be split or encoded (RFC 2231 §3, §4).
+        return ContentType.TryParse(_type.WrittenSpan.ToArray(), out var type)
+            ? Encoding.UTF8.GetBytes(type.Boundary ?? "") : [];
     }
 
     private void BeginEntity(bool isMessage, bool isInDigest)

@@ -63,6 +63,37 @@ public sealed class LineNormalizerTests
         }
     }
 
+    [Theory]
+    [InlineData("multipart/mixed boundary=\"b\"")]
+    [InlineData("multipart/mixed, boundary=b")]
+    [InlineData("multipart/mixed; boundary=\"b\"; utf-8")]
+    [InlineData("Multipart / Mixed (c);\r\n BOUNDARY = b charset=utf-8")]
+    [InlineData("multipart/mixed; boundary*0=b")]
+    public async Task A_multipart_with_an_irregular_type_keeps_its_boundaries(string type)
+    {
+        var start = $"Content-Type: {type}\r\n\r\n--b\r\n";
+        var line = new string('x', 1500);
+
+        var sent = await NormalizeAsync($"{start}\r\n{line}\r\n--b--\r\n");
+
+        Assert.Equal(
+            $"{start}Content-Transfer-Encoding: quoted-printable\r\n\r\n{line}\r\n--b--\r\n",
+            sent.Replace("=\r\n", "", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("\"8bit\"")]
+    [InlineData("8 bit")]
+    [InlineData("7bits")]
+    public async Task A_part_with_a_misspelled_encoding_keeps_its_content(string encoding)
+    {
+        var line = new string('x', 1500) + "\r\n";
+
+        using var sent = Parse(await NormalizeAsync($"{From}Content-Transfer-Encoding: {encoding}\r\n\r\n{line}"));
+
+        Assert.Equal(line.TrimEnd(), Assert.Single(Contents(sent)).TrimEnd());
+    }
+
     [Fact]
     public async Task Any_input_gives_valid_lines_however_it_is_split()
     {
