@@ -17,6 +17,7 @@ internal static class MailCharset
     private static readonly FrozenDictionary<string, int> Aliases = new (int CodePage, string Labels)[]
     {
         (1252, "iso88591 88591 latin1 l1 ansi"), (1254, "iso88599 latin5"), (874, "iso885911 tis620"),
+        (28596, "iso88596i iso88596e"),
         (28592, "latin2"), (28605, "latin9 latin0"), (1255, "iso88598i iso88598e"), (20866, "koi8r"),
         (21866, "koi8u koi8ru"), (932, "shiftjis sjis windows31j"), (51932, "eucjp eucjpms"),
         (50220, "iso2022jp jis iso2022jp1 iso2022jp2 iso2022jp3 iso2022jpms iso2022jp2004"),

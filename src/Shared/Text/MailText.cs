@@ -48,6 +48,11 @@ internal static class MailText
 
         if (!IsEightBit(encoding) && !IsMostlyUtf8(bytes))
         {
+            if (encoding is { CodePage: 50220 })
+            {
+                return JapaneseEncodingOf(bytes).GetString(bytes);
+            }
+
             encoding = MailCharset.Find(findHint?.Invoke());
         }
 
@@ -57,6 +62,15 @@ internal static class MailText
     /// <summary>True for the charsets that give a meaning to 8-bit bytes that are not UTF-8.</summary>
     public static bool IsEightBit(Encoding? encoding) =>
         encoding is { CodePage: not (65000 or 65001 or 1200 or 1201 or 12000 or 12001 or 20127 or 50220) };
+
+    /// <summary>
+    /// Chooses the charset of 8-bit text that is labelled ISO-2022-JP. Without escape sequences it was not converted
+    /// from Shift_JIS or EUC-JP. The kana and punctuation of Shift_JIS begin with bytes that EUC-JP does not use.
+    /// </summary>
+    private static Encoding JapaneseEncodingOf(ReadOnlySpan<byte> bytes) =>
+        bytes.Contains((byte)'\e') ? MailCharset.Iso2022Jp
+        : MailCharset.Find(bytes.ContainsAnyInRange((byte)0x80, (byte)0x8D)
+            || bytes.ContainsAnyInRange((byte)0x90, (byte)0xA0) ? "shift_jis" : "euc-jp")!;
 
     private static Encoding? MarkedEncoding(ReadOnlySpan<byte> bytes) => bytes switch
     {

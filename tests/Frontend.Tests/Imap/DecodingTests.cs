@@ -40,6 +40,9 @@ public sealed class DecodingTests
         { "euc-jp", "euc-jp", "会議" },
         { "big5", "big5", "會議" },
         { "us-ascii", "iso-2022-jp", "会議の資料" },
+        { "iso-2022-jp", "shift_jis", "会議の資料" },
+        { "iso-2022-jp", "euc-jp", "会議の資料" },
+        { "iso-8859-6-i", "iso-8859-6", "مرحبا" },
         { "iso-2022-kr", "iso-2022-kr", "한글" },
         { "hz-gb-2312", "hz-gb-2312", "会议" },
         { "utf-16", "utf-16", "hello Köln" },
@@ -64,6 +67,7 @@ public sealed class DecodingTests
     [InlineData("Content-Type: text/plain; charset=unicode-1-1-utf-7\r\n\r\nK+APY-ln", "Köln")]
     [InlineData("Content-Type: text/plain; charset=iso-8859-16\r\n\r\nBra\u00BAov", "Brașov")]
     [InlineData("Content-Type: text/plain; charset=utf-8\r\n\r\nK\u00C3\u00B6ln f\u00FCr", "Köln für")]
+    [InlineData("Content-Type: text/plain; charset=iso-2022-jp\r\n\r\n\e$B2q5D\e(B\u00B1", "会議ｱ")]
     [InlineData("Content-Type: text; charset=koi8-r (c)\r\n\r\n\u00C4\u00C1", "да")]
     [InlineData("Subject: =?koi8-r?q?=C4?=\r\n\r\n\u00C4\u00C1", "да")]
     [InlineData("Content-Type: text/html\r\n\r\n<meta charset=\"koi8-r\"><p>\u00C4\u00C1", "да")]
