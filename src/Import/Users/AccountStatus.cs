@@ -9,6 +9,7 @@ internal static class AccountStatus
     private static readonly string[] Enabling =
     [
         "active", "enabled", "enable", "isactive", "isenabled", "activated", "accountenabled", "loginenabled",
+        "accountactive", "mailboxenabled", "loginallowed", "allowlogin", "canlogin", "signinallowed", "aktiv",
         "enableimap", "enablepop3", "enablesmtp",
     ];
 
@@ -16,13 +17,21 @@ internal static class AccountStatus
     [
         "disabled", "isdisabled", "accountdisabled", "inactive", "isinactivemailbox", "suspended", "issuspended",
         "suspendedlogin", "suspendedincoming", "locked", "islocked", "accountlocked", "blocked", "blockcredential",
+        "deactivated", "isdeactivated", "logindisabled", "accountsuspended", "isblocked", "banned", "gesperrt",
         "signinblocked", "deleted", "isdeleted", "nologin", "disableimap", "disablepop3", "disablesmtp",
     ];
 
     private static readonly string[] Described =
-        ["status", "accountstatus", "zimbraaccountstatus", "exchangeuseraccountcontrol", "state"];
+    [
+        "status", "accountstatus", "userstatus", "mailboxstatus", "signinstatus", "zimbraaccountstatus",
+        "exchangeuseraccountcontrol", "state",
+    ];
 
-    public static readonly string[] Columns = [.. Enabling, .. Disabling, .. Described, "useraccountcontrol"];
+    /// <summary>Columns that hold the time at which the account was disabled, and are otherwise empty.</summary>
+    private static readonly string[] Dated = ["disabledat", "suspendedat", "deactivatedat", "deletedat"];
+
+    public static readonly string[] Columns =
+        [.. Enabling, .. Disabling, .. Described, .. Dated, "useraccountcontrol"];
 
     /// <summary>Returns true if the value disables the account, and null if it is not understood.</summary>
     public static bool? IsDisabled(string column, string value)
@@ -31,6 +40,13 @@ internal static class AccountStatus
         {
             // Active Directory: bit 0x2 is ACCOUNTDISABLE.
             return int.TryParse(value, CultureInfo.InvariantCulture, out var bits) ? (bits & 2) != 0 : null;
+        }
+
+        if (Dated.Contains(column))
+        {
+            // MySQL writes a missing time as 0000-00-00 00:00:00.
+            return AddressList.IsAbsent(value) || !value.AsSpan().ContainsAnyExcept("0-: ") ? false
+                : value.Any(char.IsAsciiDigit) ? true : Boolean(value);
         }
 
         if (Disabling.Contains(column))
@@ -46,6 +62,8 @@ internal static class AccountStatus
                 or "ACCOUNTDISABLED" => true,
             "NONE" when column == "exchangeuseraccountcontrol" => false,
             "2" when column == "active" => true, // mailcow: the mailbox exists, but nobody may log in.
+            "FALSE" or "OFF" when column == "state" => true,
+            "0" when column == "state" => null,
             _ when column == "state" => false, // It may be part of a postal address.
             _ => Described.Contains(column) ? null : !Boolean(value),
         };

@@ -73,7 +73,7 @@ internal static partial class AddressList
         _ when TypeName().IsMatch(word) =>
             $"{word} is the name of a list, not its addresses; export it with @{{n='EmailAddresses';"
             + "e={$_.EmailAddresses -join ';'}}",
-        _ when word.ToUpperInvariant() is "TRUE" or "FALSE" or "YES" or "NO" or "0" or "1" =>
+        _ when word.ToUpperInvariant() is "TRUE" or "FALSE" or "YES" or "NO" or "0" or "1" or "=" or "-" =>
             $"{word} is not an address",
         _ => null,
     };

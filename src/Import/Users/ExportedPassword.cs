@@ -21,7 +21,7 @@ internal static partial class ExportedPassword
             return null;
         }
 
-        if (Locked().IsMatch(trimmed) || Placeholder().IsMatch(trimmed))
+        if (IsClear(trimmed) ? Mask().IsMatch(trimmed) : Locked().IsMatch(trimmed) || Placeholder().IsMatch(trimmed))
         {
             var kind = Locked().IsMatch(trimmed) ? "a locked hash" : "a placeholder";
             list.Warn(line, $"the password of {user} is {kind}, so the user gets no password");
@@ -41,6 +41,8 @@ internal static partial class ExportedPassword
                     + "Write {SCHEME} or {PLAIN} before it, or use --password-scheme"
             : SpreadsheetValue().IsMatch(trimmed)
                 ? "it looks like a number or a formula that a spreadsheet wrote. Correct it, or write {PLAIN} before it"
+            : StrayQuote().IsMatch(trimmed)
+                ? "it has quotation marks that may not be part of it. Remove them, or write {PLAIN} before it"
             : null;
         if (fault is not null)
         {
@@ -77,9 +79,20 @@ internal static partial class ExportedPassword
     [GeneratedRegex(
         @"^(?:[-*•●·x#?!._–—]+|.*(?:\*\*\*|•••).*|\\N|\*[a-z]+\*|[<\[(][a-z /_-]+[>\])]|\[BLOB.*\]|""""|''"
         + @"|null|nil|none|n/?a|nan|np|undefined|unknown|empty|unset|not[ _]set|no[ _]password|hidden|redacted|masked"
+        + @"|n\.a\.?|n\\a|\\\\N|#NULL#|not[ _]available|tbd|expired|suspended|blocked|inactive|deleted|removed"
         + @"|encrypted|unchanged|disabled|locked|true|false|#N/A|#[a-z/0]+[!?]|System\.[a-z.]+(?:\[\])?)$",
         RegexOptions.IgnoreCase | RegexOptions.NonBacktracking)]
     private static partial Regex Placeholder();
+
+    [GeneratedRegex(@"^\{\w+\}[*•●]+$")]
+    private static partial Regex Mask();
+
+    /// <summary>
+    /// Matches a value in SQL or typographic quotes, and the apostrophe that makes a spreadsheet treat a number or a
+    /// formula as text.
+    /// </summary>
+    [GeneratedRegex(@"^(?:'.+'|[“”„‘’«].+[“”‘’»]|'(?:\d+|[-+=@].*))$")]
+    private static partial Regex StrayQuote();
 
     /// <summary>Matches modular crypt formats, and digests of the usual sizes in hexadecimal or base64.</summary>
     [GeneratedRegex(

@@ -57,7 +57,11 @@ public sealed class UserExportTests
     [InlineData("(null)")]
     [InlineData("n/a")]
     [InlineData("#N/A")]
+    [InlineData("N.A.")]
+    [InlineData("#NULL#")]
+    [InlineData("EXPIRED")]
     [InlineData("****")]
+    [InlineData("{PLAIN}****")]
     [InlineData("se****23")]
     [InlineData("••••")]
     [InlineData("x")]
@@ -87,11 +91,18 @@ public sealed class UserExportTests
     [InlineData("1.23457E+11")]
     [InlineData("Gr\uFFFDn")]
     [InlineData(" secret")]
+    [InlineData("'NULL'")]
+    [InlineData("“secret”")]
+    [InlineData("'0012345")]
+    [InlineData("'=secret")]
     public void A_password_that_is_in_doubt_is_refused(string value) =>
         Assert.Equal("fault:2", Csv($"address,password\na@x,{value}\n"));
 
     [Theory]
     [InlineData("{PLAIN}NULL", "{PLAIN}NULL")]
+    [InlineData("{PLAIN}se***ret", "{PLAIN}se***ret")]
+    [InlineData("{PLAIN}'secret'", "{PLAIN}'secret'")]
+    [InlineData("'tis2secret", "{PLAIN}'tis2secret")]
     [InlineData("\" spaced \"", "{PLAIN} spaced ")]
     [InlineData("!Summer24", "{PLAIN}!Summer24")]
     [InlineData("$uper$ecret", "{PLAIN}$uper$ecret")]
@@ -105,6 +116,10 @@ public sealed class UserExportTests
     [InlineData("Block credential", "False|", "True", "perhaps")]
     [InlineData("suspended_login", "0|NULL", "1", "2")]
     [InlineData("Status [READ ONLY]", "Active", "Suspended|Archived", "0|1|")]
+    [InlineData("Login allowed", "yes", "no", "maybe")]
+    [InlineData("deactivated", "no|", "yes", "maybe")]
+    [InlineData("state", "active|1|NY|", "disabled|off|false", "0")]
+    [InlineData("deleted_at", "|NULL|0|0000-00-00 00:00:00", "2024-05-01 10:00:00|1714557600", "maybe")]
     [InlineData("userAccountControl", "512", "514|66050", "x")]
     public void A_disabled_user_stays_disabled(string column, string enabled, string disabled, string unknown)
     {
@@ -174,6 +189,7 @@ public sealed class UserExportTests
     [InlineData("a: /dev/null\n", "fault:1")]
     [InlineData("@x %1@y\n", "fault:1")]
     [InlineData("/^a.*@x$/ b@x\n", "fault:1")]
+    [InlineData("a@x = b@x\n", "fault:1")]
     [InlineData("a@x REJECT gone\n", "fault:1")]
     public void Only_addresses_in_an_alias_file_become_targets(string text, string expected)
     {
