@@ -30,6 +30,15 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    public void The_startup_probe_leaves_time_to_migrate_a_large_database(string name)
+    {
+        var probe = new Overlay(name).Container["startupProbe"]!;
+        var seconds = probe["periodSeconds"]!.GetValue<int>() * probe["failureThreshold"]!.GetValue<int>();
+        Assert.True(TimeSpan.FromSeconds(seconds) >= TimeSpan.FromHours(1), $"The pod is restarted after {seconds} s.");
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
     public void Every_variable_is_a_key_of_the_program_or_used_by_a_later_one(string name)
     {
         var entries = new Overlay(name).Container["env"].Items().Select(

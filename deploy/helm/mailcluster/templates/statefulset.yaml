@@ -138,7 +138,8 @@ spec:
               port: http
             periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 90
+            # One hour. The port opens after the migration of the database, and a restart would begin that again.
+            failureThreshold: 1800
           livenessProbe:
             httpGet:
               path: /health/live
