@@ -6,8 +6,8 @@ using MailCluster.Testing;
 namespace MailCluster.Benchmarks;
 
 /// <summary>
-/// Tells and questions as a node's actors get them, on the real pool. For one core: taskset -c 1 dotnet run -c Release
-/// --project benchmarks -- --filter '*ActorBenchmarks*' --job short --inProcess
+/// Measures Tell and Ask as a node's actors receive them, on the real thread pool. To run it on one core:
+/// taskset -c 1 dotnet run -c Release --project benchmarks -- --filter '*ActorBenchmarks*' --job short --inProcess
 /// </summary>
 [MemoryDiagnoser]
 public class ActorBenchmarks : IAsyncDisposable
@@ -44,7 +44,7 @@ public class ActorBenchmarks : IAsyncDisposable
         _counted.Dispose();
     }
 
-    /// <summary>One sender, one actor; until all are handled.</summary>
+    /// <summary>One sender sends to one actor and waits until all messages are handled.</summary>
     [Benchmark(OperationsPerInvoke = Tells)]
     public Task Tell()
     {
@@ -56,11 +56,11 @@ public class ActorBenchmarks : IAsyncDisposable
         return _counted.WaitAsync();
     }
 
-    /// <summary>One caller that awaits each answer: two hops over the pool per question.</summary>
+    /// <summary>One caller awaits each reply, so each request passes through the thread pool twice.</summary>
     [Benchmark(OperationsPerInvoke = Questions)]
     public Task<int> AskInTurn() => Task.Run(() => AskMany(_echo, Questions));
 
-    /// <summary>As sessions do: several callers, each with one question outstanding.</summary>
+    /// <summary>Several callers each have one request outstanding, as sessions do.</summary>
     [Benchmark(OperationsPerInvoke = Questions)]
     public Task AskFromTwentyCallers()
     {
@@ -73,7 +73,7 @@ public class ActorBenchmarks : IAsyncDisposable
         return Task.WhenAll(callers);
     }
 
-    /// <summary>One caller and an idle actor, whose turn the caller runs itself.</summary>
+    /// <summary>One caller asks an idle actor, which runs on the caller's thread.</summary>
     [Benchmark(OperationsPerInvoke = Questions)]
     public Task<int> AskInline() => AskMany(_inline, Questions);
 

@@ -7,9 +7,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace MailCluster.Benchmarks;
 
 /// <summary>
-/// Messages of 1 KiB through the committer onto a disk (TMPDIR), each waited for by its sender: alone, a message pays
-/// for a commit, and with others it shares it. What threads and latencies make of it over many checkpoints is said by
-/// <c>committer</c>. dotnet run -c Release --project benchmarks -- --filter '*Committer*' --job short --inProcess
+/// Commits 1 KiB messages to a disk (TMPDIR), with each sender waiting for its message. A single sender pays for a
+/// whole commit, while concurrent senders share one. The <c>committer</c> measurement reports CPU time and latency over
+/// many checkpoints.
+/// dotnet run -c Release --project benchmarks -- --filter '*Committer*' --job short --inProcess
 /// </summary>
 [MemoryDiagnoser]
 public class CommitterBenchmarks
@@ -20,7 +21,7 @@ public class CommitterBenchmarks
     private string _directory = null!;
     private SqliteMailStore _store = null!;
 
-    /// <summary>Senders at once.</summary>
+    /// <summary>The number of concurrent senders.</summary>
     [Params(1, 20, 200)]
     public int Senders { get; set; }
 

@@ -8,9 +8,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace MailCluster.Benchmarks;
 
 /// <summary>
-/// The store alone under the load of concurrent deliveries: messages per second, CPU of the writer thread per message,
-/// latency of commits over several checkpoints. Usage: <c>committer [directory] [senders] [seconds] [octets]
-/// [mailboxes] [cache KiB]</c>.
+/// Measures the store alone under concurrent deliveries: messages per second, the writer thread's CPU time per message,
+/// and commit latency over several checkpoints.
+/// Usage: <c>committer [directory] [senders] [seconds] [octets] [mailboxes] [cache KiB]</c>.
 /// </summary>
 internal static class CommitterMeasurement
 {
@@ -96,7 +96,7 @@ internal static class CommitterMeasurement
             var latencies = new List<double>(100_000);
             while (Stopwatch.GetTimestamp() < until)
             {
-                // Each sender has mailboxes of its own: the numbers of one must rise.
+                // Each sender has its own mailboxes, because a mailbox's message numbers must increase.
                 var mailbox = mailboxes[(random.Next(mailboxes.Count / senders) * senders) + sender];
                 var body = store.Bodies.NextId();
                 var unit = new CommitUnit(1, new StoreOperation.InsertBody(body, text, octets, 0));
@@ -199,7 +199,7 @@ internal static class CommitterMeasurement
         }
     }
 
-    /// <summary>CPU seconds by thread name, from the kernel's accounts.</summary>
+    /// <summary>Returns the CPU seconds by thread name, as the kernel reports them.</summary>
     private static Dictionary<string, double> ThreadSeconds()
     {
         var seconds = new Dictionary<string, double>();

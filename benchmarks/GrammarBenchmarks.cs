@@ -11,7 +11,8 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Benchmarks;
 
 /// <summary>
-/// The parsers: paths, parameters and a header section alone, and whole command lines through a session. For one core:
+/// Measures the parsers: paths, parameters and a header section by themselves, and whole command lines through a
+/// session. To run it on one core:
 /// taskset -c 1 dotnet run -c Release --project benchmarks -- --filter '*Grammar*' --job short --inProcess
 /// </summary>
 [MemoryDiagnoser]
@@ -46,7 +47,7 @@ public class GrammarBenchmarks
         _pop3 = new Pop3Session(new Pop3SessionOptions { MaxProtocolErrors = int.MaxValue }, isTlsActive: false);
         _pop3.Start(_pop3Effects);
 
-        // As of a message that has come over two relays and was signed by one.
+        // The header of a message that passed through two relays, one of which signed it.
         _header = Encoding.ASCII.GetBytes(
             """
             Received: from relay.example.test (relay.example.test [192.0.2.7])
@@ -87,7 +88,7 @@ public class GrammarBenchmarks
         return fault == EsmtpParameterFault.None ? parameters.Size : 0;
     }
 
-    /// <summary>What the limits and the submission fix-ups have to know of a message.</summary>
+    /// <summary>Scans a header for the facts that the limits and the submission fix-ups need.</summary>
     [Benchmark]
     public int HeaderSection()
     {
@@ -96,7 +97,7 @@ public class GrammarBenchmarks
         return scanner.IsComplete ? scanner.ReceivedFields : 0;
     }
 
-    /// <summary>MAIL, RCPT, DATA and their answers: all that a message asks of the session.</summary>
+    /// <summary>Runs the session's whole work for one message: MAIL, RCPT, DATA and their replies.</summary>
     [Benchmark]
     public int SmtpTransaction()
     {

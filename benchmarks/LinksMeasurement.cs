@@ -14,9 +14,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace MailCluster.Benchmarks;
 
 /// <summary>
-/// Two nodes' links over real TCP on loopback, both in this process, so that its CPU time is that of both sides: one
-/// asks, the other replies, each message is serialised and parsed as it is in the program. Usage: <c>links [seconds]
-/// [octets]</c>. Under <c>taskset</c> it shows what one core does.
+/// Measures requests and replies between two nodes over TCP on loopback, serialized as in production. Both nodes are in
+/// this process, so its CPU time covers both sides. Run it under <c>taskset</c> to measure one core.
+/// Usage: <c>links [seconds] [octets]</c>.
 /// </summary>
 internal static class LinksMeasurement
 {
@@ -82,7 +82,7 @@ internal static class LinksMeasurement
         return (all, clock.Elapsed.TotalSeconds, Environment.CpuUsage.TotalTime - cpu);
     }
 
-    /// <summary>Hello stands in for an envelope: a number to correlate by, and octets.</summary>
+    /// <summary>Uses Hello in place of an envelope, because it also has a correlation number and a payload.</summary>
     private sealed class Asker : ILinkListener
     {
         private readonly ConcurrentDictionary<long, TaskCompletionSource> _asks = new();

@@ -12,9 +12,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace MailCluster.Benchmarks;
 
 /// <summary>
-/// How long a large maildrop takes to open and what it holds in memory. Cold: a process that has just opened the store
-/// (its caches are empty, the system's are not); passivated: the same process later; warm: a mailbox that is at work;
-/// changed: after one more message. Usage: <c>maildrop [directory] [messages] [rounds] [sessions]</c>.
+/// Measures how long a large maildrop takes to open and how much memory it uses. Cold: the process has just opened the
+/// store, so only the system's caches are filled. Passivated: the same process, later. Warm: the mailbox is active.
+/// Changed: one more message has arrived.
+/// Usage: <c>maildrop [directory] [messages] [rounds] [sessions]</c>.
 /// </summary>
 internal static class MaildropMeasurement
 {

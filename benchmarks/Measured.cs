@@ -1,9 +1,9 @@
 namespace MailCluster.Benchmarks;
 
-/// <summary>What a setup asks before anything is measured.</summary>
+/// <summary>Checks the preconditions of a measurement.</summary>
 internal static class Measured
 {
-    /// <exception cref="InvalidOperationException">A figure would be of something else.</exception>
+    /// <exception cref="InvalidOperationException">The benchmark would measure the wrong thing.</exception>
     public static void Demand(bool isSo)
     {
         if (!isSo)

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace MailCluster.Benchmarks;
 
-/// <summary>Hands out meters that nobody listens to.</summary>
+/// <summary>Creates meters that have no listener.</summary>
 internal sealed class Meters : IMeterFactory
 {
     public Meter Create(MeterOptions options) => new(options);

@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
 
-// File modes and signals are those of a Unix.
+// The benchmarks use Unix file modes and signals.
 [assembly: SupportedOSPlatform("linux")]
 [assembly: SupportedOSPlatform("macos")]

@@ -11,9 +11,9 @@ using Npgsql;
 namespace MailCluster.Benchmarks;
 
 /// <summary>
-/// The store on a private PostgreSQL with all durability on, under concurrent deliveries: CPU per 1000 units over this
-/// process and all of the server's. Usage: <c>postgres [senders] [seconds] [octets] [mailboxes] [connections]
-/// [recipients]</c>.
+/// Measures the store on a private, fully durable PostgreSQL under concurrent deliveries. It reports the CPU time per
+/// 1000 commit units, summed over this process and all server processes.
+/// Usage: <c>postgres [senders] [seconds] [octets] [mailboxes] [connections] [recipients]</c>.
 /// </summary>
 internal static class PostgresMeasurement
 {
@@ -104,7 +104,7 @@ internal static class PostgresMeasurement
                 var first = random.Next((mailboxes.Count / senders) - recipients);
                 for (var recipient = 0; recipient < recipients; recipient++)
                 {
-                    // Each sender has mailboxes of its own: the numbers of one must rise.
+                    // Each sender has its own mailboxes, because a mailbox's message numbers must increase.
                     var mailbox = mailboxes[((first + recipient) * senders) + sender];
                     unit.Guard(new ShardEpoch(ShardId.Of(mailbox), 1));
                     messages[recipient] = new StoreOperation.InsertMessage(
@@ -129,7 +129,7 @@ internal static class PostgresMeasurement
         return [.. (await Task.WhenAll(loads)).SelectMany(latencies => latencies)];
     }
 
-    /// <summary>Of all its processes, and of those that have ended.</summary>
+    /// <summary>Returns the CPU seconds of all server processes, including those that have exited.</summary>
     private static double ServerSeconds(PostgresServer server)
     {
         const double ticks = 100;

@@ -10,8 +10,8 @@ using ActorSystem = Akka.Actor.ActorSystem;
 namespace MailCluster.Benchmarks;
 
 /// <summary>
-/// What a connection and a message cost at their source's home. For one core: taskset -c 1 dotnet run -c Release
-/// --project benchmarks -- --filter '*SourceLimits*' --job short --inProcess
+/// Measures the cost of a connection and of a message on the node that owns the client address. To run it on one core:
+/// taskset -c 1 dotnet run -c Release --project benchmarks -- --filter '*SourceLimits*' --job short --inProcess
 /// </summary>
 [MemoryDiagnoser]
 public class SourceLimitsBenchmarks : IAsyncDisposable, IMeterFactory
@@ -40,7 +40,7 @@ public class SourceLimitsBenchmarks : IAsyncDisposable, IMeterFactory
         _listener.Start();
         for (var i = 0ul; i < Sources; i++)
         {
-            // An actor's first answer comes later; from then on it is there when the question returns.
+            // An actor's first reply is asynchronous. Later replies are ready when the call returns.
             await _limits.AdmitAsync(Binding, new SourceKey(true, i), ++_connection, 20);
             _limits.Release(Binding, new SourceKey(true, i), _connection);
         }
@@ -62,7 +62,7 @@ public class SourceLimitsBenchmarks : IAsyncDisposable, IMeterFactory
 
     public void Dispose() => GC.SuppressFinalize(this);
 
-    /// <summary>A connection of one of 10,000 sources comes and goes; its home is there.</summary>
+    /// <summary>Admits and releases a connection from one of 10,000 addresses whose actors already exist.</summary>
     [Benchmark]
     public void AdmitAndRelease()
     {
@@ -71,7 +71,7 @@ public class SourceLimitsBenchmarks : IAsyncDisposable, IMeterFactory
         _limits.Release(Binding, source, _connection);
     }
 
-    /// <summary>A connection of a source never seen before; at the bound, another home makes room.</summary>
+    /// <summary>Admits a connection from a new address. At the limit, another address's actor is evicted.</summary>
     [Benchmark]
     public void AdmitAndReleaseNewSource()
     {
@@ -80,7 +80,7 @@ public class SourceLimitsBenchmarks : IAsyncDisposable, IMeterFactory
         _limits.Release(Binding, source, _connection);
     }
 
-    /// <summary>One more from a source that has its permits: answered from the cache but once a second.</summary>
+    /// <summary>Refuses an address that is at its limit. The cache answers, except once a second.</summary>
     [Benchmark]
     public void Refuse() => Verdict(_limits.AdmitAsync(Binding, Full, ++_connection, 1), Admission.TooMany);
 

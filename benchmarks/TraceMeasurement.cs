@@ -9,8 +9,8 @@ using Stopwatch = System.Diagnostics.Stopwatch;
 namespace MailCluster.Benchmarks;
 
 /// <summary>
-/// How long a question to the message trace takes, and what an event costs its writer. Usage: <c>trace [directory]
-/// [events] [days]</c>.
+/// Measures the duration of message trace queries and the cost of writing an event.
+/// Usage: <c>trace [directory] [events] [days]</c>.
 /// </summary>
 internal static class TraceMeasurement
 {
@@ -98,7 +98,7 @@ internal static class TraceMeasurement
         Console.WriteLine(FormattableString.Invariant($"{what}: {clock.ElapsedMilliseconds} ms, {found} found"));
     }
 
-    /// <summary>Goes from some days ago to now, a step for each event.</summary>
+    /// <summary>A clock that advances from some days ago to now, one step per event.</summary>
     private sealed class PastTime(TimeSpan span, int steps) : TimeProvider
     {
         private DateTimeOffset _now = System.GetUtcNow() - span;

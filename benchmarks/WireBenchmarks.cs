@@ -7,7 +7,7 @@ using MailCluster.Testing;
 namespace MailCluster.Benchmarks;
 
 /// <summary>
-/// Framing: lines of commands, the dots of a message in both directions, the header of a proxy. For one core:
+/// Measures framing: command lines, dot-stuffing in both directions, and the PROXY header. To run it on one core:
 /// taskset -c 1 dotnet run -c Release --project benchmarks -- --filter '*Wire*' --job short --inProcess
 /// </summary>
 [MemoryDiagnoser]
@@ -33,7 +33,7 @@ public class WireBenchmarks
             commands, Enumerable.Repeat(SegmentOctets, commands.Length / SegmentOctets).ToArray());
         _proxy = new ReadOnlySequence<byte>("PROXY TCP4 192.0.2.1 198.51.100.7 56324 25\r\n"u8.ToArray());
 
-        // 64 KiB in lines of 72 octets, each tenth of which begins with a dot, and the end of DATA.
+        // 64 KiB in lines of 72 bytes, then the end of DATA. Every tenth line begins with a dot.
         var text = new StringBuilder();
         for (var line = 0; text.Length < 64 * 1024; line++)
         {
@@ -51,7 +51,7 @@ public class WireBenchmarks
     [Benchmark(OperationsPerInvoke = Lines)]
     public int LinesInOnePiece() => Count(_lines);
 
-    /// <summary>No segment holds a whole line.</summary>
+    /// <summary>Reads lines that are all split across buffer segments.</summary>
     [Benchmark(OperationsPerInvoke = Lines)]
     public int LinesInPieces() => Count(_split);
 

@@ -7,8 +7,8 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// An administrator's day, typed as the README's pages and --help say: an upgrade in the morning, three customers who
-/// move in, a renewed certificate, a complaint, a new password, and a backup that is tried out.
+/// Follows the manual and --help through an administrator's day: an upgrade, the migration of three tenants, a
+/// certificate renewal, a complaint, a password reset and a test restore.
 /// </summary>
 [Trait("Group", "quick")]
 public sealed class AdministratorDayTests : IDisposable
@@ -20,7 +20,7 @@ public sealed class AdministratorDayTests : IDisposable
 
     private readonly Workplace _workplace = new();
 
-    /// <summary>Who reads mail, and the password of each as it is at the moment.</summary>
+    /// <summary>The current password of each user who reads mail.</summary>
     private readonly Dictionary<string, string> _passwords = new()
     {
         ["alice@example.test"] = "a plain password",
@@ -52,7 +52,7 @@ public sealed class AdministratorDayTests : IDisposable
         Assert.Equal(0, node.Stop());
     }
 
-    /// <summary>0.3.0 was stopped; this version starts on its data directory and has all of its mail.</summary>
+    /// <summary>Starts this version on the data directory of 0.3.0 and checks that all mail is there.</summary>
     private Node Upgrade()
     {
         string old = Path.Combine(AppContext.BaseDirectory, "Stored", "0.3.0");
@@ -75,7 +75,7 @@ public sealed class AdministratorDayTests : IDisposable
         return node;
     }
 
-    /// <summary>A CSV as a spreadsheet saves it where the comma is for decimals.</summary>
+    /// <summary>Imports a CSV file as a spreadsheet saves it in a locale with a decimal comma.</summary>
     private void MoveInFromSpreadsheet(Node node)
     {
         string users = _workplace.Write("smith.csv", "\uFEFF" + """
@@ -107,7 +107,7 @@ public sealed class AdministratorDayTests : IDisposable
         MoveMail(node, Eva);
     }
 
-    /// <summary>One message that Dovecot has shown before; the user then finds it with the old password.</summary>
+    /// <summary>Imports a message that Dovecot has already served. The user reads it with the old password.</summary>
     private void MoveMail(Node node, string user)
     {
         string maildir = _workplace.File($"vmail/{user}");
@@ -120,7 +120,7 @@ public sealed class AdministratorDayTests : IDisposable
         Assert.Equal(("000000076553f100", $"Subject: old\r\n\r\nfor {user}\r\n"), (moved.Uidl, moved.Text));
     }
 
-    /// <summary>"Two messages to Ann are missing." One had a wrong address, the other one she has read.</summary>
+    /// <summary>Traces two messages that Ann misses. One had a wrong address, and she has read the other.</summary>
     private void AnswerComplaint(Node node)
     {
         string id;
@@ -147,7 +147,7 @@ public sealed class AdministratorDayTests : IDisposable
         Assert.Contains($"by {Ann} at 127.0.0.1", story[1], StringComparison.Ordinal);
     }
 
-    /// <summary>Without a terminal to ask at, the command makes a password up and shows it.</summary>
+    /// <summary>Without a terminal to prompt on, the command generates a password and prints it.</summary>
     private void ResetPassword(Node node)
     {
         string made = node.Admin("user", "passwd", Ann).Trim().Split(' ')[^1];
@@ -168,7 +168,7 @@ public sealed class AdministratorDayTests : IDisposable
         return dialogue.ServerCertificate.Thumbprint;
     }
 
-    /// <summary>The thumbprint of what now stands where the configuration looks.</summary>
+    /// <summary>Replaces the configured certificate files and returns the new thumbprint.</summary>
     private string RenewCertificate()
     {
         string certificate = _workplace.File("cert.pem");
@@ -179,7 +179,7 @@ public sealed class AdministratorDayTests : IDisposable
         return made.Thumbprint;
     }
 
-    /// <summary>From a backup that is taken while the node serves, into a place that has nothing.</summary>
+    /// <summary>Takes a backup while the node is running and restores it into an empty directory.</summary>
     private void RestoreElsewhere(Node node)
     {
         string file = _workplace.File("evening.db");

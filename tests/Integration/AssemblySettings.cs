@@ -1,4 +1,4 @@
 using Xunit;
 
-// Two classes at a time: most tests wait for one program after another, which leaves a core idle. See Alone.
+// Two classes run at a time, because most tests wait for other programs and leave a core idle. See Alone.
 [assembly: CollectionBehavior(MaxParallelThreads = 2)]

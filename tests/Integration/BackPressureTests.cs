@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>OXSMTP-EV-12 on a disk that is really filled and in a container that is really small.</summary>
+/// <summary>Tests back pressure (OXSMTP-EV-12) with a real full disk and a real memory limit.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "quick")]
 public sealed class BackPressureTests(ITestOutputHelper output)
@@ -28,14 +28,14 @@ public sealed class BackPressureTests(ITestOutputHelper output)
         using Dialogue inTransaction = Dialogue.Smtp(node.Smtp);
         inTransaction.Ask("MAIL FROM:<sender@elsewhere.test>", "250");
 
-        // Not to the last block: the trace is written meanwhile, and a store that fails is not ready.
+        // Leave some space: the trace is still being written, and a failing store makes the node not ready.
         disk.FillUpTo(freeOctets: 8 * Mebibyte);
         AwaitHealth(node, "degraded");
 
         open.Ask("MAIL FROM:<sender@elsewhere.test>", Refusal);
         open.Ask("NOOP", "250");
         AssertGreetedWithRefusal(node);
-        // what was begun goes on: the refusal is for MAIL
+        // An open transaction continues, because only MAIL is refused.
         inTransaction.Ask($"RCPT TO:<{Node.User(1)}>", "250");
         Assert.Single(node.Mailbox(1));
         Assert.Contains(Refusal, node.Log, StringComparison.Ordinal);
@@ -57,7 +57,7 @@ public sealed class BackPressureTests(ITestOutputHelper output)
         using MemoryGroup? group = MemoryGroup.TryMake(2048 * Mebibyte, out string problem);
         if (group is null)
         {
-            // Not skipped: that would fail the run of every root without control groups of its own.
+            // Do not skip: a skipped test fails the run as root, even where root cannot create cgroups.
             output.WriteLine($"no control group can be made here, the tests of MemoryFiles stand for it: {problem}");
             return;
         }
@@ -68,7 +68,7 @@ public sealed class BackPressureTests(ITestOutputHelper output)
         open.Ask("MAIL FROM:<sender@elsewhere.test>", "250");
         open.Ask("RSET", "250");
 
-        // 85 % of it is less than the process holds; the rest is room that keeps the kernel from ending it.
+        // The process uses over 85 % of this limit, but has enough headroom to avoid the OOM killer.
         group.Limit(node.Memory("VmRSS") * 1024 * 110 / 100);
         AwaitHealth(node, "degraded");
         open.Ask("MAIL FROM:<sender@elsewhere.test>", Refusal);
@@ -94,7 +94,7 @@ public sealed class BackPressureTests(ITestOutputHelper output)
         Assert.Empty(node.Mailbox(1));
     }
 
-    /// <summary>452 instead of 220; QUIT works, everything else is out of place or refused alike.</summary>
+    /// <summary>Expects 452 instead of 220. QUIT works, and all other commands are refused.</summary>
     private static void AssertGreetedWithRefusal(Node node)
     {
         using Dialogue refused = Dialogue.Connect(node.Smtp);
@@ -104,7 +104,7 @@ public sealed class BackPressureTests(ITestOutputHelper output)
         refused.ExpectEnd();
     }
 
-    /// <summary>The probe is answered with 200 whatever is short.</summary>
+    /// <summary>Waits for a health status. The probe returns 200 even when a resource is low.</summary>
     private static void AwaitHealth(Node node, string status) => Until.True(
         () =>
         {

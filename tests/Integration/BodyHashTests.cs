@@ -5,8 +5,8 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// Bodies untouched: what was sent comes back octet for octet below our own trace fields, shown by hashes over
-/// messages of every kind that is easily spoilt.
+/// Checks by hash that messages come back byte for byte below our trace fields. It covers the kinds of message that are
+/// easily damaged.
 /// </summary>
 [Trait("Group", "quick")]
 public sealed class BodyHashTests(ITestOutputHelper output)
@@ -60,7 +60,7 @@ public sealed class BodyHashTests(ITestOutputHelper output)
         }
     }
 
-    /// <returns>Who gets it: one user or several.</returns>
+    /// <returns>The recipients, one user or several.</returns>
     private static int[] Send(Dialogue smtp, Letter letter, Random random)
     {
         int[] users = [.. Enumerable.Range(0, Users).OrderBy(_ => random.Next()).Take(random.Next(1, Users + 1))];
@@ -103,12 +103,12 @@ public sealed class BodyHashTests(ITestOutputHelper output)
 
     private static void AssertIs(Sent sent, byte[] received, string which)
     {
-        // A last line without its end gets one: POP3's answer is made of lines (RFC 1939 §3).
+        // An unterminated last line gets a CRLF, because a POP3 response consists of lines (RFC 1939 §3).
         int end = received.Length;
         int traceEnd = TraceEnd(received);
         if (sent.Kind is "without a header" or "large" && received.AsSpan(traceEnd).StartsWith("\r\n"u8))
         {
-            // The empty line that ends the trace fields: without it the text would be a part of them.
+            // An empty line was added after the trace fields, so that the text does not become part of them.
             traceEnd += 2;
         }
 
@@ -125,7 +125,7 @@ public sealed class BodyHashTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Return-Path and Received with its folded lines; nothing that was sent begins with a field of ours.
+    /// Finds the end of our Return-Path and Received fields. No test message begins with such a field.
     /// </summary>
     private static int TraceEnd(byte[] received)
     {

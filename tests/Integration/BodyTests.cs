@@ -5,12 +5,12 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>What goes in comes out, octet for octet, below the trace fields that the server puts on top.</summary>
+/// <summary>Messages come back byte for byte, below the trace fields that the server prepends.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "quick")]
 public sealed class BodyTests(ITestOutputHelper output)
 {
-    /// <summary>A head holds 64 KiB, a chunk 128 KiB: sizes around both.</summary>
+    /// <summary>Sizes around the boundaries of a body's head (64 KiB) and of a chunk (128 KiB).</summary>
     private static readonly int[] Sizes =
         [0, 1, 400, 65_000, 65_536, 66_000, 131_072, 196_607, 196_608, 196_700, 800_000];
 
@@ -64,11 +64,11 @@ public sealed class BodyTests(ITestOutputHelper output)
             dialogue.Send(
                 $"Subject: smuggling\r\n\r\nbody{end}MAIL FROM:<evil@elsewhere.test>\r\nRCPT TO:<{Node.User(1)}>\r\nDATA\r\nsecond\r\n");
             dialogue.Ask(".", "250");
-            dialogue.Ask("NOOP", "250"); // in step: one message, one reply
+            dialogue.Ask("NOOP", "250"); // still in sync: the message got one reply
             dialogue.Ask("QUIT", "221");
         }
 
-        List<StoredMessage> messages = node.Mailbox(1); // read by a client that takes LF for a line's end
+        List<StoredMessage> messages = node.Mailbox(1); // this client treats LF as a line ending
         Assert.Equal(6, messages.Count);
         foreach (StoredMessage message in messages)
         {
@@ -105,7 +105,7 @@ public sealed class BodyTests(ITestOutputHelper output)
         NodeSettings settings = new(workplace) { SeedUsers = 1 };
         settings.Gateway["MaxMessageSize"] = 200_000_000;
         using Node node = Node.Start(settings);
-        string small = Convey(node, 8 * Chunk, Chunk, out string smallBack); // code compiled, buffers at their size
+        string small = Convey(node, 8 * Chunk, Chunk, out string smallBack); // warms up the JIT and the buffers
         Assert.Equal(small, smallBack);
         node.ResetPeakMemory();
         long before = node.Memory("VmHWM");
@@ -118,9 +118,7 @@ public sealed class BodyTests(ITestOutputHelper output)
         Assert.True(growth < 24 * 1024, $"{growth} KiB more than with a message of 8 MB");
     }
 
-    /// <summary>
-    /// Sends by BDAT, reads by RETR, deletes; gives the hashes of both ways, neither of which holds the message.
-    /// </summary>
+    /// <summary>Sends by BDAT, reads by RETR and deletes. Returns both hashes without buffering the message.</summary>
     private static string Convey(Node node, int octets, int chunk, out string received)
     {
         const int Line = 100;
@@ -199,7 +197,7 @@ public sealed class BodyTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Lines of every kind that is legal: dots in front, 8-bit octets, empty, up to the 998 of RFC 5322 §2.1.1.
+    /// Generates all kinds of legal lines: with leading dots, 8-bit, empty, and up to 998 bytes long (RFC 5322 §2.1.1).
     /// </summary>
     private static byte[] Generate(Random random, int size)
     {

@@ -14,14 +14,14 @@ public sealed class ClientNode : IDisposable
     public ClientNode()
     {
         NodeSettings settings = new(_workplace) { SeedUsers = 30 };
-        // as it is by default: a client that shows passwords does it under TLS
+        // This is the default: clients may send plaintext passwords only over TLS.
         settings.Pop3["LoginType"] = "SecureLogin";
         Running = Node.Start(settings);
     }
 
     internal Node Running { get; }
 
-    /// <summary>The one that the node made itself.</summary>
+    /// <summary>The path of the node's self-signed certificate.</summary>
     internal string Certificate => Path.Combine(_workplace.DataDirectory, "tls", "cert.pem");
 
     internal string File(string name) => _workplace.File(name);
@@ -78,7 +78,7 @@ public sealed class ClientTests(ClientNode fixture) : IClassFixture<ClientNode>
             "--mail-rcpt", Node.User(user), "--upload-file", LetterFile($"curl-{user}"));
         string text = Received(user);
         Assert.Contains("ESMTPSA", text, StringComparison.Ordinal);
-        Assert.Contains("\r\nDate: ", text, StringComparison.Ordinal); // was missing, RFC 6409 §8.2
+        Assert.Contains("\r\nDate: ", text, StringComparison.Ordinal); // added by the server (RFC 6409 §8.2)
         Assert.Contains("\r\nMessage-ID: <", text, StringComparison.OrdinalIgnoreCase);
     }
 
@@ -302,7 +302,7 @@ public sealed class ClientTests(ClientNode fixture) : IClassFixture<ClientNode>
     [Trait("Requirement", "EX07-RFC-3207")]
     public void The_first_octets_of_a_handshake_are_never_taken_for_pipelined_plain_text()
     {
-        // The client's first flight is on its way as soon as the 220 is read; many at once, so that the server is late.
+        // The ClientHello follows the 220 immediately. Many parallel clients make the server fall behind.
         Parallel.For(0, 400, new ParallelOptions { MaxDegreeOfParallelism = 8 }, _ =>
         {
             using Dialogue smtp = Dialogue.Smtp(Node.Smtp);
@@ -325,7 +325,7 @@ public sealed class ClientTests(ClientNode fixture) : IClassFixture<ClientNode>
         catch (Exception exception) when (
             exception is IOException or System.Security.Authentication.AuthenticationException)
         {
-            return; // ended: safe as well
+            return; // closing the connection is also safe
         }
 
         smtp.Ask($"RCPT TO:<{Node.User(1)}>", "503");

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Mail of another server comes to any node, whichever the home of its mailbox is.</summary>
+/// <summary>Mail can be imported through any node, whichever node owns the mailbox.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "cluster")]
 public sealed class ClusterImportTests : IDisposable
@@ -25,7 +25,7 @@ public sealed class ClusterImportTests : IDisposable
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
         string mbox = Mbox(Messages);
 
-        // Of four mailboxes at least one has its home elsewhere, whichever node is asked.
+        // With four mailboxes, at least one is owned by a node other than the one that is asked.
         for (int user = 1; user <= Users; user++)
         {
             string said = Import(cluster, 1 + (user % Nodes), user, mbox);
@@ -90,7 +90,7 @@ public sealed class ClusterImportTests : IDisposable
             () => Enumerable.Range(1, Users).All(user => imports[user - 1].IsCompleted || Count(cluster, user) >= 20),
             "all have begun");
 
-        // They do not share the processors evenly: one may be through.
+        // The imports do not share the CPUs evenly, so some may have finished.
         Assert.True(imports.Count(import => !import.IsCompleted) >= Users / 2, "the imports were too fast");
         cluster.Kill(2);
         await Task.WhenAll(imports);
@@ -104,7 +104,7 @@ public sealed class ClusterImportTests : IDisposable
 
     private static string IdOf(int number) => string.Create(CultureInfo.InvariantCulture, $"id-{number:D5}");
 
-    /// <summary>Some larger than what goes in one ask, some than what is stored in one piece.</summary>
+    /// <summary>Some messages exceed one request between nodes, and some exceed one stored piece.</summary>
     private static string TextOf(int number)
     {
         int length = number % 50 == 7 ? 45_000 : number % 75 == 11 ? 300_000 : 200;
@@ -131,7 +131,7 @@ public sealed class ClusterImportTests : IDisposable
             .Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(' ')[1])];
     }
 
-    /// <summary>Its inbox and another folder have the same messages.</summary>
+    /// <summary>Creates a Maildir that has the same messages in INBOX and in one other folder.</summary>
     private string Maildir(int messages)
     {
         foreach ((string folder, int validity) in new[] { ("", 1719400000), (".Sent.2024", 1719400001) })

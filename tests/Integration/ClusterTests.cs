@@ -5,8 +5,8 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// Three nodes as processes of their own, each in its own network namespace where there is root, on a real PostgreSQL:
-/// what is acknowledged is there exactly once whatever happens to a node, under load (I1, I2, I4, I5, I7).
+/// Runs three node processes on a real PostgreSQL, each in its own network namespace when run as root. Under load,
+/// every acknowledged message is stored exactly once, whatever happens to a node (invariants I1, I2, I4, I5, I7).
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "cluster")]
@@ -41,7 +41,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         dialogue.Ask("QUIT", "+OK");
         Assert.All(Enumerable.Range(1, Nodes), node => Assert.Empty(cluster[node].Mailbox(1)));
 
-        // Each node writes its events some seconds later, and one answers for all.
+        // Each node writes its events a few seconds later. Any node can return the events of all.
         Until.True(
             () => cluster.Admin(1, "trace", "--event", "delivered").Split('\n').Length == Users + 1,
             "node 1 knows of every delivery");
@@ -110,8 +110,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Akka removes no dead member while a living one is out of reach: the one that is cut off must not hold up the
-    /// rest.
+    /// Akka does not remove a dead member while a live one is unreachable. The isolated node must not block the others.
     /// </summary>
     [Fact]
     public void While_a_node_is_cut_off_from_the_others_one_may_die_join_and_drain()
@@ -211,10 +210,10 @@ public sealed class ClusterTests(ITestOutputHelper output)
             () => open.Ask("MAIL FROM:<a@elsewhere.test>").StartsWith("451 4.3.0", StringComparison.Ordinal)
                 || !open.Ask("RSET").StartsWith("250", StringComparison.Ordinal),
             "MAIL is refused for the time being");
-        // Until its lease is over, a home shows what it has in memory.
+        // Until its lease expires, the owning node serves the mailbox from memory.
         Until.True(() => IsTurnedAway(cluster[2]), "a login is refused for the time being");
 
-        // Nobody would serve who is sent elsewhere, so all stay and say when to come again.
+        // No other node could serve the clients, so all nodes stay in service and reply with a temporary error.
         for (int node = 1; node <= Nodes; node++)
         {
             int number = node;
@@ -276,7 +275,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>What the nodes that run say of the cluster, for whoever looks for the cause.</summary>
+    /// <summary>Prints each running node's view of the cluster, to help diagnose a failure.</summary>
     private void Say(NodeCluster cluster)
     {
         for (int node = 1; node <= cluster.Count; node++)
@@ -328,7 +327,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         Assert.Single(cluster[1].Mailbox(1));
     }
 
-    /// <summary>What /health/ready says and its status, asked where the node is: others may not reach it.</summary>
+    /// <summary>Returns the body and status of /health/ready, requested from the node's own network.</summary>
     private static string Health(NodeCluster cluster, int node)
     {
         string[] command =
@@ -338,7 +337,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         return Tool.Run(command[0], command[1..]).Trim();
     }
 
-    /// <summary>64 clients of one address ask all nodes; those that are greeted stay.</summary>
+    /// <summary>Opens 64 connections from one address across all nodes, and keeps those that are greeted.</summary>
     private static void Fill(NodeCluster cluster, List<Dialogue> admitted, int limit)
     {
         for (int client = 0; client < 64; client++)

@@ -6,14 +6,14 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>The program judges a node of its own, whose limits are small enough to be reached.</summary>
+/// <summary>Runs the conformance command against a node whose limits are small enough to be reached.</summary>
 [Trait("Group", "quick")]
 public sealed class ConformanceCommandTests
 {
     private const string Rate = "OXSMTP-EV-08";
     private const string Tarpit = "OXSMTP-EV-19";
 
-    /// <summary>On a node of their own: its sessions are too short for any other row.</summary>
+    /// <summary>These checks need their own node, because its timeouts are too short for the other checks.</summary>
     private static readonly string[] Timers =
         ["OXSMTP-EV-01", "OXSMTP-EV-02", "OXSMTP-EV-04", "STANXPOP3-V0002", "STANXPOP3-V0003"];
 
@@ -57,7 +57,7 @@ public sealed class ConformanceCommandTests
         Assert.Equal(164, rows.Count);
     }
 
-    /// <summary>By themselves: other rows would use a minute's messages up, or owe the wait of an error.</summary>
+    /// <summary>These run alone, because other checks would use up the rate limit or trigger the tarpit.</summary>
     [Theory]
     [InlineData(Rate, "MessageRateLimit", "5", "--rate-limit", "5")]
     [InlineData(Tarpit, "TarpitInterval", "00:00:01", "--tarpit", "1")]

@@ -7,8 +7,8 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// The database's primary dies under load and its synchronous standby takes over: nothing acknowledged is missing or
-/// doubled, and the nodes go on by themselves (I1, I2, I3, I5).
+/// The primary database dies under load and its synchronous standby takes over. No acknowledged message is lost or
+/// duplicated, and the nodes recover without help (invariants I1, I2, I3, I5).
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "failover")]
@@ -46,18 +46,18 @@ public sealed class DatabaseFailoverTests(ITestOutputHelper output)
                 $"node{node} serves {Stopwatch.GetElapsedTime(promoted).TotalSeconds:0.0} s after the promotion"));
         }
 
-        // An open session goes on as well.
+        // A session that was already open continues too.
         Until.True(
             () => open.Ask("MAIL FROM:<a@elsewhere.test>").StartsWith("250", StringComparison.Ordinal),
             "MAIL is accepted in a session from before");
         load.Run(300);
 
-        // A change of the directory is told by the new primary.
+        // The new primary notifies the nodes of directory changes.
         cluster.Admin(1, "alias", "add", "late@example.test", Node.User(1));
         Until.True(() => Accepts(cluster[2], "late@example.test"), "the other node knows of the new alias",
             TimeSpan.FromSeconds(30));
 
-        // Leases and the fence are the new primary's.
+        // Leases and fencing work on the new primary.
         cluster[2].Pause();
         Until.True(() => cluster.StateOf(2, via: 1) == "down", "the other node has claimed its shards");
         load.Run(200);
@@ -67,7 +67,7 @@ public sealed class DatabaseFailoverTests(ITestOutputHelper output)
         Assert.Equal(processes, Enumerable.Range(1, Nodes).Select(node => cluster[node].ProcessId));
         Assert.All(Enumerable.Range(1, Nodes), node => Assert.False(cluster[node].HasExited));
 
-        // A node that starts finds the one of the two that is there.
+        // A starting node finds whichever of the two servers is running.
         Assert.Equal(0, cluster[2].Stop());
         cluster.StartNode(2);
         cluster.WaitUntilBalanced();

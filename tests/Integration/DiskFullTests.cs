@@ -28,7 +28,7 @@ public sealed class DiskFullTests
         }
 
         Assert.StartsWith("452 4.3.1", refusal, StringComparison.Ordinal);
-        Assert.Equal(acknowledged, Subjects(node)); // reading goes on
+        Assert.Equal(acknowledged, Subjects(node)); // reading still works
 
         disk.Free();
         Until.True(() => Send(node, acknowledged, body)[0] == '2', "mail is taken again");

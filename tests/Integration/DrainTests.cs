@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>I7: a stop that is planned cuts off nobody in the middle of a message.</summary>
+/// <summary>A planned shutdown interrupts no client in the middle of a message (invariant I7).</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "quick")]
 public sealed class DrainTests

@@ -7,8 +7,8 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// The filters that hosts run look at mail of a real node. All are in a network namespace of their own: rspamd would
-/// ask the DNS of the world.
+/// Runs real mail filters against a real node. They share a private network namespace, because rspamd would otherwise
+/// query the public DNS.
 /// </summary>
 [Trait("Group", "filters")]
 public sealed class FilterServerTests : IDisposable
@@ -17,7 +17,7 @@ public sealed class FilterServerTests : IDisposable
     private const int RspamdPort = 11332;
     private const string Virus = "a-virus-of-our-own-4711";
 
-    /// <summary>What every filter for spam takes for spam, as agreed.</summary>
+    /// <summary>GTUBE, the standard test string that spam filters treat as spam.</summary>
     private const string Spam = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X";
 
     private readonly Workplace _workplace = new();
@@ -157,7 +157,7 @@ public sealed class FilterServerTests : IDisposable
             RedirectStandardError = true,
         })!;
         _filters.Add(filter);
-        // Read and forgotten, so that it never waits for room.
+        // Discard the output, so that the filter never blocks on a full pipe.
         filter.BeginOutputReadLine();
         filter.BeginErrorReadLine();
     }

@@ -23,8 +23,8 @@ public sealed class FormatNode : IDisposable
 }
 
 /// <summary>
-/// Formats that we carry and never interpret: a real example of each goes in by DATA and by BDAT and comes out octet
-/// for octet. What is signed or encrypted is made and checked by OpenSSL.
+/// Tests formats that the server carries but never interprets. A real example of each is sent by DATA and by BDAT and
+/// must come back byte for byte. OpenSSL creates and verifies the signed and encrypted ones.
 /// </summary>
 [Trait("Group", "quick")]
 public sealed class FormatTests(FormatNode fixture) : IClassFixture<FormatNode>
@@ -313,7 +313,7 @@ public sealed class FormatTests(FormatNode fixture) : IClassFixture<FormatNode>
         Tool.Require("openssl");
         string plain = fixture.File("plain");
         File.WriteAllText(plain, "Content-Type: text/plain\r\n\r\nconfidential  \r\n.\r\n..dots\r\n");
-        // What it makes has its certificate last, so the input stands in front.
+        // The certificate must be the last argument, so the input option goes first.
         string message = Tool.Run("openssl", [arguments[0], "-in", plain, .. arguments[1..]]);
         return Encoding.Latin1.GetBytes(message.ReplaceLineEndings("\r\n"));
     }
@@ -328,7 +328,7 @@ public sealed class FormatTests(FormatNode fixture) : IClassFixture<FormatNode>
 
     private string Key() => Made("signer.key");
 
-    /// <summary>The file of that name, once both are made.</summary>
+    /// <summary>Returns the path of this file, after creating the key and certificate if necessary.</summary>
     private string Made(string name)
     {
         if (!File.Exists(fixture.File("signer.pem")))

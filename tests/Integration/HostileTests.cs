@@ -5,7 +5,8 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// I8 and I10: whatever a client sends or refuses to read, memory stays bounded and the others are served.
+/// Whatever a client sends or refuses to read, memory stays bounded and other clients are served (invariants I8 and
+/// I10).
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "quick")]
@@ -45,7 +46,7 @@ public sealed class HostileTests(ITestOutputHelper output)
         }
 
         pop3.Ask("", "-ERR");
-        pop3.Ask("NOOP", "-ERR"); // not logged in: in step, and refused
+        pop3.Ask("NOOP", "-ERR"); // still in sync, and refused before login
         pop3.Ask("QUIT", "+OK");
     }
 
@@ -88,14 +89,14 @@ public sealed class HostileTests(ITestOutputHelper output)
     {
         using Workplace workplace = new();
         using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 2 });
-        // code compiled, pools filled as any traffic fills them
+        // Warm up the JIT and the buffer pools.
         List<Dialogue> first = Attack(node, kind, Connections / 4);
         AssertServed(node);
         long before = node.Memory("VmRSS");
 
         List<Dialogue> held = Attack(node, kind, Connections);
 
-        // What opening them left behind is collected when the node has a quiet moment.
+        // The garbage from opening the connections is collected when the node is idle.
         long growth = 0;
         Until.True(
             () => (growth = node.Memory("VmRSS") - before) <= Connections * KiBPerConnection,
@@ -147,7 +148,7 @@ public sealed class HostileTests(ITestOutputHelper output)
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 2 };
-        settings.Gateway["ConnectionInactivityTimeout"] = "00:00:02"; // may not be longer than the other
+        settings.Gateway["ConnectionInactivityTimeout"] = "00:00:02"; // must not exceed ConnectionTimeout
         settings.Gateway[limit] = "00:00:02";
         using Node node = Node.Start(settings);
         using Dialogue inCommand = Dialogue.Smtp(node.Smtp);
@@ -280,7 +281,7 @@ public sealed class HostileTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Octets without a line end, some each second, until the server has answered; at most for a minute.
+    /// Sends a few bytes per second, with no line ending, until the server replies or a minute passes.
     /// </summary>
     private static void Drip(params Dialogue[] dialogues)
     {
@@ -328,7 +329,7 @@ public sealed class HostileTests(ITestOutputHelper output)
             dialogue.Send(junk);
             if (kind == "smtp, a message")
             {
-                // One after the other: what waits for a slow disk is bounded for all together, not for each.
+                // Send one at a time, because all connections share the limit on data waiting for the disk.
                 AssertServed(node);
             }
         }

@@ -42,7 +42,7 @@ public sealed class ImapBesideDovecotTests
         Assert.True(faults.Length == 0, string.Join('\n', faults));
     }
 
-    /// <summary>The replies to each step of each script, which has a user of its own.</summary>
+    /// <summary>Returns the replies to each step of each script. Each script has its own user.</summary>
     private static List<string>[][] Play(ImapScript[] scripts, IPEndPoint server, Func<int, string> password) =>
     [
         .. scripts.AsParallel().AsOrdered().WithDegreeOfParallelism(4).Select((script, index) =>

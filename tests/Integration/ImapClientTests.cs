@@ -6,7 +6,7 @@ using static MailCluster.Integration.Support.MailKitMessages;
 
 namespace MailCluster.Integration;
 
-/// <summary>Mail programs of the command line at one node, each with a mailbox of its own.</summary>
+/// <summary>Runs command-line mail clients against one node, each with its own mailbox.</summary>
 [Trait("Group", "quick")]
 public sealed class ImapClientTests(ImapNode fixture) : IClassFixture<ImapNode>
 {

@@ -8,8 +8,8 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// One mailbox at three nodes on PostgreSQL: whatever node a client asks, it sees the same folders, and hears of each
-/// change once.
+/// Uses one mailbox through three nodes on PostgreSQL. On every node, a client sees the same folders and is notified of
+/// each change once.
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "failover")]
@@ -17,7 +17,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
 {
     private const int Nodes = 3;
 
-    /// <summary>Commands of each session that changes the folder.</summary>
+    /// <summary>The number of commands sent by each session that changes the folder.</summary>
     private const int Changes = 60;
 
     private int Seed { get; } =
@@ -31,7 +31,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
         using NodeCluster cluster = NodeCluster.Start(Nodes, 3, ImapNode.Configure);
         for (int user = 1; user <= cluster.Users; user++)
         {
-            // Their homes are different nodes, or may be.
+            // These mailboxes may be owned by different nodes.
             AssertEachIsHeardOnce(cluster, user);
         }
 
@@ -39,7 +39,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
         AssertIdleOutlivesHomes(cluster, 2);
     }
 
-    /// <summary>Several to a mailbox, at all nodes, while mail arrives.</summary>
+    /// <summary>Each mailbox has several clients, spread over all nodes, while mail arrives.</summary>
     [Fact]
     public async Task Mail_programs_are_told_nothing_that_contradicts_while_a_node_is_killed()
     {
@@ -116,7 +116,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
                 .Order(StringComparer.Ordinal));
     }
 
-    /// <summary>The other nodes go, the mailbox's home first: one drains, one is killed. No BYE comes.</summary>
+    /// <summary>One other node drains and one is killed, the mailbox's owner first. IDLE gets no BYE.</summary>
     private static void AssertIdleOutlivesHomes(NodeCluster cluster, int user)
     {
         int home = cluster.HomeOf(user);
@@ -136,7 +136,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
         Assert.Equal("2 EXISTS", (left == others[0] ? first : second).Next());
     }
 
-    /// <summary>Whether mbsync noticed that something happened while it stored messages.</summary>
+    /// <summary>Returns whether mbsync noticed the action, which runs while it is storing messages.</summary>
     private static bool IsInterrupted(Mbsync mbsync, Node node, Action what)
     {
         int before = Count();
@@ -148,7 +148,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
         int Count() => Maildrop.Count(node.Pop3, Node.User(1), Node.Password(1));
     }
 
-    /// <summary>Each change is made when all have heard of the one before: then it is told exactly once.</summary>
+    /// <summary>Makes each change after all sessions have seen the previous one, and expects it exactly once.</summary>
     private static void AssertEachIsHeardOnce(NodeCluster cluster, int user)
     {
         ImapObserver[] observers =
@@ -190,7 +190,9 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
         void AllHear(string change) => Assert.All(observers, observer => Assert.Equal(change, observer.Next()));
     }
 
-    /// <summary>Changes from all nodes at once; who listened has the folder as it is in the end.</summary>
+    /// <summary>
+    /// Makes concurrent changes on all nodes. Every observer must end up with the folder's final state.
+    /// </summary>
     private static void AssertAllAreHeard(NodeCluster cluster, int user, Random random)
     {
         ImapObserver[] observers =
@@ -211,7 +213,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
                     session.Append("INBOX", "Subject: more than there ever were\r\n\r\nhello\r\n"u8);
                 }
 
-                // Flags of a message that is new to a session need not be told: first all know it.
+                // Wait until all sessions know the message, because the flags of a new message need not be sent.
                 string count = session.Ask("STATUS INBOX (MESSAGES)")[0].Split(' ')[^1].TrimEnd(')');
                 Array.ForEach(observers, observer => observer.Await($"{count} EXISTS"));
                 session.Ask("STORE * +FLAGS (Last)");

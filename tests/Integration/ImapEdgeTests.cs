@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>What IMAP shares with the other protocols, through real sockets: PROXY, limits and timers.</summary>
+/// <summary>Tests the features that IMAP shares with other protocols, over sockets: PROXY, limits and timers.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "quick")]
 public sealed class ImapEdgeTests

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Accounts of a running Dovecot: IMAP shows here what it showed there, and each message once.</summary>
+/// <summary>Imports accounts from a running Dovecot. IMAP must then show the same mail, each message once.</summary>
 [Trait("Group", "quick")]
 public sealed class ImapImportTests : IDisposable
 {

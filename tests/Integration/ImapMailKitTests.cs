@@ -11,11 +11,11 @@ using static MailCluster.Integration.Support.MailKitMessages;
 
 namespace MailCluster.Integration;
 
-/// <summary>IMAP's commands and extensions as a program uses them through MailKit.</summary>
+/// <summary>Tests IMAP commands and extensions through MailKit.</summary>
 [Trait("Group", "quick")]
 public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
 {
-    /// <summary>For what the server says by itself; a failure takes so long.</summary>
+    /// <summary>The longest wait for an unsolicited response. Only a failing test waits this long.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -225,7 +225,7 @@ public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
         Assert.Equal(letters.Length, inbox.Count);
         Assert.Equal(((TextPart)letters[7].Body!).Text, ((TextPart)inbox.GetMessage(7, Token).Body!).Text.TrimEnd());
 
-        // Long enough for the server to put the compressor away.
+        // Wait long enough for the server to release the idle compressor.
         using CancellationTokenSource done = new(Patience);
         Task idling = client.IdleAsync(done.Token, Token);
         Assert.False(idling.Wait(2500, Token));
@@ -236,7 +236,7 @@ public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
         client.Disconnect(quit: true, Token);
     }
 
-    /// <summary>BODY[]&lt;n.m&gt;: the message in pieces is the message, and behind its end there is nothing.</summary>
+    /// <summary>BODY[]&lt;n.m&gt;: the pieces add up to the message, and a range past its end is empty.</summary>
     private static void AssertPieces(IMailFolder folder, IMessageSummary summary)
     {
         string whole = Read(folder, summary.UniqueId.Id, "");

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Rules of IMAP that need the real mailbox and store, and that Dovecot gives no comparison for.</summary>
+/// <summary>Tests IMAP rules that need the real mailbox and store and cannot be compared with Dovecot.</summary>
 [Trait("Group", "quick")]
 public sealed class ImapRuleTests(ImapNode node) : IClassFixture<ImapNode>
 {

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>A webmail program, which asks anew for every page.</summary>
+/// <summary>Tests a webmail client, which opens a new connection for every page.</summary>
 [Trait("Group", "browsers")]
 public sealed class ImapWebmailTests(ImapNode fixture) : IClassFixture<ImapNode>
 {

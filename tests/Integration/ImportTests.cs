@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Mail that comes from another server: ids that clients know, the octets, and each message once.</summary>
+/// <summary>Imported mail keeps its bytes and the ids that clients know, and no message is duplicated.</summary>
 [Trait("Group", "quick")]
 public sealed class ImportTests : IDisposable
 {
@@ -99,7 +99,7 @@ public sealed class ImportTests : IDisposable
         using Node node = Node.Start(new NodeSettings(_workplace));
         Import(node, 0, "maildir", dovecot.Maildir(user), "--uidl-from", "dovecot");
 
-        // 1: nothing new.
+        // Exit code 1 means that there is no new mail.
         Assert.Equal(1, Fetchmail(node.Pop3, user, Node.Password(1)));
         Mpop(node.Pop3, user, Node.Password(1));
 

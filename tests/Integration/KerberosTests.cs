@@ -37,7 +37,9 @@ public sealed partial class KerberosTests(KerberosNode fixture) : IClassFixture<
         Assert.Contains("Subject: by-ticket", fetched.Output, StringComparison.Ordinal);
     }
 
-    /// <summary>It wraps its tokens in SPNEGO (RFC 4178) and asks for a ticket of the service "SMTPSVC".</summary>
+    /// <summary>
+    /// This client wraps its tokens in SPNEGO (RFC 4178) and requests a ticket for the service "SMTPSVC".
+    /// </summary>
     [Fact]
     [Trait("Requirement", "SUPP-02")]
     [Trait("Requirement", "EX07-RFC-4120")]
@@ -45,7 +47,7 @@ public sealed partial class KerberosTests(KerberosNode fixture) : IClassFixture<
     {
         foreach ((string name, string value) in Login("user0002"))
         {
-            Assert.Equal(0, SetEnvironment(name, value, 1)); // where the library of this process looks
+            Assert.Equal(0, SetEnvironment(name, value, 1)); // for this process's GSSAPI library
         }
 
         IPEndPoint submission = Node.Endpoint("submission");
@@ -96,7 +98,7 @@ public sealed partial class KerberosTests(KerberosNode fixture) : IClassFixture<
         Assert.Equal(0, user.Send(Node.User(3), Node.User(2), "again").ExitCode);
     }
 
-    /// <summary>RFC 4752 §3.1, with a client that asks for the server's proof as well.</summary>
+    /// <summary>RFC 4752 §3.1, with a client that also requests mutual authentication.</summary>
     [Theory]
     [InlineData("user0002@EXAMPLE.TEST", true)]
     [InlineData("user0002", true)]

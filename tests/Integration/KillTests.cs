@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>I1 and I2: what was acknowledged is there after the process died, once.</summary>
+/// <summary>Each acknowledged message exists exactly once after the process is killed (invariants I1 and I2).</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "quick")]
 public sealed class KillTests(ITestOutputHelper output)

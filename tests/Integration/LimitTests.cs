@@ -7,7 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// What a binding lets a source do: each limit at the limit and one beyond. The PROXY header plays the sources.
+/// Tests a listener's limits per client address, at each limit and one above it. PROXY headers simulate the addresses.
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "quick")]
@@ -22,7 +22,7 @@ public sealed class LimitTests
         Stack<Dialogue> held = [];
         Fill(node, "192.0.2.1", 3, held);
         Refused(node, "192.0.2.1", "421 4.3.2");
-        // Another one is not touched by it.
+        // Another address is not affected.
         using (Dialogue other = From(node, "192.0.2.2"))
         {
             other.Expect("220");
@@ -77,12 +77,12 @@ public sealed class LimitTests
             gateway["MaxInboundConnectionPercentagePerSource"] = 20;
         });
         Stack<Dialogue> held = [];
-        // 20 % of 10 places, then of 9.
+        // The limit is 20 % of 10 free slots, then of 9.
         Fill(node, "192.0.2.1", 2, held);
         Refused(node, "192.0.2.1", "421 4.3.2");
         Fill(node, "192.0.2.2", 2, held);
         Refused(node, "192.0.2.2", "421 4.3.2");
-        // 20 % of the 5 places that the third leaves is 1.
+        // The third address leaves 5 slots free, and 20 % of 5 is 1.
         Fill(node, "192.0.2.3", 1, held);
         Fill(node, "192.0.2.4", 1, held);
         Refused(node, "192.0.2.4", "421 4.3.2");
@@ -230,7 +230,7 @@ public sealed class LimitTests
         second.Expect("220");
         Assert.True(Stopwatch.GetElapsedTime(start).TotalMilliseconds >= wait);
 
-        // Two connections that wait for nobody, in the time of one wait at most: the debt is paid, and was not theirs.
+        // Neither connection is delayed: the first has already served its delay, and the second never had one.
         using Dialogue third = From(node, "192.0.2.1");
         using Dialogue other = From(node, "192.0.2.2");
         start = Stopwatch.GetTimestamp();

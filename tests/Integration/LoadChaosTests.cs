@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>The load test's own chaos against a cluster of real nodes, each in a network of its own.</summary>
+/// <summary>Runs the load test's fault injection against a cluster of real nodes, each in its own network.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "load")]
 public sealed class LoadChaosTests(ITestOutputHelper output) : IDisposable
@@ -74,7 +74,7 @@ public sealed class LoadChaosTests(ITestOutputHelper output) : IDisposable
               ]
             }
             """);
-        // The one command starts whichever node was killed: what differs is in its environment.
+        // One command restarts whichever node was killed. The NODE variable says which.
         string restart = string.Join("; ", Enumerable.Range(1, Nodes).Select(node =>
             $"[ \"$NODE\" != {node} ] || exec {string.Join(' ', cluster.Network.WrapperOf(node))} '{Programs.MailCluster}'"
                 + $" serve --config '{cluster[node].Configuration}' --ready-file \"$READY_FILE\""));
@@ -89,7 +89,7 @@ public sealed class LoadChaosTests(ITestOutputHelper output) : IDisposable
 
     private static string ReadyFileOf(NodeCluster cluster, int node) => cluster.Settings(node).Workplace.File("ready");
 
-    /// <summary>Of the third node; null: it is not ready.</summary>
+    /// <summary>Returns the process id of the third node, or null if it is not ready.</summary>
     private static int? RestartedId(NodeCluster cluster)
     {
         try

@@ -56,7 +56,7 @@ public sealed partial class LoadReportTests : IDisposable
             Assert.Matches($"<svg[^>]* id=\"{chart}\"|<svg id=\"{chart}\"", dom);
         }
 
-        // Two clients with a point a second in the first chart, each within the drawing.
+        // The first chart has two clients with one point per second, all inside the plot area.
         Match throughput = Regex.Match(dom, "<svg id=\"throughput\".*?</svg>", RegexOptions.Singleline);
         Match[] paths = Path().Matches(throughput.Value).ToArray();
         Assert.Equal(2, paths.Length);

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>What "mailcluster load" can do beside its smoke scenario, each against the real program.</summary>
+/// <summary>Tests the features of "mailcluster load" beyond the smoke scenario, against the real program.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "load")]
 public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDisposable
@@ -36,7 +36,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
         Assert.Superset(new HashSet<string> { "overload", "fairness", "mixed", "inbound" }, new HashSet<string>(names));
         foreach (string name in names)
         {
-            // As many users as there are tenants at least: making two thousand takes longer than the run.
+            // Use few users, but at least one per tenant. Creating 2,000 would take longer than the run.
             string text = File.ReadAllText(Path.Combine(Programs.Root, "scenarios", $"{name}.json"));
             string scenario = _workplace.Write($"{name}.json", Count().Replace(text, "${1}60"));
             ToolResult result = Load(
@@ -65,7 +65,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
         }
 
         settings.Gateway["MaxInboundConnectionPerSource"] = 5;
-        settings.Gateway["MessageRateLimit"] = 2; // a minute: the machine's one address would get no further
+        settings.Gateway["MessageRateLimit"] = 2; // per minute, too few for a single client address
         using Node node = Node.Start(settings);
         LoadResult result = await RunAsync(
             """ "addresses": 1, "proxied": 1000 """,
@@ -90,7 +90,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
         Assert.True(sent > 5, $"{sent} messages were acknowledged");
         Until.True(() => Queue(node).All(row => row.GetProperty("lastError").GetString() is not null),
             "each has been tried once, and waits");
-        // Until somebody says that it is to be tried again.
+        // Postpone the next attempt, so that only an explicit retry delivers the mail.
         Sqlite(settings, "UPDATE spool SET next_attempt = next_attempt + 86400000000");
         MoveInbox(settings, from: "4711", to: "1");
 
@@ -100,7 +100,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
         Assert.True(waiting.IsGreen, waiting.ToString());
         Assert.Equal((sent, 0), (waiting.InSpool, waiting.Found));
 
-        // Where nobody tells of the queue, mail is lost when none comes for a while.
+        // Without access to the queue, the check counts mail as lost if nothing arrives for a while.
         CheckWishes blind = wishes with { AdminToken = null };
         LedgerVerdict lost = await SettleAsync(blind, TimeSpan.FromSeconds(0.5));
         Assert.Equal(sent, lost.Counts[FindingKind.Lost]);
@@ -188,7 +188,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
         Assert.Equal(0, terminal.ExitCode);
         Assert.Contains("The mailboxes were not checked.", screen, StringComparison.Ordinal);
         Assert.DoesNotContain("Exception", screen, StringComparison.Ordinal);
-        // Hidden while the table is drawn anew, and there again afterwards.
+        // The cursor is hidden while the table is redrawn, and shown again afterwards.
         string[] ends = ["\e[?25l", "\e[?25h", "The mailboxes were not checked."];
         int[] places = [.. ends.Select(text => screen.LastIndexOf(text, StringComparison.Ordinal))];
         Assert.True(places[0] >= 0 && places[1] > places[0], "the cursor is back");
@@ -239,7 +239,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
     private static List<JsonElement> Queue(Node node) =>
         [.. JsonDocument.Parse(node.Admin("queue", "list", "--json", "--limit", "500")).RootElement.EnumerateArray()];
 
-    /// <summary>A mailbox whose INBOX is not where it belongs cannot be loaded, so its mail waits.</summary>
+    /// <summary>Renumbers INBOX in the store. The mailbox then cannot be loaded, so its mail stays queued.</summary>
     private static void MoveInbox(NodeSettings settings, string from, string to) => Sqlite(
         settings,
         $"UPDATE folder SET id = {to} WHERE id = {from} AND mailbox = "

@@ -10,7 +10,9 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>"mailcluster load" against the real program: green when all is well, red when it is not.</summary>
+/// <summary>
+/// Runs "mailcluster load" against the real program. It must pass normally and detect planted faults.
+/// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "load")]
 public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
@@ -36,7 +38,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
         Assert.Contains("; 0 findings.", result.Output, StringComparison.Ordinal);
         foreach (string client in new[] { "strangers", "relay", "users", "readers", "mail programs", "holders", "slow" })
         {
-            // Arrived, done, failed: not one of those who behave was refused.
+            // The columns are arrived, done and failed. No well-behaved client was refused.
             Match row = Regex.Match(
                 result.Output, $@"^{client}\t([\d,]+)\t([\d,]+)\t0\t0\t", RegexOptions.Multiline);
             Assert.True(row.Success && row.Groups[1].Value == row.Groups[2].Value, $"{client}:\n{result.Output}");
@@ -177,13 +179,13 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
         """, "busy");
 
     /// <summary>
-    /// Something is done to one mailbox; the kind of what the check finds beside what it found before.
+    /// Plants a fault in one mailbox, and returns the kind of the one new finding that the check reports.
     /// </summary>
     private async Task<FindingKind> PlantAsync(Node node, Func<Node, int, string> plant)
     {
         string copy = _workplace.File($"{Guid.NewGuid():N}.ledger");
         HashSet<string> before = [.. (await CheckAsync(LedgerPath)).Findings.Select(finding => finding.Text)];
-        // The planting gives the ledger's text as it is to be from now on.
+        // The plant function returns the ledger text to check against.
         string ledger = "";
         for (int user = 1; user <= 20 && ledger.Length == 0; user++)
         {
@@ -205,7 +207,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
 
     private string Changed(Node node, int user)
     {
-        // Of a message that nobody acknowledged, so that a changed body is all that is wrong with it.
+        // Use the id of an unacknowledged message, so that the changed body is the only fault.
         string text = Fresh(node, user);
         if (text.Length == 0)
         {
@@ -249,7 +251,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
             "\nE\n", $"\nS {user - 1} {NumberOf(messages[at].Text)}\nE\n", StringComparison.Ordinal);
     }
 
-    /// <summary>The ledger says that a message was removed, and it is there.</summary>
+    /// <summary>Makes the ledger claim that a message was removed although it still exists.</summary>
     private string ClaimRemoval(Node node, int user)
     {
         string text = Fresh(node, user);
@@ -257,7 +259,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
             "\nE\n", $"\nI 999999 {user - 1} {NumberOf(text)}\nD 999999\nE\n", StringComparison.Ordinal);
     }
 
-    /// <summary>A message of the run that is once in a mailbox and small; empty: there is none.</summary>
+    /// <summary>Returns a small message from the run that occurs once in the mailbox, or "" if there is none.</summary>
     private string Fresh(Node node, int user)
     {
         List<StoredMessage> messages = node.Mailbox(user);

@@ -5,10 +5,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>
-/// A customer who moves in with the passwords of the old server, as his mail programs see it: msmtp takes SCRAM by
-/// itself as soon as it is offered.
-/// </summary>
+/// <summary>Tests imported passwords with real mail clients. msmtp chooses SCRAM as soon as it is offered.</summary>
 [Trait("Group", "quick")]
 public sealed class MovedPasswordTests : IDisposable
 {
@@ -38,7 +35,7 @@ public sealed class MovedPasswordTests : IDisposable
         AssertOffersScram(node, isOffered: false);
         AssertReads(node, Bob, "Hello world!", isTaken: true);
 
-        // Both have logged in with the password itself: there are keys for all.
+        // Both users have logged in with a plaintext password, so all users now have SCRAM credentials.
         AssertOffersScram(node, isOffered: true);
         Assert.DoesNotContain(
             "until the next login", node.Admin("user", "list", "moved.test"), StringComparison.Ordinal);
@@ -59,7 +56,7 @@ public sealed class MovedPasswordTests : IDisposable
         AssertReads(node, Ann, "ann's own", isTaken: true);
     }
 
-    /// <summary>By SMTP and POP3; a change reaches the ports a moment after the command has ended.</summary>
+    /// <summary>Checks SMTP and POP3. A change reaches the listeners shortly after the command has exited.</summary>
     private static void AssertOffersScram(Node node, bool isOffered) => Until.True(
         () =>
         {
@@ -77,7 +74,7 @@ public sealed class MovedPasswordTests : IDisposable
         },
         isOffered ? "SCRAM is offered" : "SCRAM is not offered");
 
-    /// <summary>msmtp with "auth on": the strongest that is offered.</summary>
+    /// <summary>With "auth on", msmtp uses the strongest mechanism offered.</summary>
     private void AssertSends(Node node, string user, string password, bool isTaken)
     {
         IPEndPoint to = node.Endpoint("submissions");

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>What somebody does who has just cloned the repository.</summary>
+/// <summary>Follows the first steps of a developer who has just cloned the repository.</summary>
 [Trait("Group", "packages")]
 public sealed partial class NewUserTests
 {
@@ -45,7 +45,7 @@ public sealed partial class NewUserTests
         Assert.Contains("serve", Tool.Run(Programs.MailCluster, "--help"), StringComparison.Ordinal);
     }
 
-    /// <summary>The files of the program without anything that was built from them.</summary>
+    /// <summary>Copies the source files without any build output.</summary>
     private static string Checkout(Workplace workplace)
     {
         string folder = workplace.File("checkout");

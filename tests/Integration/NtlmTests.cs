@@ -48,13 +48,13 @@ public sealed class NtlmNode : IDisposable
     }
 }
 
-/// <summary>NTLM with curl and by hand.</summary>
+/// <summary>Tests NTLM with curl and with handwritten messages.</summary>
 [Trait("Group", "quick")]
 public sealed class NtlmTests(NtlmNode fixture) : IClassFixture<NtlmNode>
 {
     /// <summary>
-    /// [MS-NLMP] §2.2.1.1, by hand: UNICODE, REQUEST_TARGET, NTLM, ALWAYS_SIGN, EXTENDED_SESSIONSECURITY; no names, no
-    /// Version.
+    /// A NEGOTIATE message ([MS-NLMP] §2.2.1.1) with UNICODE, REQUEST_TARGET, NTLM, ALWAYS_SIGN and
+    /// EXTENDED_SESSIONSECURITY. It has no names and no Version.
     /// </summary>
     private static readonly byte[] Negotiate =
     [
@@ -89,7 +89,7 @@ public sealed class NtlmTests(NtlmNode fixture) : IClassFixture<NtlmNode>
         Assert.Contains("Subject: by-ntlm", fetched.Output, StringComparison.Ordinal);
     }
 
-    /// <summary>curl takes NTLM whenever it is offered, and sends the name as it was typed.</summary>
+    /// <summary>curl uses NTLM whenever it is offered, and sends the name as it was typed.</summary>
     [Fact]
     public void Curl_logs_in_with_the_mail_address()
     {
@@ -108,8 +108,8 @@ public sealed class NtlmTests(NtlmNode fixture) : IClassFixture<NtlmNode>
 
     [Theory]
     [InlineData("CORP\\user0001:wrong")]
-    [InlineData("CORP\\user0003:right")] // of the directory, not in the users file
-    [InlineData("CORP\\nobody:right")] // the other way round
+    [InlineData("CORP\\user0003:right")] // in the directory, but not in the users file
+    [InlineData("CORP\\nobody:right")] // in the users file, but not in the directory
     [InlineData("ELSEWHERE\\user0001:other")] // its domain would be "elsewhere"
     [InlineData("example.test\\user0001:right")]
     [InlineData("user0001@elsewhere:right")]
@@ -152,13 +152,13 @@ public sealed class NtlmTests(NtlmNode fixture) : IClassFixture<NtlmNode>
         Assert.Equal("501 5.7.0 Authentication cancelled", smtp.Ask("*"));
         string other = smtp.Ask($"AUTH NTLM {Convert.ToBase64String(Negotiate)}", "334 TlRMTVNTUAAC");
         Assert.NotEqual(challenge, other);
-        smtp.Ask(Convert.ToBase64String(Negotiate), "501 5.5.2"); // the third message was due
+        smtp.Ask(Convert.ToBase64String(Negotiate), "501 5.5.2"); // the server expected the third message
         smtp.Ask("AUTH NTLM", "334 NTLM supported");
         smtp.Ask(Convert.ToBase64String([.. "NTLMSSP\0"u8, 3, 0, 0, 0, .. new byte[52]]), "501 5.5.2");
         smtp.Ask("NOOP", "250");
     }
 
-    /// <summary>A third message that nobody made: refused, counted as a failed login (OXSMTP-EV-11).</summary>
+    /// <summary>An invalid third message is refused and counts as a failed login (OXSMTP-EV-11).</summary>
     [Fact]
     public void Broken_messages_end_the_connection_after_MaxLogonFailures()
     {

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>What an administrator does, from the command line and by HTTP.</summary>
+/// <summary>Tests administration through the command line and the HTTP API.</summary>
 [Trait("Group", "quick")]
 public sealed class OperatingTests
 {

@@ -48,7 +48,7 @@ public sealed class OutboundClientHosts : IDisposable
 
     internal Node Running { get; }
 
-    /// <summary>One at each host.</summary>
+    /// <summary>One recipient at each remote server.</summary>
     internal string[] Friends => _postfix is null
         ? ["friend@sink.test", "friend@other.test"]
         : ["friend@sink.test", "friend@other.test", "friend@postfix.test"];
@@ -57,7 +57,7 @@ public sealed class OutboundClientHosts : IDisposable
 
     internal string File(string name) => _workplace.File(name);
 
-    /// <summary>Each host has one message that ends in this text, whose lines end in LF.</summary>
+    /// <summary>Checks that each server has one message that ends in this text. The text has LF line endings.</summary>
     internal void AssertArrived(string text)
     {
         foreach ((string host, Func<List<string>> messages) in _mailboxes)
@@ -66,11 +66,11 @@ public sealed class OutboundClientHosts : IDisposable
             Assert.Single(messages(), IsSame);
         }
 
-        // The only host that neither adds nor removes one.
+        // smtp-sink is the only server that neither adds nor removes a Return-Path.
         Assert.All(
             _sink.Messages(), message => Assert.DoesNotContain("Return-Path:", message, StringComparison.Ordinal));
 
-        // smtp-sink ends a message with an empty line, as a mailbox file has it.
+        // smtp-sink ends a message with an empty line, as in an mbox file.
         bool IsSame(string message) =>
             message.TrimEnd('\n').EndsWith(text.TrimEnd('\n'), StringComparison.Ordinal);
     }
@@ -90,7 +90,7 @@ public sealed class OutboundClientHosts : IDisposable
 }
 
 /// <summary>
-/// Programs that people send with, each to hosts of three kinds and to the sender's own mailbox: all get the same.
+/// Real mail clients each send to three kinds of remote server and to the sender's own mailbox. All copies must match.
 /// </summary>
 [Trait("Group", "quick")]
 public sealed class OutboundClientTests(OutboundClientHosts fixture) : IClassFixture<OutboundClientHosts>
@@ -114,8 +114,8 @@ public sealed class OutboundClientTests(OutboundClientHosts fixture) : IClassFix
             message.To.Add(recipient);
         }
 
-        // The node made its certificate itself.
-#pragma warning disable SYSLIB0014 // the only switch that this client has
+        // The node's certificate is self-signed.
+#pragma warning disable SYSLIB0014 // this client has no other way to accept it
         ServicePointManager.ServerCertificateValidationCallback = (_, certificate, _, _) => certificate is not null;
         try
         {
@@ -243,8 +243,8 @@ public sealed class OutboundClientTests(OutboundClientHosts fixture) : IClassFix
 
     private string[] Recipients(int user) => [.. fixture.Friends, Node.User(user)];
 
-    /// <summary>The hosts have what is in the sender's own mailbox, without our Return-Path:.</summary>
-    /// <returns>That message, whole.</returns>
+    /// <summary>Checks that the remote servers have the sender's own copy, without our Return-Path.</summary>
+    /// <returns>The sender's complete copy.</returns>
     private string AssertSame(int user, string content)
     {
         string own = Assert.Single(Node.Mailbox(user)).Text;

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Aliases that lead to other hosts, and who a gateway sends nothing for.</summary>
+/// <summary>Tests aliases that forward to remote servers, and the cases in which the server refuses to relay.</summary>
 [Trait("Group", "quick")]
 public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<SendingNode>
 {
@@ -48,7 +48,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
 
         ReceivedMail report = first.Single();
         Assert.Equal(("", "bob@first.test"), (report.Sender, Assert.Single(report.Recipients)));
-        // The address that the alias leads to is not said.
+        // The bounce does not reveal the alias's target.
         Assert.Equal([new ReportedFate("gone@example.test", "failed", "5.2.1")], Reports.Read(report.Octets));
     }
 
@@ -69,7 +69,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
 
         ReceivedMail report = caller.Single();
         Assert.Equal("", report.Sender);
-        // Its second visit to this node is the last one.
+        // The loop is detected when the message reaches this node for the second time.
         Assert.Equal(
             [new ReportedFate("ping@example.test", "failed", "5.4.6")], Reports.Read(report.Octets));
         Assert.All((Node[])[Node, other], node =>
@@ -89,7 +89,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
         using Dialogue dialogue = Dialogue.Smtp(Node.Smtp);
         dialogue.Ask($"MAIL FROM:<{Stranger}>", "250");
         dialogue.Ask($"RCPT TO:<{recipient}>", "55");
-        // Nobody is left to send it to.
+        // No recipient was accepted.
         dialogue.Ask("DATA", "5");
     }
 
@@ -110,7 +110,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
 
     private static bool IsQueueEmpty(Node node) => node.Admin("queue", "list", "--json").Trim() == "[]";
 
-    /// <summary>As a host elsewhere does.</summary>
+    /// <summary>Delivers a message as a remote server would.</summary>
     private static void Give(Node node, string sender, string recipient, string message)
     {
         using Dialogue dialogue = Dialogue.Smtp(node.Smtp);

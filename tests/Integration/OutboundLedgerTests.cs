@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>What a cluster has accepted for other hosts is there in the end, whatever happened to its nodes.</summary>
+/// <summary>Outbound mail that a cluster has accepted eventually arrives, whatever happens to the nodes.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "failover")]
 public sealed class OutboundLedgerTests(ITestOutputHelper output)
@@ -16,7 +16,7 @@ public sealed class OutboundLedgerTests(ITestOutputHelper output)
     private const int Users = 8;
     private const int Domains = 30;
 
-    /// <summary>A copy is sent again when its node died between the host's 250 and the commit of it.</summary>
+    /// <summary>A copy is sent again if its node died between the remote server's 250 and the commit.</summary>
     private static readonly TimeSpan AroundKill = TimeSpan.FromSeconds(5);
 
     private int Seed { get; } =
@@ -62,7 +62,7 @@ public sealed class OutboundLedgerTests(ITestOutputHelper output)
                 .Select(fate => (fate.Recipient, user))),
         ];
         HashSet<string> named = [.. reported.Select(fate => fate.Recipient)];
-        // Or once and then refused, so that its sender hears of a failure.
+        // This includes copies that were accepted once and refused on the retry, which causes a bounce.
         string[] twice = [.. taken.Where(copies => copies.Value.Length > 1 || named.Contains(copies.Key))
             .Select(copies => copies.Key)];
         output.WriteLine(string.Create(CultureInfo.InvariantCulture,
@@ -73,13 +73,13 @@ public sealed class OutboundLedgerTests(ITestOutputHelper output)
         Assert.All(twice, recipient => Assert.Contains(
             kills, kill => Stopwatch.GetElapsedTime(taken[recipient][0], kill).Duration() < AroundKill));
         Assert.InRange(twice.Length, 0, 20 * kills.Count);
-        // A run in which no host failed would have shown nothing.
+        // The run proves nothing unless some remote server failed.
         Assert.NotEmpty(reported);
     }
 
     /// <summary>
-    /// A domain starts with two transfers of 50 recipients. While its host stalls those, the last two recipients wait
-    /// in the memory of its home, and would leave together.
+    /// A domain starts with two transfers of 50 recipients. While the remote server stalls those, the last two
+    /// recipients wait in the owning node's memory and would be sent together.
     /// </summary>
     private static void AssertHoldReachesAnotherNode(NodeCluster cluster, OtherHosts hosts)
     {
@@ -109,12 +109,12 @@ public sealed class OutboundLedgerTests(ITestOutputHelper output)
     private static void Connect(OtherHosts hosts, NodeSettings settings)
     {
         hosts.Connect(settings);
-        // A fast machine sends more in a minute than a user may in an hour; it would be held.
+        // A fast machine exceeds a user's hourly limit within a minute, and the mail would be held.
         settings.Root["Outbound"]!["MaxRecipientsPerUserAndHour"] = "unlimited";
         settings.Root["Outbound"]!["MaxRecipientsPerUserAndDay"] = "unlimited";
     }
 
-    /// <summary>More messages are accepted.</summary>
+    /// <summary>Waits until this many more messages have been accepted.</summary>
     private static void Await(OutboundSenders senders, int messages)
     {
         int enough = senders.Messages + messages;

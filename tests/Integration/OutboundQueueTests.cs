@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>What an operator sees and does of mail that waits for other hosts.</summary>
+/// <summary>Tests how an operator inspects and manages the outbound queue.</summary>
 [Trait("Group", "quick")]
 public sealed class OutboundQueueTests
 {
@@ -79,7 +79,7 @@ public sealed class OutboundQueueTests
         NodeSettings settings = new(workplace) { SeedUsers = 2 };
         hosts.Connect(settings);
         settings.Root["Outbound"]!["MaxRecipientsPerUserAndHour"] = 3;
-        // So that it does not matter when a new hour begins.
+        // Use the daily limit, so that the start of a new hour does not affect the test.
         settings.Root["Outbound"]!["MaxRecipientsPerUserAndDay"] = 3;
         using Node node = Node.Start(settings);
         Submission.Send(node, 1, Letter, "a@far.test", "b@far.test", "c@far.test");
@@ -98,7 +98,7 @@ public sealed class OutboundQueueTests
 
     private static string Why(Node node, string id) => node.Admin("queue", "why", id);
 
-    /// <summary>Ids, oldest first.</summary>
+    /// <summary>Returns the queue ids, oldest first.</summary>
     private static string[] Queued(Node node, params string[] options)
     {
         using JsonDocument list = JsonDocument.Parse(node.Admin(["queue", "list", "--json", .. options]));

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Which host of a domain gets the mail, and what the sender hears when none does.</summary>
+/// <summary>Tests which server of a domain gets the mail, and the bounce when none does.</summary>
 [Trait("Group", "quick")]
 public sealed class OutboundRouteTests(SendingNode fixture) : IClassFixture<SendingNode>
 {

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>A node with routes and relay bindings, and a second node as its peer for logins and REQUIRETLS.</summary>
+/// <summary>A node with routes and relay listeners, and a second node as its peer for logins and REQUIRETLS.</summary>
 public sealed class OutboundSettingsHosts : IDisposable
 {
     private const string Password = "the friend's";
@@ -36,7 +36,7 @@ public sealed class OutboundSettingsHosts : IDisposable
         AddRelay(settings, "others", "::1");
         Hosts.Connect(settings);
 
-        // A route can name only a tenant that exists: a first start makes it, with the seeded users.
+        // A route must name an existing tenant. A first start creates it, with the seeded users.
         Node.Start(settings).Dispose();
         settings.SeedUsers = 0;
         JsonNode outbound = settings.Root["Outbound"]!;
@@ -72,7 +72,7 @@ public sealed class OutboundSettingsHosts : IDisposable
 
     internal Node Running { get; }
 
-    /// <summary>Waits for the message with this subject, or a report about it, in the mailbox at the peer.</summary>
+    /// <summary>Waits for the message with this subject, or a DSN about it, in the mailbox at the peer.</summary>
     internal string AtPeer(string subject)
     {
         string? found = null;
@@ -105,7 +105,7 @@ public sealed class OutboundSettingsHosts : IDisposable
         });
 }
 
-/// <summary>Routes, relaying, limits and REQUIRETLS, from the configuration file to the other host.</summary>
+/// <summary>Tests routes, relaying, limits and REQUIRETLS, from the configuration file to the remote server.</summary>
 [Trait("Group", "quick")]
 public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClassFixture<OutboundSettingsHosts>
 {

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>More comes than the store can commit: the real program on a disk that is really slow.</summary>
+/// <summary>Sends more mail than the store can commit, with the real program on a slow disk.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "load")]
 public sealed class OverloadTests
@@ -25,7 +25,7 @@ public sealed class OverloadTests
             ],
         };
         settings.BackPressure["MaxCommitDelay"] = "00:00:00.1";
-        // However slow the machine is: this is about the store.
+        // Turn off CPU overload detection, because this test is about the store.
         settings.BackPressure["MaxTurnDelay"] = "00:00:00";
         using Node node = Node.Start(settings);
         using Dialogue stranger = Dialogue.Smtp(node.Smtp);
@@ -45,7 +45,7 @@ public sealed class OverloadTests
             },
             "a new stranger is turned away");
 
-        // Who is there goes on, and who has a mailbox here is let in.
+        // Open sessions continue, and local users can still connect.
         Send(stranger, "sender@elsewhere.test");
         delivered++;
         using Dialogue other = Dialogue.Smtp(node.Endpoint("submissions"), tls: true);
@@ -59,7 +59,7 @@ public sealed class OverloadTests
             "mailcluster_edge_connections_shed_total{protocol=\"smtp\",who=\"stranger\",why=\"commit\"}",
             Metrics(node), StringComparison.Ordinal);
 
-        // Once nothing waits, strangers are welcome.
+        // Once the backlog is gone, unauthenticated clients are admitted again.
         Until.True(
             () =>
             {

@@ -6,13 +6,13 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// What ./package.sh makes, each in an empty place that knows nothing of the checkout: it starts there, takes a message
-/// and gives it.
+/// Tests each package that ./package.sh builds, in an empty directory away from the checkout. The program must start
+/// there, accept a message and serve it.
 /// </summary>
 [Trait("Group", "packages")]
 public sealed partial class PackageTests
 {
-    /// <summary>What the unit says is done as systemd does it, which does not run here.</summary>
+    /// <summary>systemd does not run here, so this script does what the unit file specifies.</summary>
     private const string Day = """
         view=$2/root
         mount -t tmpfs tmpfs "$2"
@@ -115,8 +115,8 @@ public sealed partial class PackageTests
     }
 
     /// <summary>
-    /// As an administrator does it, from dpkg to a restored backup, in a copy-on-write view of this machine with a
-    /// network of its own: nothing of it is left, and no port of anybody's is taken.
+    /// Follows an administrator from dpkg to a restored backup. It runs in a copy-on-write view of this machine with
+    /// its own network, so it leaves nothing behind and uses none of the host's ports.
     /// </summary>
     [Fact]
     public void The_debian_package_is_installed_serves_ports_25_and_110_and_goes_again()

@@ -5,9 +5,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>
-/// Mail programs that fetch: each finds everything once, and what it leaves on the server never twice.
-/// </summary>
+/// <summary>Each real POP3 client fetches every message once, even if it leaves the mail on the server.</summary>
 [Trait("Group", "quick")]
 public sealed class Pop3ClientTests(ClientNode fixture) : IClassFixture<ClientNode>
 {
@@ -189,12 +187,12 @@ public sealed class Pop3ClientTests(ClientNode fixture) : IClassFixture<ClientNo
     {
         for (int i = 1; i <= messages; i++)
         {
-            // As it is sent: one line of a dot.
+            // This is the wire form: ".." is a line with a single dot.
             Node.Deliver(user, $"From: sender@elsewhere.test\r\nSubject: message {i}\r\n\r\n..\r\nlast\r\n");
         }
     }
 
-    /// <summary>Mutt wants a terminal; what it shows there does not matter.</summary>
+    /// <summary>Mutt needs a terminal. Its screen output is ignored.</summary>
     private void Mutt(int user, string scheme, IPEndPoint pop3, string keys)
     {
         string configuration = fixture.File("muttrc");

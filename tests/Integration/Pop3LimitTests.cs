@@ -7,7 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// POP3's limits of connections and logins: each at the limit and one beyond, over bindings and protocols.
+/// Tests POP3 connection and login limits, at each limit and one above it, across listeners and protocols.
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "quick")]
@@ -85,7 +85,7 @@ public sealed class Pop3LimitTests
                 third.Expect("+OK");
                 third.Ask($"USER {Node.User(1)}", "+OK");
                 third.Ask($"PASS {Node.Password(1)}", "-ERR [IN-USE]");
-                // The connection goes on, and another user's count is another.
+                // The connection stays open, and another user is counted separately.
                 third.Ask($"USER {Node.User(2)}", "+OK");
                 third.Ask($"PASS {Node.Password(2)}", "+OK");
             }
@@ -119,7 +119,7 @@ public sealed class Pop3LimitTests
         Assert.True(Stopwatch.GetElapsedTime(start) >= TimeSpan.FromMilliseconds(250), "The seventh had to wait.");
         foreach (string user in (string[])[Node.User(2), "nobody@example.test"])
         {
-            // The right password, as it happens, for one of the two.
+            // The login is refused even for the user whose password this is.
             using Dialogue stopped = Dialogue.Connect(node.Pop3);
             stopped.Expect("+OK");
             stopped.Ask($"USER {user}", "+OK");

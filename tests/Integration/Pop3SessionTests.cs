@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Sessions of the real program side by side, and what a client may do to one.</summary>
+/// <summary>Tests concurrent POP3 sessions and unusual client behavior against the real program.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "quick")]
 public sealed class Pop3SessionTests(ITestOutputHelper output)
@@ -30,14 +30,14 @@ public sealed class Pop3SessionTests(ITestOutputHelper output)
         first.Ask("QUIT", "+OK");
         node.Deliver(1, "Subject: 5\r\n\r\nbody 5\r\n");
 
-        // Numbers, sizes and unique-ids are those of the login, whatever happened since.
+        // Numbers, sizes and unique-ids stay as they were at login.
         Assert.Equal(ids, Listing(second, "UIDL"));
         second.Ask("STAT", "+OK 4 ");
         second.Ask("RETR 1", "-ERR Message was removed");
         second.Ask("TOP 2 0", "-ERR Message was removed");
         second.Ask("RETR 3", "+OK");
         second.ReadMultiline();
-        // One that is gone and one that is there: what could be removed is, and that is all that was asked for.
+        // One message is already gone. QUIT removes the other and succeeds, because both are then gone.
         second.Ask("DELE 2", "+OK");
         second.Ask("DELE 3", "+OK");
         second.Ask("QUIT", "+OK");
@@ -105,7 +105,7 @@ public sealed class Pop3SessionTests(ITestOutputHelper output)
         using Node node = Node.Start(settings);
         string line = new string('x', 76) + "\r\n";
         node.Deliver(1, "Subject: large\r\n\r\n" + string.Concat(Enumerable.Repeat(line, 50_000_000 / line.Length)));
-        // Code compiled, pools filled as any traffic fills them.
+        // Warm up the JIT and the buffer pools.
         List<Dialogue> stuck = NeverRead(node, Readers / 4);
         long before = node.Memory("VmRSS");
         stuck.AddRange(NeverRead(node, Readers));
@@ -136,7 +136,7 @@ public sealed class Pop3SessionTests(ITestOutputHelper output)
     [Fact]
     public void With_RequireUtf8Mode_a_message_with_a_UTF8_header_is_for_clients_that_say_UTF8()
     {
-        const string Name = "j\u00C3\u00BCrgen"; // the two octets of a u umlaut, as they are on the wire
+        const string Name = "j\u00C3\u00BCrgen"; // the two UTF-8 bytes of a u umlaut
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 1 };
         settings.Pop3["RequireUtf8Mode"] = true;
@@ -147,7 +147,7 @@ public sealed class Pop3SessionTests(ITestOutputHelper output)
             smtp.Ask($"RCPT TO:<{Node.User(1)}>", "250");
             smtp.Ask("DATA", "354");
             smtp.Ask($"From: <{Name}@elsewhere.test>\r\nSubject: utf8\r\n\r\nbody\r\n.", "250");
-            // SMTPUTF8 was said and not needed: everybody's message.
+            // SMTPUTF8 is declared but not needed, so any client can read this message.
             smtp.Ask("MAIL FROM:<ascii@elsewhere.test> SMTPUTF8", "250");
             smtp.Ask($"RCPT TO:<{Node.User(1)}>", "250");
             smtp.Ask("DATA", "354");

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>I1 under power loss: the order of system calls, as strace saw it.</summary>
+/// <summary>Acknowledged mail survives a power loss (invariant I1). strace shows the order of system calls.</summary>
 [Trait("Group", "quick")]
 public sealed partial class PowerLossTests
 {
@@ -20,7 +20,7 @@ public sealed partial class PowerLossTests
     [Fact]
     public void The_same_check_fails_for_a_build_that_does_not_sync()
     {
-        // It makes every fsync and fdatasync of the program return without a system call.
+        // eatmydata makes every fsync and fdatasync return without a system call.
         Tool.Require("eatmydata");
         string[] between = BetweenMessageAndReply("eatmydata");
         Assert.DoesNotContain(between, IsCompletedSyncOf("-wal"));
@@ -62,7 +62,8 @@ public sealed partial class PowerLossTests
     }
 
     /// <summary>
-    /// "fdatasync(7&lt;/data/mail.db-wal&gt;) = 0", or its end on a line of its own when another thread came between.
+    /// Matches "fdatasync(7&lt;/data/mail.db-wal&gt;) = 0". If another thread interrupts, strace prints the end of the
+    /// call on a separate line.
     /// </summary>
     private static Predicate<string> IsCompletedSyncOf(string file)
     {

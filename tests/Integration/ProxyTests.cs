@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>The PROXY protocol: the client's address comes from the balancer, and from nobody else.</summary>
+/// <summary>Tests the PROXY protocol. Only a trusted balancer may supply the client's address.</summary>
 [Trait("Group", "quick")]
 public sealed class ProxyTests
 {
@@ -28,7 +28,7 @@ public sealed class ProxyTests
         using Dialogue dialogue = Dialogue.Connect(node.Smtp);
         foreach (byte octet in header)
         {
-            dialogue.Send([octet]); // in as many segments as there are octets
+            dialogue.Send([octet]); // one segment per byte
         }
 
         dialogue.Expect("220");

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Quotas, their notices and retention on the real program, set by its own command line.</summary>
+/// <summary>Tests quotas, quota warnings and retention on the real program, set through its command line.</summary>
 [Trait("Group", "quick")]
 public sealed class QuotaTests
 {
@@ -26,7 +26,7 @@ public sealed class QuotaTests
 
         using (Dialogue smtp = Dialogue.Smtp(node.Smtp))
         {
-            // Declared: to the octet. What is not declared has one octet at least.
+            // A declared size is checked to the byte. An undeclared size counts as one byte.
             Rcpt(smtp, 1, " SIZE=1000", "250");
             Rcpt(smtp, 1, " SIZE=1001", "452 4.2.2");
             Rcpt(smtp, 1, $" SIZE={used + 1001}", "552 5.2.2");
@@ -34,7 +34,7 @@ public sealed class QuotaTests
             Rcpt(smtp, 2, " SIZE=1001", "250");
             smtp.Ask("RSET", "250");
 
-            // What was accepted is delivered, beyond the quota too.
+            // An accepted message is delivered even if it exceeds the quota.
             Node.Deliver(smtp, 1, Letter("second", 2000));
             Rcpt(smtp, 1, "", "452 4.2.2");
             JsonElement full = Quota(node, Node.User(1));
@@ -108,7 +108,7 @@ public sealed class QuotaTests
         Assert.Equal(Node.User(1), Assert.Single(read.To.Mailboxes).Address);
         Assert.Contains("of its 20 KiB quota", notice.Text, StringComparison.Ordinal);
 
-        // Below, and above once more.
+        // Drop below the threshold, then exceed it again.
         using (Dialogue pop3 = Dialogue.Pop3(again.Pop3, Node.User(1), Node.Password(1)))
         {
             pop3.Ask("DELE 1", "+OK");
@@ -135,7 +135,7 @@ public sealed class QuotaTests
             node.Deliver(1, Letter("new", 100));
         }
 
-        // As if the first one had come 40 days ago.
+        // Backdate the first message by 40 days.
         string database = Path.Combine(workplace.DataDirectory, "mailcluster.db");
         Tool.Run("sqlite3", database,
             "UPDATE message SET internal_date = internal_date - 40 * 86400000 "

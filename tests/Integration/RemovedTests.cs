@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Mail and users that were removed by mistake come back by one command (I4).</summary>
+/// <summary>One command restores mail or users that were removed by mistake (invariant I4).</summary>
 [Trait("Group", "quick")]
 public sealed class RemovedTests
 {

@@ -6,8 +6,8 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// A backup is put back under nodes that had gone on since: they refuse to start until that is accepted, and no
-/// unique-id is given twice (I4).
+/// Restores a backup that is older than the nodes' last state. The nodes refuse to start until the restore is accepted,
+/// and no unique-id is reused (invariant I4).
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "cluster")]
@@ -15,7 +15,7 @@ public sealed class RestoreTests
 {
     private const int Users = 3;
 
-    // So many that each of two nodes is the home of some.
+    // Enough users for each of the two nodes to own some mailboxes.
     private const int ClusterUsers = 12;
 
     [Fact]
@@ -89,7 +89,7 @@ public sealed class RestoreTests
         cluster[1].Deliver(1, "Subject: before\r\n\r\nbody\r\n");
         string dump = cluster.Database.Dump(database);
 
-        // Every node commits: a connection to each, and recipients of both.
+        // Make every node commit: connect to each, and send to mailboxes that each owns.
         for (int node = 1; node <= 2; node++)
         {
             for (int user = 1; user <= ClusterUsers; user++)

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>A mechanism of the system that cannot be had is not offered, and the log says why, once.</summary>
+/// <summary>A mechanism that the system cannot provide is not offered, and the reason is logged once.</summary>
 [Trait("Group", "quick")]
 public sealed class SaslOfferTests
 {
@@ -45,7 +45,9 @@ public sealed class SaslOfferTests
         AssertSaidOnce(node, "warn", "GSSAPI is not offered: the keytab cannot be read");
     }
 
-    /// <summary>RFC 4752 §3.2: no offer without an acceptor credential, here of the protocol's service.</summary>
+    /// <summary>
+    /// GSSAPI is offered only with an acceptor credential for the protocol's service (RFC 4752 §3.2).
+    /// </summary>
     [Fact]
     [Trait("Requirement", "EX07-RFC-4120")]
     public void Gssapi_is_offered_where_the_keytab_has_the_service_and_by_the_environment_as_well()

@@ -133,7 +133,7 @@ public sealed class ScramPlusTests
         return key;
     }
 
-    /// <summary>RFC 5929 §4.1: by the hash of the certificate's signature.</summary>
+    /// <summary>Hashes the certificate with the hash function of its signature (RFC 5929 §4.1).</summary>
     private static byte[] Binding(Dialogue dialogue)
     {
         X509Certificate2 certificate = dialogue.ServerCertificate;
@@ -169,7 +169,7 @@ public sealed class ScramPlusTests
 
     private static string Encode(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>A challenge of either protocol, or the reply as it is.</summary>
+    /// <summary>Decodes an SMTP or POP3 challenge. Any other reply is returned unchanged.</summary>
     private static string Decode(string reply) =>
         reply.StartsWith("334 ", StringComparison.Ordinal) ? Text(reply[4..])
         : reply.StartsWith("+ ", StringComparison.Ordinal) ? Text(reply[2..])

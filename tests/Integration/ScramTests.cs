@@ -52,7 +52,7 @@ public sealed class ScramTests
         smtp.Ask($"MAIL FROM:<{Node.User(1)}>", "250");
     }
 
-    /// <summary>They send the normal form of a password (RFC 4013 §2.2): "m3 μ" and an accent on a space.</summary>
+    /// <summary>These clients normalize the password (RFC 4013 §2.2) to "m3 μ" and an accent on a space.</summary>
     [Fact]
     public void Msmtp_and_mpop_log_in_with_a_password_that_normalization_changes()
     {
@@ -85,7 +85,7 @@ public sealed class ScramTests
                 """);
             if (!OperatingSystem.IsWindows())
             {
-                // They take a file with a password only from its owner alone.
+                // These clients accept a file with a password only if no other user can read it.
                 File.SetUnixFileMode(configuration, UnixFileMode.UserRead | UnixFileMode.UserWrite);
             }
 

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Programs that other mail servers and scripts send with.</summary>
+/// <summary>Sends mail with the programs that other mail servers and scripts use.</summary>
 [Trait("Group", "quick")]
 public sealed class SenderTests(ClientNode fixture) : IClassFixture<ClientNode>
 {

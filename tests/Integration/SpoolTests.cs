@@ -7,8 +7,8 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// A mailbox that really cannot be loaded, because its INBOX is not where it belongs in the store: what was accepted
-/// for it is acknowledged, kept and delivered later.
+/// Makes a mailbox impossible to load by moving its INBOX in the store. Mail for it must be acknowledged, kept and
+/// delivered later.
 /// </summary>
 [Trait("Requirement", "OXSMTP-EV-18")]
 [Collection(nameof(Alone))]
@@ -29,7 +29,7 @@ public sealed class SpoolTests
             long started = Stopwatch.GetTimestamp();
             slow.SendLine(".");
             node.Deliver(2, "Subject: alone\r\n\r\nbody\r\n");
-            Assert.InRange(Stopwatch.GetElapsedTime(started).TotalSeconds, 0, 2.5); // nobody waits for another
+            Assert.InRange(Stopwatch.GetElapsedTime(started).TotalSeconds, 0, 2.5); // no client waits for another
             slow.Expect("250 2.0.0");
             Assert.InRange(Stopwatch.GetElapsedTime(started).TotalSeconds, 2.9, 10);
             slow.Ask("NOOP", "250");
@@ -57,7 +57,7 @@ public sealed class SpoolTests
         Assert.Single(Queue(again, "--limit", "1"));
         Assert.Single(Queue(again, "--after", id));
 
-        Admin(again, "queue", "retry", id); // before the repair: after it the message may be gone by itself
+        Admin(again, "queue", "retry", id); // before the repair, which may let the message leave the queue
         Mend(settings);
         Admin(again, "queue", "retry", "--all");
         Until.True(() => Queue(again).Count == 0, "the queue is empty");
@@ -122,7 +122,7 @@ public sealed class SpoolTests
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 1 };
         settings.Gateway["MaxAcknowledgementDelay"] = "00:00:00";
-        // While a removed user can be brought back, mail still goes to him.
+        // Mail is still delivered to a removed user for as long as the user can be restored.
         settings.Root["Quota"] = new JsonObject { ["KeepRemovedUsers"] = "00:00:00" };
         using Node node = Node.Start(settings);
         Break(settings);
@@ -140,7 +140,7 @@ public sealed class SpoolTests
         return await http.GetStringAsync("metrics", TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Everything but the final dot.</summary>
+    /// <summary>Sends a message up to, but not including, the final dot.</summary>
     private static Dialogue Begin(Node node, string subject, params int[] users) => Begin(node, subject, false, users);
 
     private static Dialogue Begin(Node node, string subject, bool tls, params int[] users)

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>A start that cannot succeed says why, ends with a code other than 0 and leaves nothing behind.</summary>
+/// <summary>A failed start reports the reason, exits with a nonzero code and leaves nothing behind.</summary>
 [Trait("Group", "quick")]
 public sealed class StartTests
 {
@@ -155,21 +155,19 @@ public sealed class StartTests
     private static void AssertRefused(ToolResult result, params string[] named)
     {
         Assert.NotEqual(0, result.ExitCode);
-        // without the log
+        // Leave out the JSON log lines.
         string message = string.Join('\n', result.Output.Split('\n').Where(line => !line.StartsWith('{')));
         foreach (string word in named)
         {
             Assert.Contains(word, message, StringComparison.OrdinalIgnoreCase);
         }
 
-        // A clear message is one that was written for an administrator.
+        // The message is for an administrator, so it must not contain a stack trace.
         Assert.DoesNotContain("   at ", message, StringComparison.Ordinal);
         Assert.DoesNotContain("Unhandled exception", message, StringComparison.Ordinal);
     }
 
-    /// <summary>
-    /// The program must be readable for the user it is started as; a checkout in a private folder is not.
-    /// </summary>
+    /// <summary>Skips the test if the user that runs the program cannot read it, as in a private checkout.</summary>
     private static void Reachable(string folder) =>
         Assert.SkipWhen(
             Tool.Try("setpriv", null, "--reuid=65534", "--regid=65534", "--clear-groups", "test", "-x", folder)

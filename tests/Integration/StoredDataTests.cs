@@ -8,8 +8,8 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// Stores that a released version left behind (Stored, each made by make.py with that version) open whole: every
-/// message, unique-id, password, alias, folder and flag is as it was, and numbers go on above those that were given.
+/// Opens the stores in Stored, which make.py created with released versions. Every message, unique-id, password, alias,
+/// folder and flag must be intact, and new numbers must continue above the old ones.
 /// </summary>
 [Trait("Group", "quick")]
 public sealed class StoredDataTests
@@ -80,7 +80,7 @@ public sealed class StoredDataTests
         Assert.Equal(0, node.Stop());
     }
 
-    /// <summary>With Python's poplib and imaplib, as the data set was read when it was made.</summary>
+    /// <summary>Reads the data with Python's poplib and imaplib, as was done when the data set was created.</summary>
     private static JsonNode Read(Node node, bool withFolders)
     {
         string[] imaps = withFolders ? [node.Endpoint("imaps").ToString()] : [];

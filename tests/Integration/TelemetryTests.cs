@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>What a collector of OpenTelemetry gets of a message that two nodes have to do with.</summary>
+/// <summary>Tests what an OpenTelemetry collector receives for a message that involves two nodes.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "cluster")]
 public sealed class TelemetryTests
@@ -14,7 +14,7 @@ public sealed class TelemetryTests
     [Fact]
     public void A_message_is_one_trace_from_mail_to_the_commit_at_another_node()
     {
-        // Each has its home at either node as likely: that all have it at one is not to be expected.
+        // Either node is equally likely to own a mailbox, so with this many users both will own some.
         const int Users = 32;
         Collector? collector = null;
         try
@@ -23,7 +23,7 @@ public sealed class TelemetryTests
             {
                 collector ??= new Collector(AddressOf(settings));
 
-                // One node is told by its configuration, the other by the standard variables.
+                // One node gets the endpoint from its configuration, the other from the standard variables.
                 if (settings.Root["Node"]!["Name"]!.GetValue<string>() == NodeCluster.NameOf(1))
                 {
                     settings.Root["Telemetry"] = new JsonObject
@@ -45,7 +45,7 @@ public sealed class TelemetryTests
                 cluster[1].Deliver(user, "Subject: traced\r\n\r\nbody\r\n");
             }
 
-            // Some mailboxes have their home at the other node; it traces what the first one does.
+            // The other node owns some of the mailboxes, and continues the first node's traces.
             Until.True(() => collector!.Spans.Any(span => IsWhole(collector, span)), "a trace goes over both nodes");
             Until.True(
                 () => collector!.HasMetric(NodeCluster.NameOf(1), "mailcluster.smtp.messages")
@@ -64,7 +64,7 @@ public sealed class TelemetryTests
         }
     }
 
-    /// <summary>From its last span back to its first.</summary>
+    /// <summary>Follows a trace from its last span back to its first, and returns whether it is complete.</summary>
     private static bool IsWhole(Collector collector, ReceivedSpan commit)
     {
         ReceivedSpan? forward = collector.Spans.FirstOrDefault(span => span.Id == commit.Parent);
@@ -73,7 +73,7 @@ public sealed class TelemetryTests
             && collector.Spans.Any(span => span.Id == forward.Parent && span.Name == "message");
     }
 
-    /// <summary>Where nodes reach this process: as the database.</summary>
+    /// <summary>Returns the address at which nodes reach this process, which is the database's address.</summary>
     private static IPAddress AddressOf(NodeSettings settings) => IPAddress.Parse(
         new NpgsqlConnectionStringBuilder(settings.Root["Store"]!["ConnectionString"]!.GetValue<string>()).Host!);
 }

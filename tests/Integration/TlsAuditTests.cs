@@ -5,9 +5,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>
-/// What testssl.sh says of the TLS ports with a certificate such as an administrator would have: nothing above LOW.
-/// </summary>
+/// <summary>Runs testssl.sh against the TLS ports with a realistic certificate. No finding may be above LOW.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "tls")]
 public sealed class TlsAuditTests(ITestOutputHelper output)
@@ -34,7 +32,7 @@ public sealed class TlsAuditTests(ITestOutputHelper output)
         using Node node = Node.Start(settings);
         (string Binding, string[] Options)[] ports = [("gateway", ["-t", "smtp"]), ("pop3s", [])];
 
-        // Mostly it waits for what must not happen: side by side they take as long as one.
+        // testssl.sh mostly waits for timeouts, so parallel audits take no longer than one.
         Parallel.ForEach(ports, port => Audit(workplace, node, port.Binding, port.Options));
 
         foreach ((string binding, _) in ports)
@@ -69,7 +67,7 @@ public sealed class TlsAuditTests(ITestOutputHelper output)
         Assert.DoesNotContain(all, finding => finding.Severity is "MEDIUM" or "HIGH" or "CRITICAL" or "FATAL");
     }
 
-    /// <summary>An authority of our own and what it signed for 90 days, as public ones do.</summary>
+    /// <summary>Creates a private CA and a certificate that is valid for 90 days, like those of public CAs.</summary>
     private static void MakeCertificate(Workplace workplace)
     {
         Tool.Run(

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>"What happened to my mail?", asked of the real program by its own command line.</summary>
+/// <summary>Tests the message trace of the real program through its command line.</summary>
 [Trait("Group", "quick")]
 public sealed class TraceTests
 {
@@ -55,7 +55,7 @@ public sealed class TraceTests
         using Node again = Node.Start(settings);
         Assert.Equal(3, Trace(again, "--id", id).Length);
 
-        // The last event may have gone with the process; the message's own commit tells of it. Numbers rise.
+        // The last event may have died with the process, but the message's commit records it. Ids keep increasing.
         string last = LastId(again, workplace);
         Assert.Equal("delivered", Event(Assert.Single(Trace(again, "--id", last))));
     }
@@ -98,7 +98,7 @@ public sealed class TraceTests
         smtp.Send("Subject: hello\r\n\r\ntext\r\n");
         string reply = smtp.Ask(".", "250");
 
-        // Of the message before nothing was refused, though this DATA is.
+        // This DATA is refused, and the refusal must not be attributed to the previous message.
         smtp.Ask($"MAIL FROM:<{Sender}>", "250");
         smtp.Ask("RCPT TO:<nobody@example.test>", "550 5.1.1");
         smtp.Ask("DATA", "554");

@@ -4,7 +4,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>
-/// The upgrade of docs/deployment.md, from the real program of 0.3.0. It needs the history of the repository;
+/// Tests the documented upgrade from the real program of 0.3.0. It needs the history of the repository;
 /// <see cref="StoredDataTests"/> opens stores of that version everywhere.
 /// </summary>
 [Collection(nameof(Alone))]

@@ -8,8 +8,8 @@ using Npgsql;
 namespace MailCluster.Testing;
 
 /// <summary>
-/// A private PostgreSQL on a free loopback port with all durability on, in a temporary directory that goes with this
-/// process, however that ends. Databases belong to <see cref="User"/>, who is no superuser.
+/// A private, fully durable PostgreSQL on a free loopback port. Its temporary directory is deleted however this process
+/// exits. Databases belong to <see cref="User"/>, who is not a superuser.
 /// </summary>
 public sealed class PostgresServer : IDisposable
 {
@@ -45,7 +45,7 @@ public sealed class PostgresServer : IDisposable
         _ = role.ExecuteNonQuery();
     }
 
-    /// <summary>Directories that go with this process; no server yet.</summary>
+    /// <summary>Sets up the temporary directories, but does not start a server.</summary>
     private PostgresServer(DirectoryInfo root)
     {
         if (Missing is { } missing)
@@ -65,10 +65,10 @@ public sealed class PostgresServer : IDisposable
         }
     }
 
-    /// <summary>The one of this process, for tests that leave it running. Started by its first user.</summary>
+    /// <summary>The server shared by all tests in this process that leave it running. It starts on first use.</summary>
     public static PostgresServer Shared => s_shared.Value;
 
-    /// <summary>Null: a server can be started here. Otherwise why not, with the command that helps.</summary>
+    /// <summary>Null if a server can be started here. Otherwise the reason, with the command that fixes it.</summary>
     public static string? Missing =>
         s_programs is null
             ? "PostgreSQL is not installed: sudo apt-get install -y --no-install-recommends postgresql"
@@ -76,15 +76,15 @@ public sealed class PostgresServer : IDisposable
 
     public int Port { get; private set; }
 
-    /// <summary>What the server writes; it holds every error that a client saw.</summary>
+    /// <summary>The server's log, which contains every error that a client saw.</summary>
     public string LogFile => Path.Combine(_root, "log");
 
     public string DataDirectory => _directory;
 
-    /// <summary>Where the server's Unix socket is.</summary>
+    /// <summary>The directory of the server's Unix socket.</summary>
     public string SocketDirectory => _root;
 
-    /// <summary>All processes of the server that run now, the first one first.</summary>
+    /// <summary>The ids of all running server processes, starting with the postmaster.</summary>
     public IReadOnlyList<int> Processes =>
         _postmaster is { HasExited: false } running ? [running.Id, .. ServerProcess.Children(running.Id)] : [];
 
@@ -97,12 +97,12 @@ public sealed class PostgresServer : IDisposable
         Password = Password,
     }.ConnectionString;
 
-    /// <summary>An empty database of its own. Returns the connection string.</summary>
+    /// <summary>Creates an empty database and returns its connection string.</summary>
     public Task<string> NewDatabaseAsync() => CreateAsync("template0");
 
     /// <summary>
-    /// A copy of the database <paramref name="template"/>, which <paramref name="fill"/> makes from an empty one
-    /// when it is asked for first; it has to leave no connection open.
+    /// Creates a copy of the database <paramref name="template"/>. On first use, <paramref name="fill"/> builds the
+    /// template from an empty database, and must leave no connection open.
     /// </summary>
     public async Task<string> NewDatabaseAsync(string template, Func<string, Task> fill)
     {
@@ -115,7 +115,7 @@ public sealed class PostgresServer : IDisposable
         return await CreateAsync(template);
     }
 
-    /// <summary>One statement as superuser, in the database postgres or another.</summary>
+    /// <summary>Runs one statement as the superuser, by default in the database postgres.</summary>
     public async Task<object?> ExecuteAsync(string statement, string database = "postgres")
     {
         var target = new NpgsqlConnectionStringBuilder(ConnectionTo(database, "postgres")) { Pooling = false };
@@ -125,11 +125,11 @@ public sealed class PostgresServer : IDisposable
         return await command.ExecuteScalarAsync();
     }
 
-    /// <summary>Lines of postgresql.conf, such as "fsync = off"; in force from the next start on.</summary>
+    /// <summary>Appends lines such as "fsync = off" to postgresql.conf. They take effect at the next start.</summary>
     public void Configure(params IEnumerable<string> settings) =>
         File.AppendAllLines(Path.Combine(_directory, "postgresql.conf"), settings);
 
-    /// <summary>Clients of this network may come, as far as the server listens there ("listen_addresses").</summary>
+    /// <summary>Allows clients from this network. The server must also listen there ("listen_addresses").</summary>
     public void Admit(string network)
     {
         File.AppendAllLines(
@@ -137,7 +137,7 @@ public sealed class PostgresServer : IDisposable
         Reload();
     }
 
-    /// <summary>What <see cref="Configure"/> added is read again, as far as a running server can.</summary>
+    /// <summary>Applies the settings from <see cref="Configure"/> that a running server can change.</summary>
     public void Reload()
     {
         if (_postmaster is { HasExited: false } running)
@@ -146,7 +146,7 @@ public sealed class PostgresServer : IDisposable
         }
     }
 
-    /// <summary>On the same port as before. Returns when it takes connections.</summary>
+    /// <summary>Starts the server on the same port as before, and waits until it accepts connections.</summary>
     public void Start()
     {
         lock (_gate)
@@ -168,13 +168,13 @@ public sealed class PostgresServer : IDisposable
         }
     }
 
-    /// <summary>Fast shutdown: sessions are ended, everything is written.</summary>
+    /// <summary>Performs a fast shutdown, which ends the sessions and flushes all data.</summary>
     public void Stop() => End(running => ServerProcess.Signal(running, ServerProcess.SignalInterrupt));
 
-    /// <summary>kill -9 of all its processes; the next start recovers.</summary>
+    /// <summary>Kills all server processes with SIGKILL. The next start runs crash recovery.</summary>
     public void Kill() => End(running => ServerProcess.SignalAll(running, ServerProcess.SignalKill));
 
-    /// <summary>SIGSTOP: connections stay, nothing is answered.</summary>
+    /// <summary>Freezes the server with SIGSTOP. Connections stay open but get no replies.</summary>
     public void Pause() => ServerProcess.SignalAll(_postmaster!.Id, ServerProcess.SignalStop);
 
     public void Resume() => ServerProcess.SignalAll(_postmaster!.Id, ServerProcess.SignalContinue);
@@ -189,8 +189,8 @@ public sealed class PostgresServer : IDisposable
     }
 
     /// <summary>
-    /// Another server that follows this one by streaming. Synchronous: from when this returns on, a commit here is
-    /// answered when it is on that one's disk too, and waits for as long as that one is away.
+    /// Creates a streaming standby of this server. If it is synchronous, every later commit here waits until it is on
+    /// the standby's disk too, and blocks while the standby is unavailable.
     /// </summary>
     public PostgresServer NewStandby(bool isSynchronous)
     {
@@ -215,9 +215,7 @@ public sealed class PostgresServer : IDisposable
         }
     }
 
-    /// <summary>
-    /// A dump of a database as it is now, for <see cref="RestoreAsync"/>; both as docs/backup.md has it.
-    /// </summary>
+    /// <summary>Dumps a database for <see cref="RestoreAsync"/>. Both follow docs/backup.md.</summary>
     public string Dump(string database)
     {
         var file = Path.Combine(_root, $"{database}.{Guid.NewGuid():N}.dump");
@@ -227,7 +225,7 @@ public sealed class PostgresServer : IDisposable
         return file;
     }
 
-    /// <summary>The database is then as it was when <paramref name="dump"/> was made; nobody may be using it.</summary>
+    /// <summary>Restores the database from <paramref name="dump"/>. The database must not be in use.</summary>
     public async Task RestoreAsync(string database, string dump)
     {
         await ExecuteAsync($"DROP DATABASE {database} WITH (FORCE)");
@@ -237,7 +235,7 @@ public sealed class PostgresServer : IDisposable
         _ = ServerProcess.Run(program, arguments);
     }
 
-    /// <summary>Of a standby: it takes writes from now on, on a new timeline.</summary>
+    /// <summary>Promotes this standby, which then accepts writes on a new timeline.</summary>
     public void Promote()
     {
         var (program, arguments) = AsServer("pg_ctl", "promote", "-w", "-D", _directory);
@@ -282,7 +280,7 @@ public sealed class PostgresServer : IDisposable
     private string OwnerAt(string database) =>
         SuperuserAt(database).Replace("user=postgres", $"user={User}", StringComparison.Ordinal);
 
-    /// <summary>For the server's own programs.</summary>
+    /// <summary>Returns a superuser connection string for PostgreSQL's own tools.</summary>
     private string SuperuserAt(string database) => string.Create(
         CultureInfo.InvariantCulture,
         $"host=127.0.0.1 port={Port} user=postgres password={Password} dbname={database}");
@@ -296,7 +294,7 @@ public sealed class PostgresServer : IDisposable
         Configure($"unix_socket_directories = '{_root}'");
     }
 
-    /// <summary>Its standby streams, in this manner.</summary>
+    /// <summary>Waits until the standby is streaming with this sync_state.</summary>
     private void Await(string manner)
     {
         var began = TimeProvider.System.GetTimestamp();
@@ -343,7 +341,7 @@ public sealed class PostgresServer : IDisposable
         var (program, arguments) = AsServer(
             "postgres", "-D", _directory, "-c", $"port={Port.ToString(CultureInfo.InvariantCulture)}",
             "-c", "logging_collector=off");
-        // The shell becomes the server, so its number is the server's; the log outlives it.
+        // The shell execs the server, so both have the same process id. The log outlives the server.
         var start = new ProcessStartInfo("/bin/sh") { RedirectStandardInput = true };
         start.ArgumentList.Add("-c");
         start.ArgumentList.Add("log=$1; shift; exec \"$@\" </dev/null >>\"$log\" 2>&1");
@@ -359,7 +357,7 @@ public sealed class PostgresServer : IDisposable
         _postmaster = Process.Start(start)!;
     }
 
-    /// <summary>True when it takes connections; false when it ended instead.</summary>
+    /// <summary>Waits for the server. Returns true when it accepts connections, or false if it exits.</summary>
     private bool Answers()
     {
         var target = new NpgsqlConnectionStringBuilder(ConnectionTo("postgres", "postgres"))
@@ -401,7 +399,7 @@ public sealed class PostgresServer : IDisposable
                 throw new TimeoutException("PostgreSQL does not end.");
             }
 
-            // The shared memory is free, so a new server may start, only when the last child is gone.
+            // A new server can start only after the last child has exited and released the shared memory.
             var began = TimeProvider.System.GetTimestamp();
             while (children.Any(ServerProcess.IsAlive) && TimeProvider.System.GetElapsedTime(began) < s_patience)
             {
@@ -410,7 +408,9 @@ public sealed class PostgresServer : IDisposable
         }
     }
 
-    /// <summary>A shell that outlives this process by a moment: ends the server, deletes its files.</summary>
+    /// <summary>
+    /// Starts a shell that waits for this process to exit, then stops the server and deletes its files.
+    /// </summary>
     private void Watch()
     {
         const string Script = """

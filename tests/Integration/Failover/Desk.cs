@@ -5,8 +5,8 @@ using MailKit.Net.Imap;
 
 namespace MailCluster.Integration.Failover;
 
-/// <summary>What one user of a cluster has: a mailbox, a folder for files, and a balancer to connect to.</summary>
-/// <param name="nodes">In the order in which the balancer tries them.</param>
+/// <summary>One user's environment: a mailbox, a directory for files, and a balancer to connect to.</summary>
+/// <param name="nodes">The nodes, in the order in which the balancer tries them.</param>
 internal sealed class Desk(Node[] nodes, string certificate, int user) : IDisposable
 {
     public Workplace Workplace { get; } = new();
@@ -31,7 +31,7 @@ internal sealed class Desk(Node[] nodes, string certificate, int user) : IDispos
         }
     }
 
-    /// <summary>The messages in a folder of the mailbox, read at another node than the user's program uses.</summary>
+    /// <summary>Reads the messages in a folder through a different node than the user's client uses.</summary>
     public string[] Stored(string name)
     {
         using ImapClient client = ImapNode.Open(nodes[^1].Endpoint("imaps"), user);

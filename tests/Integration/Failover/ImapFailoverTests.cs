@@ -6,8 +6,8 @@ using Xunit;
 namespace MailCluster.Integration.Failover;
 
 /// <summary>
-/// Eight real clients at three nodes. The node that has their connections and their mailboxes is killed while each of
-/// them is in the middle of a message.
+/// Runs eight real clients against three nodes. The node that has their connections and owns their mailboxes is killed
+/// while each client is in the middle of a message.
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "failover")]
@@ -28,7 +28,7 @@ public sealed class ImapFailoverTests(ITestOutputHelper output) : IDisposable
         using Workplace workplace = new();
         await using IBrowser browser = await Chromium.StartAsync(workplace);
 
-        // With this many users, some node is home to a mailbox for each client.
+        // With this many users, some node owns a mailbox for each client.
         using NodeCluster cluster = NodeCluster.Start(Nodes, Nodes * clients, Configure, isLoopback: true);
         IGrouping<int, int> users =
             Enumerable.Range(1, cluster.Users).GroupBy(cluster.HomeOf).MaxBy(home => home.Count())!;
@@ -55,7 +55,7 @@ public sealed class ImapFailoverTests(ITestOutputHelper output) : IDisposable
         Assert.DoesNotContain<Task>([reading, .. running], client => client.IsCompleted);
         cluster.Kill(users.Key);
 
-        // Some give up, others connect again by themselves. Then each user tries once more.
+        // Some clients give up and others reconnect. Then each user tries once more.
         await Task.WhenAll([reading, .. running]);
         cluster.WaitUntilBalanced(order[1]);
         Assert.All(await Task.WhenAll(syncs.Select(StartAsync)), run => Assert.True(run.ExitCode == 0, run.Output));
@@ -78,7 +78,7 @@ public sealed class ImapFailoverTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(["message 1"], await roundcube.SearchAsync(NumberedMail.Body(1)[..20]));
     }
 
-    /// <summary>On a thread of its own, as it blocks until the program ends.</summary>
+    /// <summary>Runs the client on its own thread, because the call blocks until the client exits.</summary>
     private Task<ToolResult> StartAsync(Sync sync) => Task.Factory.StartNew(
         () =>
         {
@@ -88,7 +88,7 @@ public sealed class ImapFailoverTests(ITestOutputHelper output) : IDisposable
         },
         TestContext.Current.CancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    /// <summary>Behind one address all nodes show one certificate: the one that the first makes at its start.</summary>
+    /// <summary>Nodes behind one address share one certificate, which the first node creates at startup.</summary>
     private void Configure(NodeSettings settings)
     {
         ImapNode.Configure(settings);

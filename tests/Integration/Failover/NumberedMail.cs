@@ -4,20 +4,20 @@ using Xunit;
 
 namespace MailCluster.Integration.Failover;
 
-/// <summary>Messages that follow from their numbers, so that one that is lost, doubled or cut short shows.</summary>
+/// <summary>Messages generated from their numbers, so that loss, duplication and truncation are detected.</summary>
 internal static partial class NumberedMail
 {
-    /// <summary>Messages that each program syncs, numbered from 1.</summary>
+    /// <summary>The number of messages that each client syncs. They are numbered from 1.</summary>
     public const int Count = 12;
 
-    /// <summary>About the size of one: far more than the commands and replies around it.</summary>
+    /// <summary>The approximate size of a message. It far exceeds the commands and replies around it.</summary>
     public const int Octets = 32_000;
 
-    /// <summary>With LF as line end.</summary>
+    /// <summary>Returns a message with LF line endings.</summary>
     public static string Message(int number) =>
         $"From: sender@elsewhere.test\nSubject: message {number}\n\n{Body(number)}\n";
 
-    /// <summary>Random, so that it is not much shorter for a client that compresses.</summary>
+    /// <summary>The body is random, so that compression does not shorten it much.</summary>
     public static string Body(int number)
     {
         byte[] octets = new byte[Octets * 3 / 4];
@@ -25,7 +25,7 @@ internal static partial class NumberedMail
         return Convert.ToBase64String(octets, Base64FormattingOptions.InsertLineBreaks).ReplaceLineEndings("\n");
     }
 
-    /// <param name="texts">Each has one message, or several one after another.</param>
+    /// <param name="texts">Each text holds one message, or several concatenated.</param>
     public static void AssertEachOnceAndWhole(IEnumerable<string> texts)
     {
         string all = string.Join('\n', texts).ReplaceLineEndings("\n");

@@ -7,12 +7,12 @@ using static MailCluster.Integration.Failover.NumberedMail;
 
 namespace MailCluster.Integration.Failover;
 
-/// <summary>What a mail program does for its user, who simply starts it again when it has been interrupted.</summary>
-/// <param name="Run">Runs the program once.</param>
-/// <param name="AssertDone">Checks the mailbox and the program's own copy of it.</param>
+/// <summary>A mail client's sync job. The user simply runs it again after an interruption.</summary>
+/// <param name="Run">Runs the client once.</param>
+/// <param name="AssertDone">Checks the mailbox and the client's local copy.</param>
 internal sealed record Sync(string Program, Func<ToolResult> Run, Action AssertDone)
 {
-    /// <summary>Each puts the messages in place that its program is to find.</summary>
+    /// <summary>One factory per client. Each also creates the messages that its client will sync.</summary>
     public static IReadOnlyList<Func<Desk, Sync>> All { get; } =
         [ByMbsync, ByOfflineimap, ByGetmail, ByCurl, ByMutt, ByImaplib, ByMailKit];
 
@@ -40,7 +40,8 @@ internal sealed record Sync(string Program, Func<ToolResult> Run, Action AssertD
     }
 
     /// <summary>
-    /// Fetches and archives. Cut off between the two, not within a message, it fetches that one again from any server.
+    /// Fetches and archives. If getmail is interrupted between these two steps, it fetches the message again, as it
+    /// would from any server.
     /// </summary>
     private static Sync ByGetmail(Desk desk)
     {
@@ -65,7 +66,9 @@ internal sealed record Sync(string Program, Func<ToolResult> Run, Action AssertD
         return new("curl", () => Tool.Try("curl", null, arguments), () => AssertCopied(desk, desk.Files("mail")));
     }
 
-    /// <summary>Fetches every body to match it against a pattern, and archives the messages that match: all.</summary>
+    /// <summary>
+    /// Fetches every body to match it against a pattern, and archives the matches. All messages match.
+    /// </summary>
     private static Sync ByMutt(Desk desk)
     {
         desk.Deliver();
@@ -74,7 +77,7 @@ internal sealed record Sync(string Program, Func<ToolResult> Run, Action AssertD
         return new("mutt", () => mutt.Press(Keys), () => AssertArchived(desk));
     }
 
-    /// <summary>Archives one message after another and appends it to a file: a move that is lost doubles it.</summary>
+    /// <summary>Archives each message and appends it to a file, so a lost move shows as a duplicate.</summary>
     private static Sync ByImaplib(Desk desk)
     {
         desk.Deliver();
@@ -100,7 +103,7 @@ internal sealed record Sync(string Program, Func<ToolResult> Run, Action AssertD
         });
     }
 
-    /// <summary>Keeps each unseen message and marks it as seen: a flag that is lost doubles it.</summary>
+    /// <summary>Saves each unseen message and marks it as seen, so a lost flag shows as a duplicate.</summary>
     private static Sync ByMailKit(Desk desk)
     {
         desk.Deliver();

@@ -9,7 +9,7 @@ namespace MailCluster.Integration.Support;
 /// </summary>
 internal sealed class Balancer : IDisposable
 {
-    /// <summary>So many octets at once are part of a message: commands and replies are shorter.</summary>
+    /// <summary>A read of this size must be part of a message, because commands and replies are shorter.</summary>
     private const int MessageOctetsLeast = 1000;
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -29,8 +29,8 @@ internal sealed class Balancer : IDisposable
     public bool HasStalled => _stalled is not null;
 
     /// <summary>
-    /// After so many more octets, both directions together, one connection stops within a message. Nothing of it
-    /// arrives any more, and it stays open until the node or the client closes it.
+    /// Stalls one connection in the middle of a message after this many more bytes, counting both directions. The
+    /// connection passes no more data, but stays open until the node or the client closes it.
     /// </summary>
     public void StallAfter(int octets) => Interlocked.Exchange(ref _octetsLeft, octets);
 
@@ -94,7 +94,7 @@ internal sealed class Balancer : IDisposable
         }
         catch (Exception broken) when (broken is SocketException or ObjectDisposedException)
         {
-            // One side is gone, which the other has to notice.
+            // One side has closed. Close both, so that the other side notices.
             from.Dispose();
             to.Dispose();
         }

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>Senders to and readers from all nodes that run.</summary>
+/// <summary>Runs SMTP senders and POP3 readers against all running nodes.</summary>
 internal sealed class ClusterLoad
 {
     private readonly NodeCluster _cluster;
@@ -54,8 +54,7 @@ internal sealed class ClusterLoad
     }
 
     /// <summary>
-    /// While a process starts, clients go on at a slower pace: at full speed they would leave it next to nothing of the
-    /// two cores that they share with it.
+    /// Slows the clients while a node is starting. At full speed they would leave it almost no CPU time on two cores.
     /// </summary>
     private void Pause()
     {

@@ -10,10 +10,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace MailCluster.Integration.Support;
 
-/// <param name="Node">service.instance.id of who sent it.</param>
+/// <param name="Node">The sender's service.instance.id.</param>
 internal sealed record ReceivedSpan(string Node, string Trace, string Id, string Parent, string Name);
 
-/// <summary>A collector of OpenTelemetry that takes OTLP over HTTP and keeps what tests look at.</summary>
+/// <summary>An OpenTelemetry collector that accepts OTLP over HTTP and keeps the data that tests check.</summary>
 internal sealed class Collector : IDisposable
 {
     private readonly WebApplication _app;
@@ -48,7 +48,7 @@ internal sealed class Collector : IDisposable
         context.Response.ContentType = "application/x-protobuf";
     }
 
-    /// <summary>ExportTraceServiceRequest of opentelemetry-proto, by the numbers of its fields.</summary>
+    /// <summary>Parses an ExportTraceServiceRequest (opentelemetry-proto) by field number.</summary>
     private void TakeSpans(ByteString request)
     {
         foreach (ByteString resource in Fields(request, 1))
@@ -61,7 +61,7 @@ internal sealed class Collector : IDisposable
         }
     }
 
-    /// <summary>ExportMetricsServiceRequest, as far as the names.</summary>
+    /// <summary>Reads the metric names from an ExportMetricsServiceRequest.</summary>
     private void TakeMetrics(ByteString request)
     {
         foreach (ByteString resource in Fields(request, 1))

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>curl as a client of one mechanism; it knows the server as the keytab does.</summary>
+/// <summary>Logs in with curl and one SASL mechanism. It uses the server name that is in the keytab.</summary>
 internal sealed class CurlLogin(
     Workplace workplace, Node node, string mechanism, string user, Dictionary<string, string>? environment = null)
 {

@@ -8,8 +8,8 @@ using Xunit;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// A client that says exactly what a test tells it to. Blocking: a test that hangs ends with the socket's time-out.
-/// Octets are characters (Latin-1) in its texts.
+/// A blocking client that sends exactly what a test specifies. The socket timeout ends a test that hangs. Its strings
+/// are Latin-1, with one character per byte.
 /// </summary>
 internal sealed class Dialogue : IDisposable
 {
@@ -29,7 +29,7 @@ internal sealed class Dialogue : IDisposable
 
     public bool IsClosed { get; private set; }
 
-    /// <summary>As this client saw it in the handshake.</summary>
+    /// <summary>The certificate that the server presented in the handshake.</summary>
     public X509Certificate2 ServerCertificate => (X509Certificate2)((SslStream)_stream).RemoteCertificate!;
 
     public static Dialogue Connect(IPEndPoint to, bool tls = false)
@@ -55,7 +55,7 @@ internal sealed class Dialogue : IDisposable
         }
     }
 
-    /// <summary>A session after its greeting and EHLO.</summary>
+    /// <summary>Opens an SMTP session, reads the greeting and sends EHLO.</summary>
     public static Dialogue Smtp(IPEndPoint to, bool tls = false)
     {
         Dialogue dialogue = Connect(to, tls);
@@ -64,7 +64,7 @@ internal sealed class Dialogue : IDisposable
         return dialogue;
     }
 
-    /// <summary>A session after USER and PASS; with UTF8 it takes every message as it is (RFC 6856).</summary>
+    /// <summary>Opens a POP3 session and logs in. With UTF8, messages are not downgraded (RFC 6856).</summary>
     public static Dialogue Pop3(IPEndPoint to, string user, string password, bool tls = false, bool utf8 = false)
     {
         Dialogue dialogue = Connect(to, tls);
@@ -85,7 +85,7 @@ internal sealed class Dialogue : IDisposable
         tls.AuthenticateAsClient(new SslClientAuthenticationOptions
         {
             TargetHost = "localhost",
-            // it is self-signed
+            // The certificate is self-signed.
             RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null,
         });
         _stream = tls;
@@ -93,7 +93,7 @@ internal sealed class Dialogue : IDisposable
 
     public void Send(ReadOnlySpan<byte> octets) => _stream.Write(octets);
 
-    /// <summary>As much of it as the other side and the system take now, and a little of the rest.</summary>
+    /// <summary>Sends as much as the peer accepts, and gives up after the socket has been full five times.</summary>
     public void SendWithoutWaiting(byte[] octets)
     {
         _tcp.Client.Blocking = false;
@@ -107,7 +107,7 @@ internal sealed class Dialogue : IDisposable
             if (error == SocketError.WouldBlock)
             {
                 refusals++;
-                never.Wait(20); // what the other side has not taken by then, it does not want
+                never.Wait(20); // gives the peer a moment to read
             }
         }
     }
@@ -143,7 +143,7 @@ internal sealed class Dialogue : IDisposable
 
     public string ReadLine() => TryReadLine() ?? throw new EndOfStreamException("The server closed the connection.");
 
-    /// <summary>One reply, of several lines when it has them, joined by LF.</summary>
+    /// <summary>Reads one reply. The lines of a multi-line reply are joined by LF.</summary>
     public string ReadReply()
     {
         string line = ReadLine();
@@ -183,7 +183,7 @@ internal sealed class Dialogue : IDisposable
         IsClosed = true;
     }
 
-    /// <summary>A multi-line answer of POP3 up to its dot, without the stuffing.</summary>
+    /// <summary>Reads a multi-line POP3 response up to its final dot, and removes the dot-stuffing.</summary>
     public byte[] ReadMultiline()
     {
         using MemoryStream body = new();
@@ -201,7 +201,7 @@ internal sealed class Dialogue : IDisposable
     }
 
     /// <summary>
-    /// As <see cref="ReadMultiline"/>, with every octet as it was sent: a line ends in CRLF, and LF alone ends nothing.
+    /// Like <see cref="ReadMultiline"/>, but preserves every byte. Only CRLF ends a line; a bare LF does not.
     /// </summary>
     public byte[] ReadOctets()
     {
@@ -216,7 +216,7 @@ internal sealed class Dialogue : IDisposable
 
         return Unstuffed(answer.GetBuffer().AsSpan(0, (int)answer.Length - 3));
 
-        // Its last line is a dot; what was stuffed has two.
+        // The response ends with a line of one dot. A stuffed line has two.
         static bool IsWhole(ReadOnlySpan<byte> octets) =>
             octets.EndsWith("\r\n.\r\n"u8) || octets.SequenceEqual(".\r\n"u8);
 
@@ -234,7 +234,7 @@ internal sealed class Dialogue : IDisposable
         }
     }
 
-    /// <summary>Octets of the stream as they come; 0 at its end.</summary>
+    /// <summary>Reads raw bytes. Returns 0 at the end of the stream.</summary>
     public int Read(Span<byte> into)
     {
         if (_start == _end && !Fill())

@@ -8,7 +8,9 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>A Dovecot of the test's own: one Maildir per user, any name, POP3 and perhaps IMAP on free ports.</summary>
+/// <summary>
+/// A private Dovecot with POP3 and optional IMAP on free ports. Any user name is accepted and has its own Maildir.
+/// </summary>
 internal sealed partial class Dovecot : IDisposable
 {
     public const string Password = "secret";
@@ -18,9 +20,9 @@ internal sealed partial class Dovecot : IDisposable
     private readonly Workplace _workplace;
     private readonly Process _process;
 
-    /// <param name="packing">Of its zlib plugin for what <see cref="Save"/> saves; empty: none.</param>
-    /// <param name="hasImap">With TLS from the beginning, and a certificate that nobody can check.</param>
-    /// <param name="settings">More lines for dovecot.conf, which win over those before.</param>
+    /// <param name="packing">The zlib plugin's compression for <see cref="Save"/>, or empty for none.</param>
+    /// <param name="hasImap">Enables IMAP with implicit TLS and an untrusted certificate.</param>
+    /// <param name="settings">Extra lines for dovecot.conf, which override the earlier ones.</param>
     public Dovecot(
         Workplace workplace, string uidlFormat = "", string packing = "", bool hasImap = false, string settings = "")
     {
@@ -86,7 +88,7 @@ internal sealed partial class Dovecot : IDisposable
     public string Maildir(string user) => Path.Combine(_workplace.File("mail"), user);
 
     /// <summary>
-    /// A file in the user's Maildir, as a delivery agent leaves it; the Maildir is made when it is not there.
+    /// Writes a file into the user's Maildir as a delivery agent would, creating the Maildir if needed.
     /// </summary>
     public void Deliver(string user, string folderAndFile, string text)
     {
@@ -100,7 +102,7 @@ internal sealed partial class Dovecot : IDisposable
         Tool.Run("chown", "-R", "65534:65534", maildir);
     }
 
-    /// <summary>As its own delivery agent would: packed, and under a name of its own.</summary>
+    /// <summary>Saves a message through Dovecot, which compresses it and chooses the file name.</summary>
     public void Save(string user, string text) => SaveInto(user, "INBOX", text);
 
     /// <inheritdoc cref="Save"/>
@@ -111,7 +113,7 @@ internal sealed partial class Dovecot : IDisposable
         Assert.True(result.ExitCode == 0, result.Output);
     }
 
-    /// <summary>Dovecot's own tool, for this user.</summary>
+    /// <summary>Runs a doveadm command for this user.</summary>
     public void Admin(string command, string user, params string[] arguments)
     {
         string[] words = command.Split(' ');

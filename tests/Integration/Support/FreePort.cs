@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// A port for what has to know its number before it listens. Another program may take it in between; on an address of
-/// its own hardly anyone does.
+/// Finds a free port for a program that needs the number before it listens. Another program could take the port first,
+/// but that is unlikely on a dedicated address.
 /// </summary>
 internal static class FreePort
 {

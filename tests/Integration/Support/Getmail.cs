@@ -12,7 +12,7 @@ internal sealed class Getmail(string folder, IPEndPoint imaps, int user)
     /// <summary>The file that each message is appended to.</summary>
     public string Fetched => Path.Combine(folder, "fetched");
 
-    /// <param name="moveTo">The folder that fetched messages are moved to; null: they stay.</param>
+    /// <param name="moveTo">The folder that fetched messages are moved to, or null to leave them.</param>
     public void Run(string? moveTo = null)
     {
         ToolResult result = Try(moveTo);
@@ -21,7 +21,7 @@ internal sealed class Getmail(string folder, IPEndPoint imaps, int user)
 
     public ToolResult Try(string? moveTo = null)
     {
-        // When its connection breaks it forgets what it has fetched; then only the flag \Deleted tells.
+        // After a broken connection getmail forgets what it has fetched, and only the \Deleted flag shows it.
         File.WriteAllText(Path.Combine(folder, "rc"), $"""
             [retriever]
             type = SimpleIMAPSSLRetriever

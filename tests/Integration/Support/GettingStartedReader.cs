@@ -109,7 +109,7 @@ internal sealed partial class GettingStartedReader : IDisposable
         _internet.Dispose();
     }
 
-    /// <summary>Step 3.</summary>
+    /// <summary>Publishes the printed DNS records, which is step 3 of the page.</summary>
     private void Publish(string printed)
     {
         LoopbackDns dns = _internet.Dns;

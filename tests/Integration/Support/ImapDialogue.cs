@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>An IMAP session, line by line, after its login.</summary>
+/// <summary>A logged-in IMAP session that is driven line by line.</summary>
 internal sealed class ImapDialogue : IDisposable
 {
     private readonly Dialogue _wire;
@@ -17,14 +17,14 @@ internal sealed class ImapDialogue : IDisposable
         Ask($"LOGIN {Node.User(user)} {Node.Password(user)}");
     }
 
-    /// <summary>What is said before its OK.</summary>
+    /// <summary>Sends a command and returns the responses that precede its OK.</summary>
     public List<string> Ask(string command)
     {
         string tag = Send(command);
         return ReadTo(tag);
     }
 
-    /// <summary>The tag.</summary>
+    /// <summary>Sends a command and returns its tag.</summary>
     public string Send(string command)
     {
         string tag = string.Create(CultureInfo.InvariantCulture, $"t{++_commands}");
@@ -46,7 +46,7 @@ internal sealed class ImapDialogue : IDisposable
         return lines;
     }
 
-    /// <summary>From here on what happens is read line by line.</summary>
+    /// <summary>Starts IDLE. The caller then reads the updates line by line.</summary>
     /// <returns>The tag, for <see cref="EndIdle"/>.</returns>
     public string Idle()
     {
@@ -57,7 +57,7 @@ internal sealed class ImapDialogue : IDisposable
 
     public string ReadLine() => _wire.ReadLine();
 
-    /// <summary>What was said and not read before the end.</summary>
+    /// <summary>Ends IDLE and returns the responses that had not been read yet.</summary>
     public List<string> EndIdle(string tag)
     {
         _wire.SendLine("DONE");

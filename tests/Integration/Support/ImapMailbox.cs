@@ -5,16 +5,16 @@ using MailKit.Security;
 
 namespace MailCluster.Integration.Support;
 
-/// <param name="Flags">Keywords as well, in the order of the alphabet.</param>
+/// <param name="Flags">The flags and keywords, in alphabetical order.</param>
 internal sealed record ImapMessage(uint Uid, string Flags, DateTimeOffset Date, string Subject);
 
 internal sealed record ImapFolderContent(
     string Name, uint UidValidity, bool IsSubscribed, IReadOnlyList<ImapMessage> Messages);
 
-/// <summary>What is in a mailbox, by IMAP with TLS.</summary>
+/// <summary>Reads the contents of a mailbox by IMAP over TLS.</summary>
 internal static class ImapMailbox
 {
-    /// <summary>Folders by name, their levels parted by "/".</summary>
+    /// <summary>Returns the folders by name, with "/" as the hierarchy separator.</summary>
     public static Dictionary<string, ImapFolderContent> Read(IPEndPoint imap, string user, string password)
     {
         using ImapClient client = new()

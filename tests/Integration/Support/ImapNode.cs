@@ -27,10 +27,10 @@ public sealed class ImapNode : IDisposable
 
     internal IPEndPoint Imaps => Running.Endpoint("imaps");
 
-    /// <summary>The one that the node made itself.</summary>
+    /// <summary>The path of the node's self-signed certificate.</summary>
     internal string Certificate => Path.Combine(_workplace.DataDirectory, "tls", "cert.pem");
 
-    /// <summary>IMAP beside POP3, at the same address.</summary>
+    /// <summary>Adds IMAP listeners on the same address as POP3.</summary>
     internal static void Configure(NodeSettings settings)
     {
         string endpoint = (string)settings.Pop3["Bindings"]![1]!["Endpoint"]!;
@@ -42,7 +42,7 @@ public sealed class ImapNode : IDisposable
         };
     }
 
-    /// <summary>Whom no test has used yet.</summary>
+    /// <summary>Returns a user that no test has used yet.</summary>
     internal int NextUser()
     {
         int user = Interlocked.Increment(ref _users);
@@ -54,14 +54,14 @@ public sealed class ImapNode : IDisposable
     internal string NewFolder(string name) =>
         Directory.CreateDirectory(_workplace.File($"{name}-{Guid.NewGuid():N}")).FullName;
 
-    /// <summary>MailKit's client after its login.</summary>
+    /// <summary>Returns a logged-in MailKit client.</summary>
     internal static ImapClient Open(IPEndPoint imaps, int user)
     {
         CancellationToken token = TestContext.Current.CancellationToken;
         ImapClient client = new()
         {
             CheckCertificateRevocation = false,
-            // it is self-signed
+            // The certificate is self-signed.
             ServerCertificateValidationCallback = (_, certificate, _, _) => certificate is not null,
         };
         try

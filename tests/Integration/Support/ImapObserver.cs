@@ -6,14 +6,14 @@ using Xunit;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// A session that idles on INBOX and keeps the list of its messages from nothing but what it is told (RFC 9051 §7).
+/// A session that idles on INBOX and tracks its messages from the untagged responses alone (RFC 9051 §7).
 /// </summary>
 internal sealed partial class ImapObserver : IDisposable
 {
     private readonly ImapDialogue _session;
     private readonly string _idle;
 
-    // Flags, null as long as they were not told.
+    // The flags of each message, or null until the server has sent them.
     private readonly List<string?> _messages = [];
 
     public ImapObserver(IPEndPoint imaps, int user)
@@ -24,7 +24,7 @@ internal sealed partial class ImapObserver : IDisposable
         _idle = _session.Idle();
     }
 
-    /// <summary>The next thing that is told: "2 EXISTS", "1 EXPUNGE" or "1 (\Seen)".</summary>
+    /// <summary>Returns the next update, such as "2 EXISTS", "1 EXPUNGE" or "1 (\Seen)".</summary>
     public string Next()
     {
         while (true)
@@ -36,16 +36,16 @@ internal sealed partial class ImapObserver : IDisposable
         }
     }
 
-    /// <param name="end">What is told ends so.</param>
+    /// <summary>Reads updates until one ends with this text.</summary>
     public void Await(string end)
     {
         while (!Next().EndsWith(end, StringComparison.Ordinal))
         {
-            // Changes before it.
+            // Skip the earlier updates.
         }
     }
 
-    /// <summary>Ends IDLE; what it has been told is what another session finds.</summary>
+    /// <summary>Ends IDLE and checks that the tracked flags equal those that another session found.</summary>
     public void AssertIs(IReadOnlyList<string> flags)
     {
         _session.EndIdle(_idle).ForEach(line => Take(line));
@@ -58,7 +58,7 @@ internal sealed partial class ImapObserver : IDisposable
         Assert.DoesNotContain(_session.Ask("NOOP"), line => Take(line) is not null);
     }
 
-    /// <summary>Flags of the messages of INBOX, in order, by a session of its own.</summary>
+    /// <summary>Reads the flags of all messages in INBOX, in order, in a new session.</summary>
     public static IReadOnlyList<string> Read(IPEndPoint imaps, int user)
     {
         using ImapDialogue session = new(imaps, user);

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>Says the steps of an <see cref="ImapScript"/> to any server, as a user who has only an INBOX.</summary>
+/// <summary>Plays the steps of an <see cref="ImapScript"/> against any server, as a user with only an INBOX.</summary>
 internal sealed partial class ImapPlayer(IPEndPoint imaps, string user, string password) : IDisposable
 {
     private static readonly string[] FirstFolders = ["INBOX", "Archive", "Drafts", "Junk", "Sent", "Trash"];
@@ -14,7 +14,10 @@ internal sealed partial class ImapPlayer(IPEndPoint imaps, string user, string p
     private readonly Dictionary<char, Dialogue> _sessions = [];
     private readonly Dictionary<char, string> _selected = [];
 
-    /// <summary>The responses up to the tagged one, a continuation or the end; literals are quoted strings.</summary>
+    /// <summary>
+    /// Returns the responses up to the tagged one, a continuation or the end of the stream. Literals become quoted
+    /// strings.
+    /// </summary>
     public List<string> Play(ImapScript.Step step)
     {
         Dialogue wire = _sessions.GetValueOrDefault(step.Session) ?? LogIn(step.Session);
@@ -28,7 +31,7 @@ internal sealed partial class ImapPlayer(IPEndPoint imaps, string user, string p
         }
         else if (command == "DONE")
         {
-            // How soon an idling session is told is a matter of timing.
+            // Send NOOP, because the timing of IDLE notifications varies.
             responses.AddRange(Ask(wire, "NOOP"));
         }
 

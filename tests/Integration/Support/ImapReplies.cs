@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// Takes from responses what each server chooses: texts for people, UIDVALIDITY, MODSEQs and ids, quotes around names,
-/// and the order of flags and items. Each item of a FETCH or STATUS, and each capability, becomes a line.
+/// Normalizes responses by removing what each server may choose: human-readable text, UIDVALIDITY, MODSEQs, ids, quotes
+/// around names, and the order of flags and items. Each FETCH or STATUS item and each capability becomes one line.
 /// </summary>
 internal static partial class ImapReplies
 {
@@ -17,7 +17,7 @@ internal static partial class ImapReplies
             response, flags => string.Join(' ', flags.Value.Split(' ').Order(StringComparer.Ordinal)));
         if (Status().Match(response) is { Success: true } status)
         {
-            // A code is a line of its own: it may differ where the verdict must not.
+            // A response code gets its own line, because it may differ even where the status must not.
             string verdict = status.Groups[1].Value;
             return verdict == status.Value || verdict == "* OK" ? [status.Value] : [verdict, status.Value];
         }
@@ -37,7 +37,7 @@ internal static partial class ImapReplies
     private static IEnumerable<string> Pairs(string start, string list) =>
         Words(list[1..^1]).Chunk(2).Select(pair => $"{start} {pair[0].ToUpperInvariant()} {pair[1]}");
 
-    /// <summary>Splits at the blanks outside of quotes, parentheses and brackets.</summary>
+    /// <summary>Splits at the spaces outside of quotes, parentheses and brackets.</summary>
     private static string[] Words(string text)
     {
         List<string> words = [];

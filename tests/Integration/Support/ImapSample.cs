@@ -3,11 +3,11 @@ using System.Text;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>A message whose parts are known, because it is made of them.</summary>
-/// <param name="Octets">As it is sent.</param>
-/// <param name="Structure">Types of its parts, those of a multipart in parentheses behind its own.</param>
-/// <param name="Sections">What some of its sections hold, octet for octet.</param>
-/// <param name="IsBinary">Can be sent by BDAT only (RFC 3030).</param>
+/// <summary>A message that is built from known parts.</summary>
+/// <param name="Octets">The message as it is sent.</param>
+/// <param name="Structure">The part types. A multipart's children follow its type in parentheses.</param>
+/// <param name="Sections">The exact contents of some sections.</param>
+/// <param name="IsBinary">True if the message can be sent only by BDAT (RFC 3030).</param>
 internal sealed record ImapSample(
     string Kind, byte[] Octets, string Structure, IReadOnlyDictionary<string, string> Sections, bool IsBinary = false)
 {
@@ -19,12 +19,12 @@ internal sealed record ImapSample(
         WithLineFeeds(), Wide(10_000), Deep(200),
     ];
 
-    /// <summary>What BODY[] gives; binary parts come in base64 (RFC 3516 §6).</summary>
+    /// <summary>The expected result of BODY[]. Binary parts are returned in base64 (RFC 3516 §6).</summary>
     public string Fetched { get; private init; } = Encoding.Latin1.GetString(Octets);
 
     public override string ToString() => Kind;
 
-    /// <summary>RFC 6047 §2.4: an invitation as a text that a mail program shows and as a file.</summary>
+    /// <summary>An invitation, both as displayable text and as a file (RFC 6047 §2.4).</summary>
     private static ImapSample Calendar()
     {
         const string Event =
@@ -43,7 +43,7 @@ internal sealed record ImapSample(
         Part.Of("text/vcard; charset=utf-8", "BEGIN:VCARD\r\nVERSION:4.0\r\nFN:Jörg\r\nNOTE:a\\nb\r\nEND:VCARD\r\n"),
         Part.Of("text/x-vcard", "BEGIN:VCARD\r\nVERSION:2.1\r\nN;QUOTED-PRINTABLE:=4A=\r\n=F6rg\r\nEND:VCARD\r\n")));
 
-    /// <summary>RFC 1740: a file of two forks.</summary>
+    /// <summary>A Macintosh file with two forks (RFC 1740).</summary>
     private static ImapSample Macintosh() => Of("MacMIME", Part.Multi(
         "mixed",
         Part.Of("text/plain", "A picture.\r\n"),
@@ -53,14 +53,14 @@ internal sealed record ImapSample(
             Part.Of("image/jpeg; name=picture", Base64("\u00FF\u00D8\u00FF data fork"))),
         Part.Of("application/mac-binhex40", "(This file must be converted with BinHex 4.0)\r\n\r\n:\"abc:\r\n")));
 
-    /// <summary>RFC 2557: a page with what it shows.</summary>
+    /// <summary>A web page with its embedded resources (RFC 2557).</summary>
     private static ImapSample WebPage() => Of("MHTML", Part.Multi(
         "related; type=\"text/html\"",
         Part.Of("text/html\r\nContent-Location: http://elsewhere.test/", "<img src=\"a.gif\"><img src=\"cid:b\">\r\n"),
         Part.Of("image/gif\r\nContent-Location: http://elsewhere.test/a.gif", Base64("GIF89a one")),
         Part.Of("image/gif\r\nContent-ID: <b>", Base64("GIF89a two"))));
 
-    /// <summary>RFC 8551 §3.5: every octet of the first part is signed, its header as well.</summary>
+    /// <summary>The signature covers every byte of the first part, including its header (RFC 8551 §3.5).</summary>
     private static ImapSample Signed() => Of("S/MIME", Part.Multi(
         "signed; protocol=\"application/pkcs7-signature\";\r\n\tmicalg=sha-256",
         Part.Of("text/plain;   charset=us-ascii (odd   comment)", "blanks at the end  \t\r\n-- \r\n\r\n\r\n"),
@@ -85,7 +85,7 @@ internal sealed record ImapSample(
         };
     }
 
-    /// <summary>Written by programs that know no encoded words, in ISO 8859-1.</summary>
+    /// <summary>A message in raw ISO 8859-1, as written by clients that do not support encoded words.</summary>
     private static ImapSample EightBit()
     {
         const string Text = "Grüße aus Köln\r\n";
@@ -100,7 +100,7 @@ internal sealed record ImapSample(
         const string Fields = Head + "Content-Type: application/octet-stream\r\nContent-Transfer-Encoding: ";
         byte[] content = [.. "one\0two\nthree\rfour"u8];
 
-        // The stored message has no last line end and gets one, as for POP3.
+        // The stored message has no final line ending, so one is added, as in POP3.
         string encoded = Convert.ToBase64String(content) + "\r\n\r\n";
         return new(
             "NUL", [.. Encoding.Latin1.GetBytes(Fields + "binary\r\n\r\n"), .. content], "application/octet-stream",
@@ -127,7 +127,7 @@ internal sealed record ImapSample(
         return all with { Sections = all.Sections.Where(each => each.Key is "1" or "4711" or "10000").ToDictionary() };
     }
 
-    /// <summary>A multipart in a multipart, and so on; what the innermost holds, only the whole shows.</summary>
+    /// <summary>Deeply nested multiparts. The innermost content is visible only in the whole message.</summary>
     private static ImapSample Deep(int levels)
     {
         Part part = Part.Of("text/plain", "innermost\r\n");
@@ -154,8 +154,8 @@ internal sealed record ImapSample(
     private static string Base64(string octets) =>
         Convert.ToBase64String(Encoding.Latin1.GetBytes(octets), Base64FormattingOptions.InsertLineBreaks) + "\r\n";
 
-    /// <param name="Type">Value of its Content-Type, and more fields behind it.</param>
-    /// <param name="Body">Octets of a part that has no parts.</param>
+    /// <param name="Type">The Content-Type value, optionally followed by more header fields.</param>
+    /// <param name="Body">The content of a leaf part.</param>
     private sealed record Part(string Type, string Body, Part[] Parts)
     {
         public string Structure
@@ -171,7 +171,7 @@ internal sealed record ImapSample(
 
         public static Part Multi(string type, params Part[] parts) => new("multipart/" + type, "", parts);
 
-        /// <summary>Header and body; boundaries of what is within are longer ones.</summary>
+        /// <summary>Returns the header and body. Nested parts get longer boundaries.</summary>
         public string Text(string boundary)
         {
             StringBuilder text = new();
@@ -208,7 +208,7 @@ internal sealed record ImapSample(
             {
                 text.Append("--").Append(boundary).Append("\r\n");
                 part.Write(text, name, level + 1);
-                // It belongs to the boundary (RFC 2046 §5.1.1).
+                // This CRLF belongs to the boundary (RFC 2046 §5.1.1).
                 text.Append("\r\n");
             }
 

@@ -4,13 +4,13 @@ using System.Text.RegularExpressions;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// What clients say in one dialogue. A file in Dialogues has a command on each line, without its tag. "2 " before it
-/// names another session of the same user. Lines that begin with "|" are a literal at its end, in which "\n" ends a
-/// line too. "$uidvalidity" and "$modseq" are those of the session's last SELECT.
+/// The client commands of one dialogue. A file in Dialogues has one command per line, without a tag. The prefix "2 "
+/// selects a second session of the same user. Lines that begin with "|" form a literal at the end of the command, in
+/// which "\n" also ends a line. "$uidvalidity" and "$modseq" come from the session's last SELECT.
 /// </summary>
 internal sealed partial record ImapScript(string Name, IReadOnlyList<ImapScript.Step> Steps)
 {
-    /// <summary>Those of tests/Transcripts/imap that need no scripted limit, failure or MODSEQ.</summary>
+    /// <summary>The files in tests/Transcripts/imap that need no scripted limit, failure or MODSEQ.</summary>
     private static readonly string[] Transcripts =
     [
         "check", "close", "copy", "create", "delete", "examine", "expunge", "fetch-vanished", "getquota",

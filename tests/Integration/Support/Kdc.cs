@@ -6,14 +6,13 @@ using Xunit;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// MIT's Kerberos server of a realm of the test's own, EXAMPLE.TEST, on a port of the system's choice; every file is in
-/// the test's folder.
+/// A private MIT Kerberos server for the realm EXAMPLE.TEST, on a free port. All its files are in the test's directory.
 /// </summary>
 internal sealed class Kdc : IDisposable
 {
     public const string Realm = "EXAMPLE.TEST";
 
-    /// <summary>What clients call the server, and so the keytab: nobody looks it up.</summary>
+    /// <summary>The server's name for clients and in the keytab. It is never looked up in DNS.</summary>
     public const string ServerHost = "mx1.example.test";
 
     private const int StartsMax = 5;
@@ -45,19 +44,19 @@ internal sealed class Kdc : IDisposable
 
     public string Keytab { get; }
 
-    /// <summary>What the server and its clients need to know of the realm.</summary>
+    /// <summary>The environment variables that the server and its clients need for the realm.</summary>
     public Dictionary<string, string> Environment => new() { ["KRB5_CONFIG"] = _configuration };
 
     public void AddUser(string name, string password) => Administer($"addprinc -pw {password} {name}");
 
-    /// <summary>A service with its key in the keytab.</summary>
+    /// <summary>Creates a service principal and adds its key to the keytab.</summary>
     public void AddKey(string service)
     {
         Administer($"addprinc -randkey {service}");
         Administer($"ktadd -k {Keytab} {service}");
     }
 
-    /// <summary>Logs in to the realm; the environment of a client that has the tickets.</summary>
+    /// <summary>Logs in to the realm, and returns the environment for a client that uses the tickets.</summary>
     public Dictionary<string, string> Login(string user, string password)
     {
         Dictionary<string, string> environment = Environment;
@@ -90,7 +89,9 @@ internal sealed class Kdc : IDisposable
         _process?.Dispose();
     }
 
-    /// <summary>The program cannot choose a port, and the one chosen here may be gone: then another one.</summary>
+    /// <summary>
+    /// The KDC cannot pick a free port itself. If the chosen port has been taken, this tries another.
+    /// </summary>
     private void Start()
     {
         for (int start = 1; ; start++)

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>A realm with a node in it, for the tests of GSSAPI.</summary>
+/// <summary>A Kerberos realm with one node, for the GSSAPI tests.</summary>
 public sealed class KerberosNode : IDisposable
 {
     private readonly Kdc? _kdc;

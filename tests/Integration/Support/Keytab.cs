@@ -3,11 +3,11 @@ using System.Text;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// Keytabs by hand (version 5.2): keys that nobody's ticket fits, for what a server offers by having one.
+/// Builds keytabs (version 5.2) whose keys match no ticket, to test which mechanisms a keytab enables.
 /// </summary>
 internal static class Keytab
 {
-    /// <summary>One AES-256 key of each SERVICE/mx1.example.test@EXAMPLE.TEST.</summary>
+    /// <summary>Returns a keytab with one AES-256 key for each SERVICE/mx1.example.test@EXAMPLE.TEST.</summary>
     public static byte[] Of(params string[] services) => [5, 2, .. services.SelectMany(Entry)];
 
     private static byte[] Entry(string service)

@@ -6,8 +6,7 @@ using Xunit;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// What clients know: for every message whether the server has acknowledged it, whom it was for, and who has removed
-/// it.
+/// Records the clients' view of each message: whether it was acknowledged, its recipients, and who removed it.
 /// </summary>
 internal sealed partial class Ledger
 {
@@ -43,7 +42,7 @@ internal sealed partial class Ledger
         }
     }
 
-    /// <summary>Copies whose removal was acknowledged.</summary>
+    /// <summary>The number of copies whose removal was acknowledged.</summary>
     public int Removed
     {
         get
@@ -55,7 +54,7 @@ internal sealed partial class Ledger
         }
     }
 
-    /// <summary>QUIT is about to be said after DELE of these.</summary>
+    /// <summary>Records that these messages were marked with DELE and that QUIT is about to be sent.</summary>
     public void Removing(int user, IEnumerable<string> ids)
     {
         lock (_lock)
@@ -67,7 +66,7 @@ internal sealed partial class Ledger
         }
     }
 
-    /// <summary>QUIT was answered with +OK.</summary>
+    /// <summary>Records that QUIT was answered with +OK.</summary>
     public void AcknowledgeRemoved(int user, IEnumerable<string> ids)
     {
         lock (_lock)
@@ -82,8 +81,8 @@ internal sealed partial class Ledger
     public static string IdOf(string message) => Id().Match(message).Groups[1].Value;
 
     /// <summary>
-    /// Acknowledged: in each of its mailboxes exactly once. In doubt: in all of them once, or in none. What somebody
-    /// removed is gone when that was acknowledged, and may be gone when it is in doubt.
+    /// An acknowledged message must be in each of its mailboxes exactly once. An unacknowledged one must be in all of
+    /// them once, or in none. A removed copy must be gone if the removal was acknowledged, and may be gone otherwise.
     /// </summary>
     public void AssertKept(Node node, int users)
     {
@@ -116,7 +115,9 @@ internal sealed partial class Ledger
         Assert.Equal(0, stray);
     }
 
-    /// <summary>As if nobody had removed it, when what is there can be explained so; else what is there.</summary>
+    /// <summary>
+    /// Counts a removed copy as present. If a copy survived an acknowledged removal, the count is negative.
+    /// </summary>
     private int CopiesOf(string id, int user, int found) =>
         !_removed.TryGetValue((id, user), out bool isAcknowledged) ? found
         : found == 0 ? 1
@@ -127,9 +128,9 @@ internal sealed partial class Ledger
     private static partial Regex Id();
 }
 
-/// <summary>Which node a client turns to.</summary>
-/// <param name="attempt">Counts its connections: after a failure it may go elsewhere.</param>
-/// <returns>Null: to none, it ends.</returns>
+/// <summary>Chooses the node that a client connects to.</summary>
+/// <param name="attempt">Counts the client's connections, so that it can switch nodes after a failure.</param>
+/// <returns>The node, or null to stop the client.</returns>
 internal delegate Node? NodeChoice(int client, int attempt);
 
 /// <summary>Twenty clients that send without a pause until they are told to stop or the server is gone.</summary>
@@ -148,19 +149,16 @@ internal sealed class Senders(NodeChoice nodes, Ledger ledger, int users, int se
     {
     }
 
-    /// <summary>
-    /// Transactions that MAIL had begun and that did not come to their 250: refused later, or cut with their
-    /// connection.
-    /// </summary>
+    /// <summary>The number of transactions that passed MAIL but were then refused or lost their connection.</summary>
     public int Failed => Volatile.Read(ref _failed);
 
-    /// <summary>Called after each message; null: the next one follows at once.</summary>
+    /// <summary>Called after each message. If it is null, the next message follows immediately.</summary>
     public Action? Pause { get; init; }
 
-    /// <summary>Messages that got a temporary refusal.</summary>
+    /// <summary>The number of messages that got a temporary refusal.</summary>
     public int Refused => Volatile.Read(ref _refused);
 
-    /// <summary>Temporary refusals by their text, and at what.</summary>
+    /// <summary>The most frequent temporary refusals, by reply text and command.</summary>
     public string Refusals => string.Join(
         '\n', _refusals.OrderByDescending(pair => pair.Value).Take(10).Select(pair => $"{pair.Value} x {pair.Key}"));
 
@@ -186,9 +184,7 @@ internal sealed class Senders(NodeChoice nodes, Ledger ledger, int users, int se
         Assert.Empty(_faults);
     }
 
-    /// <summary>
-    /// An answer that no good client should get is kept for <see cref="Stop"/>, not lost with its thread.
-    /// </summary>
+    /// <summary>Saves an unexpected reply for <see cref="Stop"/>, so that it is not lost with the thread.</summary>
     private void Guarded(int sender)
     {
         try
@@ -217,7 +213,7 @@ internal sealed class Senders(NodeChoice nodes, Ledger ledger, int users, int se
                 using Dialogue dialogue = Dialogue.Connect(node.Smtp);
                 if (!TakesMail("greeting", dialogue.ReadReply()))
                 {
-                    // A node that cannot ask how many connections its source has sends it away for now (421 4.4.2).
+                    // A node that cannot check the address's connection count refuses it temporarily (421 4.4.2).
                     continue;
                 }
 
@@ -230,7 +226,7 @@ internal sealed class Senders(NodeChoice nodes, Ledger ledger, int users, int se
             }
             catch (Exception exception) when (exception is IOException or System.Net.Sockets.SocketException)
             {
-                // The next attempt, if there is one.
+                // Continue with the next attempt, if there is one.
             }
         }
     }
@@ -279,7 +275,7 @@ internal sealed class Senders(NodeChoice nodes, Ledger ledger, int users, int se
         }
 
         ledger.Sending(id, recipients);
-        // one in twenty is above the 64 KiB of a body's head
+        // One message in twenty exceeds the 64 KiB of a body's head.
         int lines = random.Next(20) == 0 ? 4000 : random.Next(1, 40);
         dialogue.Send($"X-Ledger: {id}\r\nSubject: {id}\r\n\r\n");
         dialogue.Send(string.Concat(Enumerable.Repeat($"{id} 0123456789 0123456789\r\n", lines)));

@@ -2,10 +2,10 @@ using System.Text;
 
 namespace MailCluster.Integration.Support;
 
-/// <param name="Kind">For the text of a failure.</param>
-/// <param name="Octets">As it is sent; lines end in CRLF unless it is binary.</param>
-/// <param name="IsBinary">Any octets: BODY=BINARYMIME, so by BDAT only.</param>
-/// <param name="IsInternational">Header and addresses in UTF-8.</param>
+/// <param name="Kind">A name for failure messages.</param>
+/// <param name="Octets">The message as it is sent. Lines end in CRLF unless it is binary.</param>
+/// <param name="IsBinary">True if it needs BODY=BINARYMIME, and therefore BDAT.</param>
+/// <param name="IsInternational">True if the header and addresses are in UTF-8.</param>
 internal sealed record Letter(string Kind, byte[] Octets, bool IsBinary = false, bool IsInternational = false)
 {
     private const int LongLine = 100_000;
@@ -19,16 +19,18 @@ internal sealed record Letter(string Kind, byte[] Octets, bool IsBinary = false,
 
     public static Letter OfKind(int kind, Random random) => Kinds[kind](random);
 
-    /// <summary>Of exactly this size.</summary>
+    /// <summary>Creates a message of exactly this size.</summary>
     public static Letter OfSize(int octets, Random random)
     {
         byte[] message = Text(random, octets);
-        // A blank in front would belong to the field above it, which is a trace field of the server's.
+        // A leading space would continue the preceding field, which is one of the server's trace fields.
         message[0] = (byte)'x';
         return new("large", message);
     }
 
-    /// <summary>S/MIME in the clear (RFC 8551 §3.5): blanks at line ends and odd folding are signed as well.</summary>
+    /// <summary>
+    /// Clear-signed S/MIME (RFC 8551 §3.5). The signature covers trailing spaces and unusual folding.
+    /// </summary>
     private static Letter Signed(Random random) => new("signed", Lines($"""
         From: sender@elsewhere.test
         Content-Type: multipart/signed; protocol="application/pkcs7-signature";
@@ -78,7 +80,7 @@ internal sealed record Letter(string Kind, byte[] Octets, bool IsBinary = false,
         --x--
         """));
 
-    /// <summary>RFC 3030: NUL, lone CR, lone LF and dots at the begin of what looks like lines.</summary>
+    /// <summary>A binary message (RFC 3030) with NUL, bare CR, bare LF, and dots after apparent line endings.</summary>
     private static Letter Binary(Random random)
     {
         byte[] body = new byte[random.Next(random.Next(2) == 0 ? 300 : 200_000)];
@@ -131,7 +133,7 @@ internal sealed record Letter(string Kind, byte[] Octets, bool IsBinary = false,
     private static Letter WithoutHeader(Random random) =>
         new("without a header", [.. Lines("no field, just words\n"), .. Text(random, random.Next(3000))]);
 
-    /// <summary>Octets but NUL in lines of any length up to 998 and of exactly this size in all.</summary>
+    /// <summary>Returns exactly this many random bytes, without NUL, in lines of up to 998 bytes.</summary>
     private static byte[] Text(Random random, int octets)
     {
         byte[] text = new byte[octets];
@@ -159,7 +161,7 @@ internal sealed record Letter(string Kind, byte[] Octets, bool IsBinary = false,
         return Convert.ToBase64String(content, Base64FormattingOptions.InsertLineBreaks);
     }
 
-    /// <summary>Lines of ASCII or UTF-8 with their CRLF.</summary>
+    /// <summary>Encodes the text as UTF-8 with CRLF line endings.</summary>
     private static byte[] Lines(string text) => Encoding.UTF8.GetBytes(
         (text.EndsWith('\n') || text.Length == 0 ? text : text + "\n").ReplaceLineEndings("\r\n"));
 }

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>Whether a program of others has begun to listen.</summary>
+/// <summary>Detects whether an external program has started to listen.</summary>
 internal static class Listening
 {
     public static bool At(IPEndPoint endpoint)

@@ -5,15 +5,14 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <param name="Uidl">As UIDL gives it.</param>
-/// <param name="Octets">As RETR gives them, without dot-stuffing.</param>
+/// <param name="Uidl">The unique-id from UIDL.</param>
+/// <param name="Octets">The message from RETR, without dot-stuffing.</param>
 internal sealed record StoredMessage(string Uidl, byte[] Octets)
 {
     public string Text => Encoding.Latin1.GetString(Octets);
 
     /// <summary>
-    /// The message below the trace fields that the server put on top, checked to be nothing else than that: what the
-    /// client sent, octet for octet.
+    /// Checks that the message consists of the server's trace fields followed by exactly the bytes that were sent.
     /// </summary>
     public void AssertIs(ReadOnlySpan<byte> sent)
     {
@@ -30,7 +29,7 @@ internal sealed record StoredMessage(string Uidl, byte[] Octets)
     }
 }
 
-/// <summary>What is in a mailbox, by POP3.</summary>
+/// <summary>Reads the contents of a mailbox by POP3.</summary>
 internal static class Maildrop
 {
     public static List<StoredMessage> Read(IPEndPoint pop3, string user, string password, bool tls = false)

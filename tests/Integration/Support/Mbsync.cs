@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>A Maildir that mbsync keeps like a mailbox.</summary>
+/// <summary>A Maildir that mbsync keeps in sync with a mailbox.</summary>
 internal sealed class Mbsync
 {
     private readonly string _folder;
@@ -17,7 +17,7 @@ internal sealed class Mbsync
         Serve(imaps, certificate, user);
     }
 
-    /// <summary>Who is asked from now on.</summary>
+    /// <summary>Sets the server and user for the following runs.</summary>
     public void Serve(IPEndPoint imaps, string certificate, int user) =>
         File.WriteAllText(Path.Combine(_folder, "rc"), $"""
             IMAPStore far
@@ -56,7 +56,7 @@ internal sealed class Mbsync
         return Tool.Try(start, null);
     }
 
-    /// <summary>In order.</summary>
+    /// <summary>Returns the subjects in a folder, sorted.</summary>
     public string[] Subjects(string folder) => [.. Files(folder).Select(SubjectOf).Order(StringComparer.Ordinal)];
 
     public void Add(string folder, string subject)
@@ -70,7 +70,7 @@ internal sealed class Mbsync
             Path.Combine(_folder, "mail", folder, "cur", $"{++_made}.near:2,"), $"Subject: {subject}\n\nhello\n");
     }
 
-    /// <param name="flags">Letters as Maildir has them, in order: F flagged, S seen, T deleted.</param>
+    /// <param name="flags">Maildir flag letters, sorted: F flagged, S seen, T deleted.</param>
     public void Flag(string folder, string subject, string flags)
     {
         string file = Find(folder, subject);

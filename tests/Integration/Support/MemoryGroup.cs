@@ -8,10 +8,10 @@ internal sealed class MemoryGroup : IDisposable
 
     private MemoryGroup(string folder, bool isFirst) => (_folder, _isFirst) = (folder, isFirst);
 
-    /// <summary>What a node is started by, to be in the group from its first octet on.</summary>
+    /// <summary>The command prefix that starts a node inside the group, so that all its memory is counted.</summary>
     public string[] Wrapper => ["sh", "-c", "echo $$ > \"$0\" && exec \"$@\"", Path.Combine(_folder, "cgroup.procs")];
 
-    /// <summary>Null, and the reason, where none can be made: in most containers, root or not.</summary>
+    /// <summary>Returns null and the reason if no group can be created, as in most containers, even as root.</summary>
     public static MemoryGroup? TryMake(long limit, out string problem)
     {
         bool isFirst = Directory.Exists("/sys/fs/cgroup/memory");

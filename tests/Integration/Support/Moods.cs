@@ -1,8 +1,8 @@
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// A host on a bad day: one answer in ten is no, for now or for good, or none at all, or comes late. Safe for several
-/// connections at once.
+/// Simulates an unreliable remote server. One reply in ten is a temporary or permanent error, is missing, or is late.
+/// This class is thread-safe.
 /// </summary>
 internal sealed class Moods(int seed)
 {
@@ -26,7 +26,7 @@ internal sealed class Moods(int seed)
 
         return (mood, command.Split(' ')[0]) switch
         {
-            // It has all of the message and does not take it.
+            // The server has received the whole message, but closes the connection without accepting it.
             (0, ".") => "",
             (1, "" or "MAIL") => "421 4.3.2 not now",
             (2, "RCPT" or ".") => "450 4.2.0 not now",

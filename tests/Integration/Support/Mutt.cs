@@ -2,7 +2,7 @@ using System.Net;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>mutt in a terminal, with its configuration and its cache of headers in a folder.</summary>
+/// <summary>Runs mutt in a terminal, with its configuration and header cache in one directory.</summary>
 internal sealed class Mutt(string folder, IPEndPoint imaps, string certificate, int user)
 {
     /// <summary>Opens INBOX and types keys, the last of which must quit.</summary>

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>The real program, running.</summary>
+/// <summary>A running node: the real program in its own process.</summary>
 internal sealed partial class Node : IDisposable
 {
     private const int SignalInterrupt = 2;
@@ -43,7 +43,7 @@ internal sealed partial class Node : IDisposable
             RedirectStandardError = true,
             WorkingDirectory = settings.Workplace.Folder,
         };
-        // test.sh turns it off for the compiler; a node runs as it is shipped.
+        // test.sh turns this off for the compiler, but a node must run with the shipped settings.
         start.Environment.Remove("DOTNET_TieredPGO");
         foreach ((string name, string value) in settings.Environment)
         {
@@ -76,7 +76,7 @@ internal sealed partial class Node : IDisposable
 
     public Uri Http => new($"http://{Endpoint("http")}/");
 
-    /// <summary>Of the program itself, not of what it was started by.</summary>
+    /// <summary>The process id of the node itself, not of its wrapper.</summary>
     public int ProcessId { get; private set; }
 
     private string ReadyFile => _settings.Workplace.File("ready");
@@ -101,7 +101,7 @@ internal sealed partial class Node : IDisposable
         }
     }
 
-    /// <summary>Runs the program until it ends by itself: a start that is refused.</summary>
+    /// <summary>Runs a node whose start is expected to fail, and waits for it to exit.</summary>
     public static ToolResult Refused(NodeSettings settings)
     {
         using Node node = new(settings);
@@ -125,7 +125,7 @@ internal sealed partial class Node : IDisposable
 
     public List<StoredMessage> Mailbox(int user) => Maildrop.Read(Pop3, User(user), Password(user));
 
-    /// <summary>One message to one of the seeded users, accepted.</summary>
+    /// <summary>Sends a message to a seeded user and expects it to be accepted.</summary>
     public void Deliver(int user, string message)
     {
         using Dialogue dialogue = Dialogue.Smtp(Smtp);
@@ -142,7 +142,7 @@ internal sealed partial class Node : IDisposable
         dialogue.Ask(".", "250");
     }
 
-    /// <summary>A command of the same program to this node; expects exit code 0.</summary>
+    /// <summary>Runs a mailcluster command against this node and expects exit code 0.</summary>
     public string Admin(params string[] words)
     {
         ProcessStartInfo start = new(Programs.MailCluster, [.. words, "--config", Configuration]);
@@ -156,7 +156,7 @@ internal sealed partial class Node : IDisposable
 
     public void Terminate() => Signal(SignalTerminate);
 
-    /// <summary>Its clock goes on, its turns do not.</summary>
+    /// <summary>Freezes the process with SIGSTOP. Its clock keeps running.</summary>
     public void Pause() => Signal(SignalStop);
 
     public void Resume() => Signal(SignalContinue);
@@ -167,7 +167,7 @@ internal sealed partial class Node : IDisposable
         _process.WaitForExit();
     }
 
-    /// <summary>The exit code, once it has ended.</summary>
+    /// <summary>Waits for the process to exit and returns its exit code.</summary>
     public int WaitForExit()
     {
         Assert.True(_process.WaitForExit(LongestStop), $"It did not end:\n{Log}");
@@ -183,7 +183,7 @@ internal sealed partial class Node : IDisposable
         return WaitForExit();
     }
 
-    /// <summary>KiB of a line of /proc/PID/status: VmRSS, VmHWM.</summary>
+    /// <summary>Returns a value from /proc/PID/status, such as VmRSS or VmHWM, in KiB.</summary>
     public long Memory(string line)
     {
         string found = File.ReadLines($"/proc/{ProcessId}/status")
@@ -191,7 +191,7 @@ internal sealed partial class Node : IDisposable
         return long.Parse(Digits().Match(found).ValueSpan, CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Makes VmHWM count from now on.</summary>
+    /// <summary>Resets the peak memory figure, VmHWM.</summary>
     public void ResetPeakMemory() => File.WriteAllText($"/proc/{ProcessId}/clear_refs", "5");
 
     public void Dispose()
@@ -212,16 +212,16 @@ internal sealed partial class Node : IDisposable
         }
         catch (InvalidOperationException)
         {
-            // It was never started, or is gone.
+            // The process was never started, or has already exited.
         }
 
         KeepLog();
-        // Clients on threads of their own may still ask whether it has exited.
+        // Client threads may still ask whether the node has exited.
         _isDisposed = true;
         _process.Dispose();
     }
 
-    /// <summary>For who looks for a failure that comes seldom: MAILCLUSTER_TEST_LOGS names a folder.</summary>
+    /// <summary>Saves the log in the directory MAILCLUSTER_TEST_LOGS, if set, to help diagnose rare failures.</summary>
     private void KeepLog()
     {
         if (Environment.GetEnvironmentVariable("MAILCLUSTER_TEST_LOGS") is { Length: > 0 } folder)

@@ -8,9 +8,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>
-/// Several nodes, each the real program in a process of its own, on one PostgreSQL of the test's own.
-/// </summary>
+/// <summary>Several node processes that share a private PostgreSQL.</summary>
 internal sealed class NodeCluster : IDisposable
 {
     private static readonly HttpClient Http = new();
@@ -44,7 +42,7 @@ internal sealed class NodeCluster : IDisposable
 
     public PostgresServer Database { get; }
 
-    /// <summary>Null: the cluster was started without one.</summary>
+    /// <summary>The standby database, or null if the cluster was started without one.</summary>
     public PostgresServer? Standby { get; }
 
     public NodeNetwork Network { get; }
@@ -53,12 +51,14 @@ internal sealed class NodeCluster : IDisposable
 
     public int Count => _nodes.Length;
 
-    /// <summary>From 1 on.</summary>
+    /// <summary>Returns a running node. Nodes are numbered from 1.</summary>
     public Node this[int node] => _nodes[node - 1]
         ?? throw new InvalidOperationException($"node{node} does not run.");
 
-    /// <param name="hasStandby">The database has a synchronous standby, and the nodes know both.</param>
-    /// <param name="isLoopback">Nodes are not cut off from programs of the test, nor can be from each other.</param>
+    /// <param name="hasStandby">The database has a synchronous standby, and the nodes know both servers.</param>
+    /// <param name="isLoopback">
+    /// Runs the nodes on loopback: they can reach test programs, but cannot be isolated.
+    /// </param>
     public static NodeCluster Start(
         int nodes, int users, Action<NodeSettings>? configure = null, bool hasStandby = false,
         bool isLoopback = false)
@@ -71,7 +71,7 @@ internal sealed class NodeCluster : IDisposable
                 configure?.Invoke(settings);
             }
 
-            // The first makes the users and is the oldest member. The others join at once, as pods do.
+            // The first node creates the users and is the oldest member. The others join in parallel, as pods do.
             cluster.StartNode(1);
             Parallel.For(2, nodes + 1, cluster.StartNode);
             cluster.WaitUntilBalanced();
@@ -86,7 +86,7 @@ internal sealed class NodeCluster : IDisposable
 
     public NodeSettings Settings(int node) => _settings[node - 1];
 
-    /// <summary>A process was started and is not ready yet.</summary>
+    /// <summary>True while a node has been started but is not ready yet.</summary>
     public bool IsStartingNode { get; private set; }
 
     public void StartNode(int node)
@@ -105,14 +105,14 @@ internal sealed class NodeCluster : IDisposable
 
     public void Kill(int node) => this[node].KillNow();
 
-    /// <summary>One that runs, for a client that does not care; null: none does.</summary>
+    /// <summary>Returns any running node, or null if none is running.</summary>
     public Node? Any(int client)
     {
         Node[] running = [.. _nodes.OfType<Node>().Where(node => !node.HasExited)];
         return running.Length == 0 ? null : running[client % running.Length];
     }
 
-    /// <summary>A node that says it is the first one.</summary>
+    /// <summary>Returns the settings for a second node that has the same name as the first.</summary>
     public NodeSettings Twin(Workplace workplace)
     {
         NodeSettings twin = SettingsOf(1, (string)_settings[0].Root["Store"]!["ConnectionString"]!, workplace);
@@ -121,14 +121,15 @@ internal sealed class NodeCluster : IDisposable
         return twin;
     }
 
-    /// <summary>Nothing waits in the spool any more.</summary>
+    /// <summary>Waits until the spool is empty.</summary>
     public void WaitUntilDelivered() => Until.True(
         () => Ask(Any(0)!, "queue").GetProperty("items").GetArrayLength() == 0,
         "the spool is empty",
         state: () => Any(0)!.Admin("queue", "list"));
 
     /// <summary>
-    /// Every shard has a home that is up, and nodes that are up have as many groups of eight, or one more.
+    /// Waits until every shard is owned by a node that is up, and the nodes' numbers of shard groups differ by at most
+    /// one.
     /// </summary>
     public void WaitUntilBalanced(int via = 1) => Until.True(
         () =>
@@ -146,13 +147,13 @@ internal sealed class NodeCluster : IDisposable
             .. _nodes.OfType<Node>().Select(node => $"-- {node.Log[Math.Max(node.Log.Length - 4000, 0)..]}"),
         ]));
 
-    /// <summary>What "cluster status --json" says on a node.</summary>
+    /// <summary>Returns the cluster status from one node, as "cluster status --json" prints it.</summary>
     public JsonElement Status(int via) => Ask(this[via], "cluster");
 
     public string StateOf(int node, int via) => Status(via).GetProperty("nodes").EnumerateArray()
         .First(row => row.GetProperty("name").GetString() == NameOf(node)).GetProperty("state").GetString()!;
 
-    /// <summary>The number of the node whose actor the mailbox has now, as the database knows it.</summary>
+    /// <summary>Returns the number of the node that owns the user's mailbox, according to the database.</summary>
     public int HomeOf(int user)
     {
         string database = new NpgsqlConnectionStringBuilder(
@@ -190,7 +191,9 @@ internal sealed class NodeCluster : IDisposable
         _workplace.Dispose();
     }
 
-    /// <summary>By the admin API: what is asked again and again would else start a program each time.</summary>
+    /// <summary>
+    /// Calls the admin API directly, because polling with the command line would start many processes.
+    /// </summary>
     private JsonElement Ask(Node node, string path)
     {
         using HttpRequestMessage request = new(HttpMethod.Get, new Uri(node.Http, $"admin/v1/{path}"));
@@ -204,14 +207,14 @@ internal sealed class NodeCluster : IDisposable
     private NodeSettings SettingsOf(int node, string connection, Workplace place)
     {
         string address = Network.AddressOf(node);
-        // Loopback has ports of others; a namespace has none.
+        // On loopback, other programs may hold the port. In a private namespace it is always free.
         int port = Network.CanCut ? 7000 : FreePort.On(address);
         NodeSettings settings = new(place)
         {
             SeedUsers = node == 1 ? Users : 0,
             Wrapper = Network.WrapperOf(node),
-            // These nodes live for a minute and share two cores: optimizing as early as the program does would take a
-            // quarter of both. Hexadecimal: 100 ms, 8,192 calls.
+            // These nodes live for a minute and share two cores, and the program's early JIT optimization would take a
+            // quarter of both. The values are hexadecimal: 100 ms and 8,192 calls.
             Environment = { ["DOTNET_TC_CallCountingDelayMs"] = "64", ["DOTNET_TC_CallCountThreshold"] = "2000" },
         };
         settings.Root["Node"]!["Name"] = NameOf(node);

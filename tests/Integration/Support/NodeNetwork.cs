@@ -3,8 +3,8 @@ using System.Globalization;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// Where the nodes of a cluster are. As root each is in a network namespace of its own behind one bridge, so that it
-/// can be cut off from the others and from the database as by a broken switch; else on 127.0.0.x, where it cannot.
+/// The network of a test cluster. As root, each node has its own network namespace on one bridge, so it can be cut off
+/// from the other nodes and the database. Otherwise the nodes use 127.0.0.x and cannot be cut off.
 /// </summary>
 internal sealed class NodeNetwork : IDisposable
 {
@@ -14,7 +14,7 @@ internal sealed class NodeNetwork : IDisposable
     private readonly string _net;
     private readonly int _nodes;
 
-    /// <param name="isLoopback">On 127.0.0.x for root as well, where programs of the test can be reached.</param>
+    /// <param name="isLoopback">Uses 127.0.0.x even as root, so that nodes can reach the test's programs.</param>
     public NodeNetwork(int nodes, bool isLoopback = false)
     {
         _nodes = nodes;
@@ -22,7 +22,7 @@ internal sealed class NodeNetwork : IDisposable
         int number = Interlocked.Increment(ref s_networks);
         _name = string.Create(
             CultureInfo.InvariantCulture, $"mc{Environment.ProcessId & 0xFFFF:x}{number & 0xFF:x}");
-        // One of the test networks of RFC 2544, so that nothing of the machine's own is hidden.
+        // Use a test network from RFC 2544, so that none of the machine's own routes is shadowed.
         int third = (Environment.ProcessId + number) & 0xFF;
         _net = CanCut ? string.Create(CultureInfo.InvariantCulture, $"198.18.{third}.") : "127.0.0.";
         if (!CanCut)
@@ -44,16 +44,16 @@ internal sealed class NodeNetwork : IDisposable
 
     public bool CanCut { get; }
 
-    /// <summary>Where the database listens.</summary>
+    /// <summary>The address on which the database listens.</summary>
     public string Database => CanCut ? _net + "254" : "127.0.0.1";
 
-    /// <param name="node">From 1 on.</param>
+    /// <param name="node">The node's number, from 1.</param>
     public string AddressOf(int node) => string.Create(CultureInfo.InvariantCulture, $"{_net}{node}");
 
-    /// <summary>What a program is started by, so that it is there.</summary>
+    /// <summary>Returns the command prefix that runs a program in the node's namespace.</summary>
     public string[] WrapperOf(int node) => CanCut ? ["ip", "netns", "exec", NamespaceOf(node)] : [];
 
-    /// <summary>Neither gets anything of the other any more; connections stay open and silent.</summary>
+    /// <summary>Drops all traffic in both directions. Connections stay open but silent.</summary>
     public void CutFromPeers(int node)
     {
         for (int other = 1; other <= _nodes; other++)
@@ -117,7 +117,7 @@ internal sealed class NodeNetwork : IDisposable
             Ip("-n", space, "link", "set", "lo", "up");
         }
 
-        // A bridge forwards for a port once the kernel has seen its carrier, which it looks for at most once a second.
+        // A bridge port forwards only after the kernel has seen its carrier, which it checks at most once a second.
         for (int node = 1; node <= _nodes; node++)
         {
             string space = NamespaceOf(node);

@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// How a node is started. Every port is 0: the system chooses, the ready file tells. However full the disk is, mail is
-/// taken, unless a test is about that.
+/// The settings for starting a node. Every port is 0, so the system chooses it and the ready file reports it. Mail is
+/// accepted however full the disk is, unless a test changes that.
 /// </summary>
 internal sealed class NodeSettings
 {
@@ -41,7 +41,7 @@ internal sealed class NodeSettings
         Gateway["MessageRateLimit"] = null;
         foreach (var binding in Root["Smtp"]!["Bindings"]!.AsArray())
         {
-            // What is not about holding back would take 5 s per error.
+            // Turn off the tarpit, which would cost unrelated tests 5 s per error.
             binding!["TarpitInterval"] = "00:00:00";
             binding["AuthTarpitInterval"] = "00:00:00";
         }
@@ -59,22 +59,22 @@ internal sealed class NodeSettings
 
     public JsonObject Pop3 => (JsonObject)Root[nameof(Pop3)]!;
 
-    /// <summary>user0001@example.test with pass0001, and so on.</summary>
+    /// <summary>The number of users to create: user0001@example.test with password pass0001, and so on.</summary>
     public int SeedUsers { get; set; } = 5;
 
-    /// <summary>What the program is started by, strace for example; the program and its arguments follow.</summary>
+    /// <summary>A command prefix, such as strace. The program and its arguments are appended.</summary>
     public string[] Wrapper { get; set; } = [];
 
     public string Program { get; set; } = Programs.MailCluster;
 
-    /// <summary>Instead of the program and its "serve", a script for example.</summary>
+    /// <summary>A command, such as a script, to run instead of "mailcluster serve".</summary>
     public string[]? Command { get; set; }
 
     public TimeSpan LongestStart { get; set; } = TimeSpan.FromSeconds(90);
 
     public List<string> MoreArguments { get; } = [];
 
-    /// <summary>On top of the tests' own environment.</summary>
+    /// <summary>Variables to add to the test's own environment.</summary>
     public Dictionary<string, string> Environment { get; } = [];
 
     public string WriteConfiguration()

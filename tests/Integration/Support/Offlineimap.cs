@@ -3,7 +3,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>offlineimap, which keeps the Maildirs under "mail" in a folder like a mailbox.</summary>
+/// <summary>Runs offlineimap, which syncs a mailbox with the Maildirs in the subdirectory "mail".</summary>
 internal sealed class Offlineimap(string folder, IPEndPoint imaps, string certificate, int user)
 {
     public void Run()
@@ -15,7 +15,7 @@ internal sealed class Offlineimap(string folder, IPEndPoint imaps, string certif
 
     public ToolResult Try()
     {
-        // Not STARTTLS: its reader may end before the reply has come (imaplib2 3.05), and then it waits for ever.
+        // Avoid STARTTLS: the reader in imaplib2 3.05 may exit before the reply arrives, and then it hangs.
         File.WriteAllText(Path.Combine(folder, "rc"), $"""
             [general]
             accounts = test

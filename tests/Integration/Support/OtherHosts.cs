@@ -6,8 +6,8 @@ using MailCluster.Testing.Dns;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// The rest of the internet, on this machine: a DNS server, and hosts of which each has an address of its own in
-/// 127.0.0.0/8, all with one port, as real ones have 25. No name leads anywhere else.
+/// Simulates the internet on this machine, with a DNS server and remote mail servers. Each server has its own address
+/// in 127.0.0.0/8, and all use the same port in place of 25. No name resolves to any other address.
 /// </summary>
 internal sealed class OtherHosts : IDisposable
 {
@@ -26,10 +26,12 @@ internal sealed class OtherHosts : IDisposable
 
     public int Port { get; }
 
-    /// <summary>A domain with one host, which takes what <paramref name="objects"/> lets it.</summary>
+    /// <summary>
+    /// Adds a domain with one server, which accepts mail unless <paramref name="objects"/> refuses it.
+    /// </summary>
     public Receiver Add(string domain, Objection? objects = null) => Listen(AddHost(domain), objects);
 
-    /// <summary>At an address that <see cref="AddHost"/> gave.</summary>
+    /// <summary>Starts a server on an address that <see cref="AddHost"/> returned.</summary>
     public Receiver Listen(IPEndPoint at, Objection? objects = null)
     {
         Receiver receiver = new(at, objects);
@@ -37,8 +39,8 @@ internal sealed class OtherHosts : IDisposable
         return receiver;
     }
 
-    /// <summary>Where mail of the domain goes; until something listens there, connections are refused.</summary>
-    /// <param name="preference">The host with the lowest one is tried first.</param>
+    /// <summary>Adds an MX host for the domain. Connections to it are refused until a server listens there.</summary>
+    /// <param name="preference">The MX preference. The lowest is tried first.</param>
     public IPEndPoint AddHost(string domain, int preference = 10)
     {
         string address = string.Create(CultureInfo.InvariantCulture, $"{_net}{++_hosts}");
@@ -48,8 +50,8 @@ internal sealed class OtherHosts : IDisposable
         return new IPEndPoint(IPAddress.Parse(address), Port);
     }
 
-    /// <summary>The node asks this DNS and no other, and tries again after a second.</summary>
-    /// <param name="isOn">False: as it is by default, mail for other hosts waits.</param>
+    /// <summary>Makes the node use only this DNS server and retry deliveries after one second.</summary>
+    /// <param name="isOn">If false, outbound delivery stays off and mail waits in the queue.</param>
     public void Connect(NodeSettings settings, bool isOn = true)
     {
         settings.Root["Outbound"] = new JsonObject

@@ -7,8 +7,8 @@ using Xunit;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// Users of a cluster who send to people elsewhere while its nodes come and go. Every recipient is written to once, so
-/// that his address says which message it was.
+/// Simulates users who send outbound mail while the cluster's nodes start and stop. Each recipient gets only one
+/// message, so the address identifies the message.
 /// </summary>
 internal sealed class OutboundSenders(NodeCluster cluster, string[] domains, int seed)
 {
@@ -19,13 +19,13 @@ internal sealed class OutboundSenders(NodeCluster cluster, string[] domains, int
     private int _messages;
     private volatile bool _isStopped;
 
-    /// <summary>Recipients of messages that got their 250, and the number of the user who sent it.</summary>
+    /// <summary>Maps each recipient of an acknowledged message to the number of the user who sent it.</summary>
     public IReadOnlyDictionary<string, int> Accepted => _accepted;
 
-    /// <summary>That got their 250.</summary>
+    /// <summary>The number of messages that were acknowledged with 250.</summary>
     public int Messages => Volatile.Read(ref _messages);
 
-    /// <summary>Answers that no node should give; each ended a sender.</summary>
+    /// <summary>Replies that no node should give. Each one stopped a sender.</summary>
     public IReadOnlyCollection<string> Faults => _faults;
 
     public void Start()
@@ -61,7 +61,7 @@ internal sealed class OutboundSenders(NodeCluster cluster, string[] domains, int
                 Positive(dialogue.Ask("EHLO client.example.test"));
                 Positive(dialogue.Ask($"AUTH PLAIN {Submission.Words(user)}"));
 
-                // Some messages, then somebody else by another node.
+                // Send a few messages, then switch to another user and another node.
                 for (int left = 5; left > 0 && !_isStopped; left--)
                 {
                     string name = string.Create(CultureInfo.InvariantCulture, $"c{client}m{sent++}");
@@ -75,11 +75,11 @@ internal sealed class OutboundSenders(NodeCluster cluster, string[] domains, int
             }
             catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException or AuthenticationException)
             {
-                // Its node has gone: whether the last message was accepted is in doubt, and nobody asks for it.
+                // The node has stopped. The last message may or may not have been accepted, so it is not checked.
             }
             catch (Exception e)
             {
-                // An answer that no node should give, or give up the thread with.
+                // Record the unexpected reply or error instead of losing it with the thread.
                 _faults.Enqueue(e.Message);
                 return;
             }
@@ -103,7 +103,7 @@ internal sealed class OutboundSenders(NodeCluster cluster, string[] domains, int
         Interlocked.Increment(ref _messages);
     }
 
-    /// <summary>A node that cannot for the moment says 4yz; then the client begins anew, elsewhere.</summary>
+    /// <summary>Expects a positive reply. After a 4yz reply, the client starts over on another node.</summary>
     private static void Positive(string reply)
     {
         if (reply[0] == '4')

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>A PNG of 8 bits a channel, RGB or RGBA, not interlaced: what browsers write.</summary>
+/// <summary>Decodes a PNG as browsers write it: RGB or RGBA, 8 bits per channel, not interlaced.</summary>
 internal sealed class Picture
 {
     private readonly byte[] _pixels;
@@ -52,7 +52,7 @@ internal sealed class Picture
         return new Picture(Unfilter(unpacked, width * channels, height, channels), width, height, channels);
     }
 
-    /// <summary>0xRRGGBB.</summary>
+    /// <summary>Returns the pixel's color as 0xRRGGBB.</summary>
     public int At(int x, int y)
     {
         int at = ((y * Width) + x) * _channels;
@@ -73,7 +73,7 @@ internal sealed class Picture
         return count;
     }
 
-    /// <summary>PNG (ISO/IEC 15948) §9: each line names how its octets were predicted.</summary>
+    /// <summary>Reverses the filter that each scanline names (PNG, ISO/IEC 15948 §9).</summary>
     private static byte[] Unfilter(Stream lines, int size, int height, int channels)
     {
         byte[] pixels = new byte[size * height];

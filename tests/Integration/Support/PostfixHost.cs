@@ -5,8 +5,8 @@ using System.Text;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// A real Postfix with configuration and queue of its own: takes all mail of one domain into one folder and sends
-/// nothing to anybody.
+/// A real Postfix with its own configuration and queue. It delivers all mail for one domain into one Maildir and never
+/// sends mail.
 /// </summary>
 internal sealed class PostfixHost : IDisposable
 {
@@ -19,7 +19,7 @@ internal sealed class PostfixHost : IDisposable
     {
         Tool.RequireRoot();
         Tool.Require("postfix");
-        // The folders above those of Postfix are read by its own users.
+        // Postfix's own users must be able to read the parent directories.
         Tool.Run("chmod", "755", _workplace.Folder);
         _configuration = Directory.CreateDirectory(_workplace.File("etc")).FullName;
         _log = _workplace.File("log");
@@ -77,7 +77,7 @@ internal sealed class PostfixHost : IDisposable
 
     public string Log => File.Exists(_log) ? File.ReadAllText(_log) : "";
 
-    /// <summary>Message texts with LF at the ends of lines, below the fields that it adds.</summary>
+    /// <summary>Returns the messages with LF line endings, including the fields that Postfix prepends.</summary>
     public List<string> Messages()
     {
         string folder = _workplace.File("mail/box/new");

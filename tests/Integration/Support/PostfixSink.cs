@@ -17,7 +17,7 @@ internal sealed class PostfixSink : IDisposable
         List<string> words = ["-d", Path.Combine(_folder, "mail."), $"{at}", "100"];
         if (Environment.IsPrivilegedProcess)
         {
-            // It does not run as root, and the folders above are root's alone.
+            // smtp-sink does not run as root, and by default only root can enter these directories.
             Tool.Run("chmod", "755", workplace.Folder);
             Tool.Run("chmod", "777", _folder);
             words.InsertRange(0, ["-u", "nobody"]);
@@ -27,7 +27,7 @@ internal sealed class PostfixSink : IDisposable
         Until.True(() => Listening.At(at), "smtp-sink listens");
     }
 
-    /// <summary>Message texts with LF at the ends of lines, below the fields that the program adds.</summary>
+    /// <summary>Returns the messages with LF line endings, including the fields that smtp-sink prepends.</summary>
     public List<string> Messages() =>
         [.. Directory.GetFiles(_folder).Select(file => File.ReadAllText(file, Encoding.Latin1))];
 

@@ -6,8 +6,8 @@ using Xunit;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// One client per mailbox that opens it again and again, reads, removes some messages and says QUIT, until told to
-/// stop.
+/// Runs one POP3 client per mailbox. Until it is stopped, each repeatedly logs in, reads, deletes some messages and
+/// quits.
 /// </summary>
 internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int seed)
 {
@@ -18,13 +18,13 @@ internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int se
     private int _sessions;
     private int _failed;
 
-    /// <summary>From login to +OK at QUIT.</summary>
+    /// <summary>The number of sessions that ran from login to a successful QUIT.</summary>
     public int Sessions => Volatile.Read(ref _sessions);
 
-    /// <summary>Those that got -ERR or were cut after their login.</summary>
+    /// <summary>The number of sessions that got -ERR or lost their connection after login.</summary>
     public int Failed => Volatile.Read(ref _failed);
 
-    /// <summary>What the failed ones heard, and how often.</summary>
+    /// <summary>The errors of the failed sessions, with their counts.</summary>
     public string Failures => string.Join('\n', _failures.OrderByDescending(one => one.Value)
         .Select(one => string.Create(CultureInfo.InvariantCulture, $"{one.Value} x {one.Key}")));
 
@@ -77,7 +77,7 @@ internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int se
                 || !dialogue.Ask($"USER {Node.User(user)}").StartsWith("+OK", StringComparison.Ordinal)
                 || !dialogue.Ask($"PASS {Node.Password(user)}").StartsWith("+OK", StringComparison.Ordinal))
             {
-                // A node that goes or has no home for this mailbox just now says so.
+                // The node refuses the login if it is shutting down or the mailbox has no owner at the moment.
                 return;
             }
 
@@ -91,7 +91,7 @@ internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int se
         }
         catch (Exception exception) when (exception is IOException or SocketException)
         {
-            // Counted below, when it was in.
+            // This counts as a failure below if the client had logged in.
             heard = exception.Message;
         }
 
@@ -102,7 +102,7 @@ internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int se
         }
     }
 
-    /// <summary>The reply to QUIT.</summary>
+    /// <summary>Deletes some messages and returns the reply to QUIT.</summary>
     private string Remove(Dialogue dialogue, int user, Random random)
     {
         int count = int.Parse(dialogue.Ask("STAT", "+OK").Split(' ')[1], CultureInfo.InvariantCulture);

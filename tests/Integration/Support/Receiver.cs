@@ -9,21 +9,21 @@ using System.Text;
 
 namespace MailCluster.Integration.Support;
 
-/// <param name="Sender">The reverse-path without its brackets; empty: the null one.</param>
-/// <param name="Recipients">As RCPT named them, without brackets; only those that were accepted.</param>
-/// <param name="Octets">Without dot-stuffing.</param>
-/// <param name="At">When the host had all of it, as <see cref="Stopwatch.GetTimestamp"/> has it.</param>
+/// <param name="Sender">The reverse-path without its brackets. It is empty for the null sender.</param>
+/// <param name="Recipients">The accepted RCPT addresses, without brackets.</param>
+/// <param name="Octets">The message without dot-stuffing.</param>
+/// <param name="At">The <see cref="Stopwatch.GetTimestamp"/> at which the message was complete.</param>
 internal sealed record ReceivedMail(string Sender, ImmutableArray<string> Recipients, byte[] Octets, long At)
 {
     public string Text => Encoding.Latin1.GetString(Octets);
 }
 
-/// <summary>What a host says instead of taking the mail.</summary>
-/// <param name="command">As it came; "." for the end of the data, empty for a new connection.</param>
-/// <returns>Null: all is well. Empty: it closes the connection without a word.</returns>
+/// <summary>Decides whether a simulated server refuses a command.</summary>
+/// <param name="command">The command line, "." for the end of the data, or empty for a new connection.</param>
+/// <returns>The error reply, null to accept, or empty to close the connection without a reply.</returns>
 internal delegate ValueTask<string?> Objection(string command);
 
-/// <summary>A mail host elsewhere, as far as a sender sees one: it keeps what it took.</summary>
+/// <summary>A simulated remote mail server that keeps the messages it accepts.</summary>
 internal sealed class Receiver : IDisposable
 {
     private readonly Objection _objects;
@@ -40,12 +40,12 @@ internal sealed class Receiver : IDisposable
         _ = AcceptAsync();
     }
 
-    /// <summary>In the order in which it said 250 to them.</summary>
+    /// <summary>The accepted messages, in the order of their 250 replies.</summary>
     public ImmutableArray<ReceivedMail> Taken => [.. _taken];
 
     public int Connections => Volatile.Read(ref _connections);
 
-    /// <summary>The only message, once it is there.</summary>
+    /// <summary>Waits for a message and checks that it is the only one.</summary>
     public ReceivedMail Single()
     {
         Until.True(() => !_taken.IsEmpty, "the receiver has a message");
@@ -141,7 +141,7 @@ internal sealed class Receiver : IDisposable
 
         private static string PathOf(string command) => command[(command.IndexOf('<') + 1)..command.LastIndexOf('>')];
 
-        /// <returns>False: the connection is to be closed.</returns>
+        /// <returns>False if the connection must be closed.</returns>
         private async Task<bool> SayAsync(string command, string reply, Action? accepted = null)
         {
             string? objection = await host._objects(command);
@@ -176,7 +176,7 @@ internal sealed class Receiver : IDisposable
             }
         }
 
-        /// <summary>Without its CRLF; null: the client has closed.</summary>
+        /// <summary>Reads a line without its CRLF. Returns null if the client has closed the connection.</summary>
         private async Task<byte[]?> LineAsync()
         {
             while (true)

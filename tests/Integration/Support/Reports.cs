@@ -3,14 +3,14 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>What a delivery report says of one recipient (RFC 3464 §2.3).</summary>
+/// <summary>The status of one recipient in a DSN (RFC 3464 §2.3).</summary>
 /// <param name="Action">failed, delayed, delivered or relayed.</param>
-/// <param name="Status">Such as 5.1.1.</param>
+/// <param name="Status">A status code such as 5.1.1.</param>
 internal sealed record ReportedFate(string Recipient, string Action, string Status);
 
 internal static class Reports
 {
-    /// <returns>Empty: the message is no report.</returns>
+    /// <returns>The recipients' statuses, or an empty list if the message is not a DSN.</returns>
     public static List<ReportedFate> Read(byte[] message)
     {
         using MemoryStream octets = new(message);
@@ -24,7 +24,7 @@ internal static class Reports
         ];
     }
 
-    /// <summary>The user's only report, once it is there.</summary>
+    /// <summary>Waits for a DSN in the user's mailbox and checks that it is the only one.</summary>
     public static List<ReportedFate> Await(Node node, int user)
     {
         List<ReportedFate> found = [];

@@ -2,7 +2,7 @@ using PuppeteerSharp;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>Roundcube in a browser's tab, used with mouse and keyboard.</summary>
+/// <summary>Drives Roundcube in a browser tab with mouse and keyboard.</summary>
 internal sealed class Roundcube(IPage page)
 {
     private const string Subjects = "#messagelist tr.message span.subject a";
@@ -10,7 +10,7 @@ internal sealed class Roundcube(IPage page)
 
     private static readonly WaitForFunctionOptions Polling = new() { PollingInterval = 50 };
 
-    /// <summary>Ends at the list of INBOX.</summary>
+    /// <summary>Logs in and waits for the INBOX message list.</summary>
     public static async Task<Roundcube> LogInAsync(IBrowser browser, Uri address, int user)
     {
         IPage page = (await browser.PagesAsync())[0];
@@ -24,14 +24,14 @@ internal sealed class Roundcube(IPage page)
         return roundcube;
     }
 
-    /// <summary>Clicks on a folder; the subjects in its list, newest first.</summary>
+    /// <summary>Clicks on a folder and returns the subjects in its list, newest first.</summary>
     public async Task<string[]> ListAsync(string folder)
     {
         await page.ClickAsync($"#mailboxlist a[rel='{folder}']");
         return await ListedAsync();
     }
 
-    /// <summary>Searches headers and texts of the folder that is listed; the subjects found.</summary>
+    /// <summary>Searches the headers and bodies in the current folder and returns the matching subjects.</summary>
     public async Task<string[]> SearchAsync(string words)
     {
         await FillAsync("#mailsearchform", words);
@@ -39,7 +39,9 @@ internal sealed class Roundcube(IPage page)
         return await ListedAsync();
     }
 
-    /// <summary>Clicks on a message while none is open; the text in the reading pane, empty after an error.</summary>
+    /// <summary>
+    /// Clicks on a message while none is open. Returns the reading pane's text, or "" after an error.
+    /// </summary>
     public async Task<string> ReadAsync(string subject)
     {
         await page.WaitForFunctionAsync($"() => !{Pane}.URL.includes('_uid=')", Polling);
@@ -55,7 +57,7 @@ internal sealed class Roundcube(IPage page)
         await WaitUntilIdleAsync();
     }
 
-    /// <summary>Moves the open message by the menu.</summary>
+    /// <summary>Moves the open message using the menu.</summary>
     public async Task MoveAsync(string folder)
     {
         await WaitUntilIdleAsync();
@@ -65,7 +67,7 @@ internal sealed class Roundcube(IPage page)
         await WaitUntilIdleAsync();
     }
 
-    /// <summary>Sends by submission with a copy in Sent, and ends at the list.</summary>
+    /// <summary>Sends a message by submission, with a copy in Sent, and returns to the message list.</summary>
     public async Task SendAsync(string to, string subject, string text)
     {
         await LoadAsync(() => page.ClickAsync("#taskmenu a.compose"));
@@ -82,7 +84,7 @@ internal sealed class Roundcube(IPage page)
             "all => [...document.querySelectorAll(all)].map(link => link.innerText)", Subjects);
     }
 
-    /// <summary>Pastes: key by key takes seconds on a slow machine.</summary>
+    /// <summary>Pastes the text, because typing it takes seconds on a slow machine.</summary>
     private async Task FillAsync(string field, string text)
     {
         await page.FocusAsync(field);
@@ -100,14 +102,14 @@ internal sealed class Roundcube(IPage page)
             })
             """, selector, text);
 
-    /// <summary>Does what leads to another page, and waits for that page.</summary>
+    /// <summary>Runs an action that navigates to another page, and waits for that page.</summary>
     private async Task LoadAsync(Func<Task> action)
     {
         await Task.WhenAll(page.WaitForNavigationAsync(), action());
         await WaitUntilIdleAsync();
     }
 
-    /// <summary>The page's script has started and has the answers to all its requests.</summary>
+    /// <summary>Waits until the page's script has started and all its requests have completed.</summary>
     private Task<IJSHandle> WaitUntilIdleAsync() => page.WaitForFunctionAsync(
         "() => window.rcmail?.loaded && !rcmail.busy && jQuery.active == 0", Polling);
 }

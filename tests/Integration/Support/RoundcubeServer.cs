@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>Debian's Roundcube in PHP's web server, with a configuration of the test's own.</summary>
+/// <summary>Runs Debian's Roundcube in PHP's web server, with a private configuration.</summary>
 internal sealed partial class RoundcubeServer : IDisposable
 {
     private const string Installed = "/var/lib/roundcube/public_html";

@@ -2,10 +2,10 @@ using System.Text;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>A message over an open session, its envelope given.</summary>
+/// <summary>Sends the envelope and content of a message over an open session.</summary>
 internal static class Sending
 {
-    /// <param name="parameters">Of MAIL, with a blank in front, or nothing.</param>
+    /// <param name="parameters">The MAIL parameters with a leading space, or an empty string.</param>
     public static void Envelope(Dialogue dialogue, string sender, string parameters, params string[] recipients)
     {
         Command(dialogue, $"MAIL FROM:<{sender}>{parameters}", "250");
@@ -22,7 +22,7 @@ internal static class Sending
         dialogue.Ask(".", "250");
     }
 
-    /// <summary>In chunks of up to <paramref name="largest"/> octets, the last of them empty now and then.</summary>
+    /// <summary>Sends BDAT chunks of up to <paramref name="largest"/> bytes. The last is sometimes empty.</summary>
     public static void ByChunks(Dialogue dialogue, ReadOnlySpan<byte> message, Random random, int largest)
     {
         bool isLast = false;
@@ -37,7 +37,7 @@ internal static class Sending
         }
     }
 
-    /// <summary>RFC 5321 §4.5.2. Every line of the message ends in CRLF.</summary>
+    /// <summary>Applies dot-stuffing (RFC 5321 §4.5.2). Every line of the message must end in CRLF.</summary>
     public static byte[] Stuffed(ReadOnlySpan<byte> message)
     {
         using MemoryStream stuffed = new(message.Length + 64);

@@ -1,7 +1,7 @@
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// One node that sends to <see cref="OtherHosts"/>, for all tests of a class; each has users of its own.
+/// A node that sends to <see cref="OtherHosts"/>, shared by a test class. Each test has its own users.
 /// </summary>
 public sealed class SendingNode : IDisposable
 {
@@ -10,7 +10,7 @@ public sealed class SendingNode : IDisposable
     public SendingNode()
     {
         NodeSettings settings = new(_workplace) { SeedUsers = 30 };
-        // Other hosts find it as they are found themselves.
+        // Publish the node in the test DNS like any other server.
         settings.Gateway["Endpoint"] = Hosts.AddHost("example.test").ToString();
         Hosts.Connect(settings);
         Running = Node.Start(settings);

@@ -15,7 +15,7 @@ internal sealed class SmallDisk : IDisposable
 
     private string Ballast => Path.Combine(Folder, "ballast");
 
-    /// <summary>Takes every block that is left.</summary>
+    /// <summary>Fills the disk completely.</summary>
     public void FillUp()
     {
         using FileStream ballast = new(Ballast, FileMode.Append);
@@ -30,11 +30,11 @@ internal sealed class SmallDisk : IDisposable
         }
         catch (IOException)
         {
-            // Full.
+            // The disk is full.
         }
     }
 
-    /// <summary>Takes all but so many octets.</summary>
+    /// <summary>Fills the disk until only this many bytes are free.</summary>
     public void FillUpTo(long freeOctets) =>
         File.WriteAllBytes(Ballast, new byte[new DriveInfo(Folder).AvailableFreeSpace - freeOctets]);
 

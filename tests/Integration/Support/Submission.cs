@@ -2,7 +2,7 @@ using System.Text;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>What a seeded user sends after his login.</summary>
+/// <summary>Logs in as a seeded user and submits mail.</summary>
 internal static class Submission
 {
     public static Dialogue LogIn(Node node, int user)
@@ -16,7 +16,7 @@ internal static class Submission
     public static string Words(int user) =>
         Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{Node.User(user)}\0{Node.Password(user)}"));
 
-    /// <summary>One message from the user's own address, accepted for all recipients.</summary>
+    /// <summary>Sends a message from the user's own address and expects all recipients to be accepted.</summary>
     public static void Send(Node node, int user, string message, params string[] recipients)
     {
         using Dialogue dialogue = LogIn(node, user);

@@ -4,16 +4,17 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <param name="Output">Standard output and standard error, as they came.</param>
+/// <param name="Output">Standard output and standard error, interleaved.</param>
 internal sealed record ToolResult(int ExitCode, string Output);
 
-/// <summary>Programs of others: the real clients.</summary>
+/// <summary>Runs external programs, such as real mail clients.</summary>
 internal static class Tool
 {
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(120);
 
     /// <summary>
-    /// A client that is missing fails the test for root, who can install it (test.sh does), and skips it for others.
+    /// If a program is missing, fails the test for root, who can install it as test.sh does, and skips it for other
+    /// users.
     /// </summary>
     public static void Require(params string[] programs)
     {
@@ -29,7 +30,7 @@ internal static class Tool
 
     public static void RequireRoot() => Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
 
-    /// <summary>Runs it to its end and expects exit code 0; the failure shows what it said.</summary>
+    /// <summary>Runs a program and expects exit code 0. A failure shows the program's output.</summary>
     public static string Run(string program, params string[] arguments)
     {
         ToolResult result = Try(program, null, arguments);

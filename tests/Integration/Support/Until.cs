@@ -3,12 +3,12 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>Waits for what another process does, where nothing but looking again tells.</summary>
+/// <summary>Polls for a condition that another process brings about without any notification.</summary>
 internal static class Until
 {
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(60);
 
-    /// <param name="state">Told when it was in vain: what is there instead.</param>
+    /// <param name="state">Describes the actual state for the failure message after a timeout.</param>
     public static void True(
         Func<bool> condition, string what, TimeSpan? longest = null, Func<string>? state = null)
     {

@@ -1,6 +1,6 @@
 namespace MailCluster.Integration.Support;
 
-/// <summary>A folder of a test's own, gone with the test.</summary>
+/// <summary>A temporary directory that is deleted when the test ends.</summary>
 internal sealed class Workplace : IDisposable
 {
     public Workplace()
@@ -29,7 +29,7 @@ internal sealed class Workplace : IDisposable
         }
         catch (IOException)
         {
-            // A file that a dying process still holds open; the system's temporary folder is cleaned by others.
+            // An exiting process may still hold a file open. Leave it to the system's temporary file cleanup.
         }
     }
 }
