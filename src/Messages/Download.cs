@@ -14,7 +14,9 @@ namespace MailCluster.Messages;
 /// </summary>
 internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
 {
-    /// <summary>The maximum bytes in a run. It limits the memory held for a client that stops reading (I8).</summary>
+    /// <summary>
+    /// The maximum bytes in a run. It limits the memory held for a client that stops reading (invariant I8).
+    /// </summary>
     private const int OctetsMost = 256 * 1024;
 
     /// <summary>

@@ -100,7 +100,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             }
             else if (_download is not null && _download.Takes(fetch.View[fetch.Places[_next]]))
             {
-                // Release the read-ahead buffer, so that a stalled client never holds two buffers (I8).
+                // Release the read-ahead buffer, so that a stalled client never holds two buffers (invariant I8).
                 _ahead.Release();
                 _download.Begin(output, _next);
                 return false;

@@ -67,7 +67,8 @@ public abstract record RouteAnswer
     }
 
     /// <summary>
-    /// The hosts as they would be without DANE and MTA-STS, for mail with "TLS-Required: No". Null: neither applies.
+    /// The hosts as they would be without DANE and MTA-STS, for mail with "TLS-Required: No". It is null if neither
+    /// DANE nor MTA-STS applies.
     /// </summary>
     public Hosts? WithoutPolicies { get; init; }
 

@@ -67,7 +67,10 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
         left.ForEach(Over);
     });
 
-    /// <returns>The groups that this node holds but the database does not list for it, after a rollback.</returns>
+    /// <returns>
+    /// The shard groups that this node holds but the database no longer assigns to it. This happens when the database
+    /// has been rolled back.
+    /// </returns>
     /// <param name="began">Timestamp at which the read started.</param>
     public ImmutableArray<ShardTenure> WasRead(ClusterTable table, long began)
     {

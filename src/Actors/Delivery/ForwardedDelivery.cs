@@ -13,7 +13,8 @@ namespace MailCluster.Actors.Delivery;
 /// <summary>
 /// Forwards a message, with its body, to the one other node that owns all its mailboxes. That node commits it once,
 /// whereas the spool would need two commits. This is safe because a body id can be committed only once: if no reply
-/// arrives, this node spools the message under the same id, and the store accepts only one of the two commits (I2).
+/// arrives, this node spools the message under the same id, and the store accepts only one of the two commits
+/// (invariant I2).
 /// </summary>
 internal sealed class ForwardedDelivery
 {

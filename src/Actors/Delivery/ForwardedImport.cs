@@ -10,7 +10,7 @@ namespace MailCluster.Actors.Delivery;
 /// <summary>
 /// Forwards imported messages to the node that owns their mailbox. The request carries the head, and the rest is staged
 /// in the shared store first. The importer resends a message that got no reply, and import keys prevent duplicates
-/// (I2).
+/// (invariant I2).
 /// </summary>
 internal sealed class ForwardedImport
 {

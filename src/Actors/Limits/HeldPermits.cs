@@ -9,7 +9,7 @@ namespace MailCluster.Actors.Limits;
 /// added only by the shard's actor.
 /// </summary>
 /// <param name="comparer">Compares limit keys.</param>
-/// <param name="isPartOfCluster">True: permits can also be looked up by shard.</param>
+/// <param name="isPartOfCluster">If true, permits can also be looked up by shard.</param>
 internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPartOfCluster)
 {
     /// <summary>

@@ -115,7 +115,7 @@ internal sealed class KnownPermits(
     /// Grants a permit to another node's connection if the limit allows. Call from the shard's actor.
     /// </summary>
     /// <param name="others">Permits held by connections of this node.</param>
-    /// <param name="isPartial">True: there may be more permits than are known, so nothing is granted.</param>
+    /// <param name="isPartial">If true, there may be more permits than are known, so nothing is granted.</param>
     public Admission Grant(HomeKey source, string binding, Permit permit, int limit, int others, bool isPartial)
     {
         lock (_gate)

@@ -178,7 +178,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     /// <summary>
     /// Updates the shard's standing. Returns the waiting sources to wake; none while reports are still gathered.
     /// </summary>
-    /// <param name="isPatient">True: keep gathering while an awaited node has not reported.</param>
+    /// <param name="isPatient">If true, gathering continues while an awaited node has not reported.</param>
     public List<HomeKey> Settle(bool isPatient)
     {
         var isSilent = _peers.Any(peer => peer.IsAwaited && !peer.HasReported);

@@ -29,7 +29,7 @@ internal sealed record FolderDecision(
 /// lists the messages of INBOX. If a change names a message that is gone, the store refuses it, and the caller rereads
 /// the folder.
 /// </summary>
-/// <param name="unlistedOctets">The size of INBOX if it is not listed; null if it is.</param>
+/// <param name="unlistedOctets">The size of INBOX if its message list was not loaded, otherwise null.</param>
 internal sealed class FolderChanges(MailboxState state, FolderBook book, long? unlistedOctets)
 {
     private static readonly FolderDecision Conflict = new(new MailboxChanged(ChangeOutcome.Conflict));

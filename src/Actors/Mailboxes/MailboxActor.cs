@@ -10,9 +10,9 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The single writer of a mailbox (I3). It decides each request on speculative state, contributes to a commit unit and
-/// continues without waiting. The outcome comes back as a message. Only then does the change become visible and the
-/// request get its reply.
+/// The single writer of a mailbox (invariant I3). It decides each request on speculative state, contributes to a commit
+/// unit and continues without waiting. The outcome comes back as a message. Only then does the change become visible
+/// and the request get its reply.
 /// </summary>
 internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticipant
 {

@@ -15,7 +15,9 @@ namespace MailCluster.Actors.Mailboxes;
 /// applies their outcomes. It belongs to one actor instance, which discards it and reloads the mailbox whenever the
 /// state may be wrong.
 /// </summary>
-/// <param name="home">The shard epoch under which the mailbox was loaded. All writes use this epoch (I3).</param>
+/// <param name="home">
+/// The shard epoch under which the mailbox was loaded. All writes use this epoch (invariant I3).
+/// </param>
 internal sealed class MailboxLedger(
     MailboxState state, FolderChanges folders, QuotaWatch watch, ShardEpoch home, MailboxDependencies parts,
     IDeliveryParticipant participant)
@@ -45,8 +47,8 @@ internal sealed class MailboxLedger(
     public bool IsOutOfOrder => _pending.IsOutOfOrder;
 
     /// <summary>
-    /// In a cluster, the node that forwarded a delivery may find it in the database and acknowledge it before this
-    /// node learns of the commit. The snapshot therefore waits for the deliveries that are pending now (I11).
+    /// In a cluster, the node that forwarded a delivery may find it in the database and acknowledge it before this node
+    /// learns of the commit. The snapshot therefore waits for the deliveries that are pending now (invariant I11).
     /// </summary>
     public void SendSnapshot(IActorRef reader)
     {

@@ -8,9 +8,9 @@ namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
 /// Loads the state of a mailbox actor. The load must wait until all of the mailbox's queued writes have ended,
-/// including those of earlier actor instances, because a load that missed one would reuse its ids (I4). If there are
-/// such writes, an empty unit (the fence) is queued after them, and the load starts when it ends. Nothing blocks: the
-/// ends of the fence and of the load arrive as messages.
+/// including those of earlier actor instances, because a load that missed one would reuse its ids (invariant I4). If
+/// there are such writes, an empty unit (the fence) is queued after them, and the load starts when it ends. Nothing
+/// blocks: the ends of the fence and of the load arrive as messages.
 /// </summary>
 internal sealed class MailboxLoading(MailboxId mailbox, MailboxDependencies parts, IDeliveryParticipant participant)
 {

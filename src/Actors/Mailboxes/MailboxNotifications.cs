@@ -8,7 +8,7 @@ internal sealed class MailboxNotifications
 {
     /// <summary>
     /// Is sent in place of a MODSEQ, on the store writer's thread. A delivery can be acknowledged before the mailbox's
-    /// actor handles its commit, and views on this node must be marked stale by then (I11).
+    /// actor handles its commit, and views on this node must be marked stale by then (invariant I11).
     /// </summary>
     public static readonly ModSeq Committed = new(0);
 

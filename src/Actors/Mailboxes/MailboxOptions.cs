@@ -45,8 +45,8 @@ public sealed record MailboxOptions
     internal int MessagesPerCommit { get; init; } = 1000;
 
     /// <summary>
-    /// An INBOX with more messages than this is listed only when POP3 needs it. The default is 100, so that a small
-    /// maildrop is opened with one load.
+    /// If INBOX has more messages than this, its message list is loaded only when POP3 needs it. The default is 100, so
+    /// that a small maildrop is opened with one load.
     /// </summary>
     internal int InboxListedMax { get; init; } = 100;
 

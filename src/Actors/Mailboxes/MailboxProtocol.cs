@@ -103,7 +103,7 @@ internal static class MailboxProtocol
     public sealed record Left(long Epoch);
 
     /// <summary>
-    /// The committer sends this for every contribution of the mailbox, including those of earlier actor instances.
+    /// The store writer sends this for every contribution of the mailbox, including those of earlier actor instances.
     /// </summary>
     public sealed record CommitEnded(CommitUnit Unit, CommitOutcome Outcome);
 

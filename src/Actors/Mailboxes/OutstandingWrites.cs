@@ -9,7 +9,7 @@ namespace MailCluster.Actors.Mailboxes;
 /// <summary>
 /// Counts each mailbox's writes that have not ended yet. The counts live outside the actor because they must survive
 /// its restart: a load that ran while an earlier instance's writes were still queued would miss them and reuse their
-/// ids (I4). Writes are also counted per shard, so that a shard is handed off only when it has none pending.
+/// ids (invariant I4). Writes are also counted per shard, so that a shard is handed off only when it has none pending.
 /// </summary>
 internal sealed class OutstandingWrites
 {

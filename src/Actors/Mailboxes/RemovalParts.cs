@@ -14,8 +14,12 @@ internal sealed class RemovalParts(MaildropLinkOptions options)
     private readonly Lock _gate = new();
     private readonly List<Removal> _removals = [];
 
-    /// <summary>Adds a part. Returns false if parts are missing or the removal is too large.</summary>
-    /// <param name="numbers">All the numbers, or a default array if more parts will follow.</param>
+    /// <summary>
+    /// Adds one frame of a removal. Returns false if earlier frames are missing or the removal is too large.
+    /// </summary>
+    /// <param name="numbers">
+    /// The numbers of all messages to remove, or a default array if more frames will follow.
+    /// </param>
     public bool TryTake(NodePeer from, RemoveMessages part, out ImmutableArray<MessageNumber> numbers)
     {
         if (part.Removal == 0)

@@ -35,8 +35,8 @@ public sealed record RetentionOptions
 
 /// <summary>
 /// Removes messages that are older than their mailbox's retention period, one mailbox at a time. Removal goes through
-/// the mailbox's actor, which removes only the listed messages (I5). Each node sweeps the mailboxes that it owns, and
-/// only those that have a retention period.
+/// the mailbox's actor, which removes only the listed messages (invariant I5). Each node sweeps the mailboxes that it
+/// owns, and only those that have a retention period.
 /// </summary>
 public sealed class RetentionSweep : IAsyncDisposable
 {

@@ -79,7 +79,7 @@ internal sealed class DomainPace(int most, int perMinute)
         if (UnderWay > 0 || _succeededSince > 0)
         {
             // Other transfers are running or have just succeeded, so the server may only be limiting connections.
-            // Continue with one at a time to find out.
+            // Halve the limit, and run one transfer at a time until one succeeds.
             _allowed = Math.Max(1, _allowed / 2);
             (_isDoubted, _succeededSince) = (true, 0);
             return false;

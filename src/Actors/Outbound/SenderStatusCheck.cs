@@ -80,7 +80,7 @@ internal sealed class SenderStatusCheck(AccountDirectory directory)
             return account.Suspended ? Suspended : null;
         }
 
-        // For an out-of-office reply, the user is the address that received the message, which may be an alias.
+        // An out-of-office reply records the original recipient as its user, and that address may be an alias.
         return sender.Length == 0 && RecipientRoutes.PathOf(user) is { } path
             ? ObstacleOf(await directory.ResolveAsync(path.LocalPart, path.Domain, CancellationToken.None)) : Removed;
     }

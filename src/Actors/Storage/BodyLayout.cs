@@ -10,7 +10,7 @@ public static class BodyLayout
 
     /// <summary>
     /// The size of every staged chunk but the last. It is half of the theoretical maximum: while a large body arrives,
-    /// a connection holds the head and one chunk, and these plus its pipes must fit in 256 KiB (I8).
+    /// a connection holds the head and one chunk, and these plus its pipes must fit in 256 KiB (invariant I8).
     /// </summary>
     public const int ChunkOctets = 128 * 1024;
 }

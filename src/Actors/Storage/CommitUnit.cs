@@ -81,7 +81,7 @@ public sealed class CommitUnit
     /// </summary>
     public bool HasOneContributor => _contributors == 1;
 
-    /// <summary>True once every contributor has contributed or withdrawn. Only the committer reads it.</summary>
+    /// <summary>True once every contributor has contributed or withdrawn. Only the store writer reads it.</summary>
     public bool IsComplete
     {
         get
@@ -94,7 +94,8 @@ public sealed class CommitUnit
     }
 
     /// <summary>
-    /// True when a contributor withdrew: the committer ends it as <see cref="CommitOutcome.Refused"/> without writing.
+    /// True when a contributor withdrew: the store writer ends it as <see cref="CommitOutcome.Refused"/> without
+    /// writing.
     /// </summary>
     public bool IsRefused
     {
@@ -113,7 +114,7 @@ public sealed class CommitUnit
     /// <summary>
     /// The shard epochs that must still be current when the unit is written, one per shard. A store shared by several
     /// nodes fails the unit (<see cref="CommitOutcome.StoreFailed"/>) if this node no longer owns one of the shards
-    /// under that epoch (I3). The list is stable once <see cref="IsComplete"/> is true.
+    /// under that epoch (invariant I3). The list is stable once <see cref="IsComplete"/> is true.
     /// </summary>
     public IReadOnlyList<ShardEpoch> Guards => _guards;
 
@@ -220,7 +221,7 @@ public sealed class CommitUnit
         }
     }
 
-    /// <summary>Called once, by the committer.</summary>
+    /// <summary>Called once, by the store writer.</summary>
     public void End(CommitOutcome outcome)
     {
         ImmutableArray<ICommitParticipant> participants;

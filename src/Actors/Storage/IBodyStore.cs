@@ -5,7 +5,7 @@ namespace MailCluster.Actors.Storage;
 
 /// <summary>
 /// Reads immutable message bodies. Each read is short, and no resources are held between reads. Writes go through the
-/// committer.
+/// store writer.
 /// </summary>
 public interface IBodyStore
 {

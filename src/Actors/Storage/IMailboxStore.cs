@@ -84,8 +84,8 @@ public interface IMailboxStore
     ValueTask<MailboxImage?> LoadAsync(MailboxId mailbox, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Loads what a delivery or an IMAP change needs, at a cost that does not depend on the number of messages. INBOX
-    /// is listed only if it has at most <paramref name="inboxMax"/> messages.
+    /// Loads what a delivery or an IMAP change needs, at a cost that does not depend on the number of messages. The
+    /// list of INBOX's messages is included only if INBOX has at most <paramref name="inboxMax"/> messages.
     /// </summary>
     internal ValueTask<MailboxImage?> LoadBriefAsync(
         MailboxId mailbox, int inboxMax, CancellationToken cancellationToken) => LoadAsync(mailbox, cancellationToken);

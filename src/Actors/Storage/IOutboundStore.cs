@@ -17,7 +17,7 @@ public sealed record DomainTrouble(
 public readonly record struct QueueDue(QueueKey Queue, DateTimeOffset NextAttempt);
 
 /// <summary>
-/// Reads the outbound queue. Writes go through the committer. No read loads more than its limit into memory, however
+/// Reads the outbound queue. Writes go through the store writer. No read loads more than its limit into memory, however
 /// long the queue is.
 /// </summary>
 public interface IOutboundStore

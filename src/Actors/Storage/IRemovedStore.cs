@@ -17,7 +17,9 @@ public sealed record RemovedKeeping(
     TimeSpan MessagesFor = default, TimeSpan AccountsFor = default, long OctetsMax = 1024 * 1024 * 1024);
 
 /// <summary>A removed message that can still be restored.</summary>
-/// <param name="Number">Its former number. Numbers are never reused, so it gets a new one when restored (I4).</param>
+/// <param name="Number">
+/// Its former number. Numbers are never reused, so it gets a new one when restored (invariant I4).
+/// </param>
 public sealed record RemovedMessage(
     MessageNumber Number, BodyId Body, uint Octets, uint WireOctets, MessageTraits Traits, DateTimeOffset Received,
     DateTimeOffset Removed)
@@ -68,7 +70,7 @@ public interface IRemovedStore
     /// Restores the most recently removed user of this name, with its id, mailbox, forwarding and all settings. If its
     /// domain was removed and added again, the domain's aliases, signing keys and limits are restored too. Returns
     /// AlreadyExists if a user or alias now has the name, and Conflict if the tenant is at its user limit. Returns
-    /// NotFound also if the domain now belongs to another tenant (I9).
+    /// NotFound also if the domain now belongs to another tenant (invariant I9).
     /// </summary>
     Task<DirectoryChange> RestoreAccountAsync(string localPart, string domain, CancellationToken cancellationToken);
 

@@ -32,8 +32,8 @@ public sealed record SpoolFilter(
 public readonly record struct SpoolMailboxes(ImmutableArray<MailboxId> Due, MailboxId? Next);
 
 /// <summary>
-/// Reads the spool, which holds the messages that await delivery. Writes go through the committer. A row belongs to its
-/// mailbox's shard, not to a node. No read loads more than its limit into memory, however long the spool is.
+/// Reads the spool, which holds the messages that await delivery. Writes go through the store writer. A row belongs to
+/// its mailbox's shard, not to a node. No read loads more than its limit into memory, however long the spool is.
 /// </summary>
 public interface ISpoolStore
 {

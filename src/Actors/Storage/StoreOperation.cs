@@ -67,7 +67,8 @@ public abstract record StoreOperation
 
     /// <summary>
     /// Removes exactly these messages and leaves tombstones with <paramref name="ModSeq"/>. The unit is refused if the
-    /// number of removed rows differs from the number of messages listed, so that no other message can be lost (I5).
+    /// number of removed rows differs from the number of messages listed, so that no other message can be lost
+    /// (invariant I5).
     /// </summary>
     /// <param name="IsMove">
     /// True if the same unit adds the messages to another folder, so they are not kept for restoring.
@@ -172,7 +173,7 @@ public abstract record StoreOperation
 
     /// <summary>
     /// Removes a copy from the spool, in the same unit that adds it to its mailbox. The unit is refused if the copy is
-    /// already gone, so nothing is delivered twice (I2).
+    /// already gone, so nothing is delivered twice (invariant I2).
     /// </summary>
     public sealed record TakeSpooled(SpoolId Id) : StoreOperation;
 

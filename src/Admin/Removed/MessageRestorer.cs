@@ -11,8 +11,8 @@ namespace MailCluster.Frontend.Admin;
 
 /// <summary>
 /// Puts removed messages back into their folders, with their flags, keywords and dates. The node that owns the mailbox
-/// gives them new ids (I4), whichever node received the request. A mark in the same commit keeps a message from being
-/// restored twice (I2).
+/// gives them new ids (invariant I4), whichever node received the request. A mark in the same commit keeps a message
+/// from being restored twice (invariant I2).
 /// </summary>
 internal sealed class MessageRestorer(IRemovedStore removed, OpenFolders folders)
 {

@@ -8,10 +8,10 @@ using MailCluster.Shared;
 namespace MailCluster.Frontend.Edge;
 
 /// <summary>
-/// The first step of a shutdown (I7). It marks the node as not ready, notifies the sessions, and lets transactions
-/// finish. After DrainTimeout or a second signal, the remaining sessions get a final reply and are closed. Listeners
-/// close only afterwards, so a late client gets 421 instead of a reset. In a cluster, other nodes take over the
-/// mailboxes at once, and the remaining sessions access them there.
+/// The first step of a shutdown (invariant I7). It marks the node as not ready, notifies the sessions, and lets
+/// transactions finish. After DrainTimeout or a second signal, the remaining sessions get a final reply and are closed.
+/// Listeners close only afterwards, so a late client gets 421 instead of a reset. In a cluster, other nodes take over
+/// the mailboxes at once, and the remaining sessions access them there.
 /// </summary>
 /// <param name="shards">Null on a single node, which has no peer to take over its mailboxes.</param>
 internal sealed class EdgeDrain(

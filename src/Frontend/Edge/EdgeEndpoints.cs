@@ -17,7 +17,7 @@ namespace MailCluster.Frontend.Edge;
 /// <summary>Builds the runtime settings of the listeners from the configuration.</summary>
 internal static class EdgeEndpoints
 {
-    /// <summary>The maximum number of bytes buffered in each direction of a connection (I8).</summary>
+    /// <summary>The maximum number of bytes buffered in each direction of a connection (invariant I8).</summary>
     public const long PipeOctetsMax = 64 * 1024;
 
     /// <summary>

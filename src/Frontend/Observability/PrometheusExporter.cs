@@ -42,7 +42,7 @@ internal sealed class PrometheusExporter : IDisposable
         _listener.Start();
     }
 
-    /// <summary>What /metrics serves.</summary>
+    /// <summary>The text that /metrics serves.</summary>
     public CollectorRegistry Registry { get; } = Metrics.NewCustomRegistry();
 
     /// <summary>Returns all metrics that /metrics can report, sorted by name.</summary>

@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Frontend.Observability;
 
 /// <summary>
-/// Warns in the log and at /health/ready when outbound delivery is off and mail is queued for other hosts. Held mail
+/// Warns in the log and at /health/ready when outbound delivery is off and mail is queued for remote servers. Held mail
 /// does not count, because it would not be sent anyway.
 /// </summary>
 internal sealed class UnsentMailWatch(

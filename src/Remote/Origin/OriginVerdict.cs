@@ -38,7 +38,7 @@ public enum OriginResult
 /// <param name="Value">Untrusted text from the message or from DNS.</param>
 public readonly record struct OriginProperty(string Name, string Value);
 
-/// <param name="Code">What RFC 8601 calls the result.</param>
+/// <param name="Code">The name of the result in RFC 8601.</param>
 /// <param name="Reason">A human-readable reason. It may quote a DNS record of the sender's domain.</param>
 public sealed record OriginVerdict(
     OriginMethod Method, OriginResult Code, string Reason, ImmutableArray<OriginProperty> Properties);

@@ -44,11 +44,14 @@ internal sealed record ImapCommandSpec(
     ImapUpdates NewsBeforeUid = ImapUpdates.All, bool SendsFetch = false)
 {
     /// <summary>
-    /// The command answers from the session's view, so the view is refreshed first even without "UID" (I11). STORE,
-    /// COPY and MOVE do not refresh, because their "*" must not include a message that the client does not know yet.
+    /// The command answers from the session's view, so the view is refreshed first even without "UID" (invariant I11).
+    /// STORE, COPY and MOVE do not refresh, because their "*" must not include a message that the client does not know
+    /// yet.
     /// </summary>
     public bool ReadsView { get; init; }
 
-    /// <summary>The command's only result is the folder's changes, so it fails if they cannot be read (I11).</summary>
+    /// <summary>
+    /// The command's only result is the folder's changes, so it fails if they cannot be read (invariant I11).
+    /// </summary>
     public bool Polls { get; init; }
 }

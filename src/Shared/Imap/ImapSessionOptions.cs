@@ -9,7 +9,9 @@ public sealed class ImapSessionOptions
     /// <summary>Room for a list of 190,000 ten-digit UIDs: Roundcube sends all hits of a search in one line.</summary>
     internal const int DefaultCommandSize = 2 * 1024 * 1024;
 
-    /// <summary>The limit of a line before login, which bounds what an anonymous client can hold (I8).</summary>
+    /// <summary>
+    /// The limit of a line before login, which bounds what an anonymous client can hold (invariant I8).
+    /// </summary>
     internal const int CommandSizeBeforeLogin = 16 * 1024;
 
     public LoginType LoginType { get; init; } = LoginType.SecureLogin;

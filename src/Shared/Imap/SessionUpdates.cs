@@ -34,7 +34,7 @@ internal static class SessionUpdates
     }
 
     /// <summary>
-    /// Updates the view and then runs the command, or answers NO (I11). A client may know a UID from another
+    /// Updates the view and then runs the command, or answers NO (invariant I11). A client may know a UID from another
     /// connection before this one has announced the message.
     /// </summary>
     public static void RunAfterNews(

@@ -21,8 +21,8 @@ public abstract record MailboxCommand
         MessageOrigin? Origin = null) : MailboxCommand;
 
     /// <summary>
-    /// Removes exactly these messages from INBOX (I5). A message that is already gone counts as removed, because two
-    /// sessions may have marked it. RFC 1939 §6 only requires that it is removed.
+    /// Removes exactly these messages from INBOX (invariant I5). A message that is already gone counts as removed,
+    /// because two sessions may have marked it. RFC 1939 §6 only requires that it is removed.
     /// </summary>
     public sealed record Remove(ImmutableArray<MessageNumber> Numbers) : MailboxCommand;
 }

@@ -6,8 +6,8 @@ namespace MailCluster.Shared.Mailboxes;
 
 /// <summary>
 /// The mailbox actor's state: the ids assigned so far, and the committed messages of INBOX. Ids are assigned before the
-/// commit, so a failed commit leaves a gap but never a duplicate (I4). Events are published or abandoned in the order
-/// in which they were applied. Only the actor uses the state, so it needs no locks.
+/// commit, so a failed commit leaves a gap but never a duplicate (invariant I4). Events are published or abandoned in
+/// the order in which they were applied. Only the actor uses the state, so it needs no locks.
 /// </summary>
 /// <remarks>
 /// The messages are kept as the last snapshot's array (32 bytes each) plus the additions and removals since. A new

@@ -2,8 +2,8 @@ namespace MailCluster.Storage.History;
 
 /// <summary>
 /// The counter values to continue from after a restore. They must exceed every id that was issued after the backup, and
-/// those ids are unknown (I4). Both counters are therefore derived from the clock. To overtake them, a mailbox would
-/// need a new folder every second (UIDVALIDITY) or a new message every microsecond (message number).
+/// those ids are unknown (invariant I4). Both counters are therefore derived from the clock. To overtake them, a
+/// mailbox would need a new folder every second (UIDVALIDITY) or a new message every microsecond (message number).
 /// </summary>
 internal readonly record struct AcceptedRestore(long MessageNumber, long UidValidity, string History)
 {

@@ -30,7 +30,7 @@ internal static class FolderSql
         + "RETURNING 1) SELECT CASE WHEN count(*) <> cardinality($1) "
         + "THEN refuse('MC003', 'a folder that is not there') END FROM r";
 
-    // The folder's last message number and MODSEQ are preserved in the mailbox's row (I4).
+    // The folder's last message number and MODSEQ are preserved in the mailbox's row (invariant I4).
     private const string Delete =
         "WITH f AS (DELETE FROM folder WHERE mailbox = $1 AND id = $2 RETURNING last_number, highest_modseq), "
         + "m AS (UPDATE mailbox SET last_number = greatest(mailbox.last_number, f.last_number), "

@@ -15,7 +15,10 @@ internal struct MailboxMark
 
     public bool IsRemoving { get; set; }
 
-    /// <summary>True if an earlier unit in the batch removes or marks, so this unit needs a later batch.</summary>
+    /// <summary>
+    /// True if this unit must wait for the next batch. That happens when an earlier unit has an operation on the
+    /// mailbox that is written last, such as a deletion or a quota warning.
+    /// </summary>
     public readonly bool IsClosedBefore(int unit) => _closedBy >= 0 && _closedBy != unit;
 
     public bool TryClose(int unit)

@@ -131,7 +131,7 @@ internal sealed class FolderWriter(Database database, CounterCache counters, Rem
             Run(MailboxSql.DeleteMessages, mailbox.Mailbox, (long)folder.Folder);
         }
 
-        // The folder's last message number and MODSEQ are preserved in the mailbox's row (I4).
+        // The folder's last message number and MODSEQ are preserved in the mailbox's row (invariant I4).
         counters.Dirty(mailbox);
         Run("DELETE FROM folder WHERE mailbox = ?1 AND id = ?2", mailbox.Mailbox, (long)folder.Folder);
         mailbox.Remove(folder);

@@ -7,7 +7,9 @@ internal sealed class MailboxCounters(long mailbox)
 
     public long Mailbox { get; } = mailbox;
 
-    /// <summary>The highest message number ever issued in the mailbox, including deleted folders (I4).</summary>
+    /// <summary>
+    /// The highest message number ever issued in the mailbox, including deleted folders (invariant I4).
+    /// </summary>
     public long LastNumber { get; set; }
 
     public long ModSeq { get; set; }

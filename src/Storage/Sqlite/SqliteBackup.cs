@@ -70,7 +70,8 @@ public static class SqliteBackup
 
     /// <summary>
     /// Restores a backup into a data directory that has no store. Mail that arrived after the backup is lost. Its ids
-    /// must not be reused, so the counters are advanced as in <see cref="SqliteMailStore.AcceptRestore"/> (I4).
+    /// must not be reused, so the counters are advanced as in <see cref="SqliteMailStore.AcceptRestore"/> (invariant
+    /// I4).
     /// </summary>
     /// <returns>The number of mailboxes.</returns>
     /// <exception cref="StoreOpenException">No store was created. The message is for the administrator.</exception>

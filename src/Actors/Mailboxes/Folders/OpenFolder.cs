@@ -81,8 +81,8 @@ public sealed class OpenFolder
     public ValueTask<FolderView?> RefreshAsync(ModSeq atLeast) => GetAsync(atLeast, asksStore: false);
 
     /// <summary>
-    /// Returns a view that includes every write acknowledged by any node before this call (I11), or null if the folder
-    /// is gone. In a cluster, this always costs a query.
+    /// Returns a view that includes every write acknowledged by any node before this call (invariant I11), or null if
+    /// the folder is gone. In a cluster, this always costs a query.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     internal ValueTask<FolderView?> SynchronizeAsync(ModSeq atLeast = default) =>

@@ -30,8 +30,8 @@ internal sealed class SelectedFolder
     public bool HasChanged => !_isSynchronized || _version != _folder.Version;
 
     /// <summary>
-    /// Makes the next refresh include every write that has been acknowledged by now (I11). On a single node every
-    /// refresh does.
+    /// Makes the next refresh include every write that has been acknowledged by now (invariant I11). On a single node
+    /// every refresh does.
     /// </summary>
     public void RequireSynchronization() => _isSynchronized &= _folders.AreExact;
 

@@ -2,7 +2,7 @@ using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 
-/// <summary>What all of doctor's checks share.</summary>
+/// <summary>The state that all checks of the doctor command share.</summary>
 /// <param name="Account">The node's user, when doctor runs as root; null: doctor runs as that user.</param>
 internal sealed record DoctorContext(
     MailClusterOptions Options, CommandHints Hints, ServiceAccount? Account, TimeProvider Time)

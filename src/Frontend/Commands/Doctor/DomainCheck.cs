@@ -31,7 +31,7 @@ internal sealed class DomainCheck(DoctorContext context, IDnsLookup dns, DoctorR
     private int _failuresInRow;
     private volatile bool _hasGivenUp;
 
-    /// <param name="only">Empty: all domains.</param>
+    /// <param name="only">The domains to check, or empty for all domains.</param>
     public async Task RunAsync(StoreInspection? store, string[] only, CancellationToken cancellationToken)
     {
         if (store is null)

@@ -6,7 +6,7 @@ namespace MailCluster.Frontend.Commands.Doctor;
 
 /// <summary>The mail server that the operator named with --probe.</summary>
 /// <param name="Host">A name with A-labels, or an IP address.</param>
-/// <param name="Port">Null: Outbound.Port.</param>
+/// <param name="Port">The port, or null to use Outbound.Port.</param>
 internal sealed record ProbeTarget(string Host, int? Port)
 {
     /// <exception cref="CommandException">The text is not a host with an optional port.</exception>

@@ -71,7 +71,7 @@ internal sealed class InitQuestions(Terminal terminal)
         return new(host, domain, tenant, user, password ?? GeneratedPassword.Make(), password is null);
     }
 
-    /// <param name="question">Null: the default is used without a prompt.</param>
+    /// <param name="question">The prompt, or null to use the default without asking.</param>
     private string Answer(
         ParseResult arguments, Option<string?> option, string? question, string? preset, Func<string, string?> faultOf)
     {
@@ -97,7 +97,7 @@ internal sealed class InitQuestions(Terminal terminal)
         return preset!;
     }
 
-    /// <summary>Null: a password is to be generated.</summary>
+    /// <summary>Returns null if a password is to be generated.</summary>
     private string? ReadPassword(ParseResult arguments, string address)
     {
         var given = arguments.GetValue(_password);

@@ -12,7 +12,7 @@ internal readonly record struct ConnectionSlot(
 
 /// <summary>
 /// Admits or refuses connections. It runs the local checks first, then sends one request to the node that owns the
-/// client IP address (I6). Listener limits are per node, and per-address limits are cluster-wide.
+/// client IP address (invariant I6). Listener limits are per node, and per-address limits are cluster-wide.
 /// </summary>
 internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch resources, NodeStatus status)
 {

@@ -106,7 +106,9 @@ internal sealed class ConnectionClocks(long started, TimeSpan? whole)
     /// </summary>
     public void KeepAlive(bool isOn, long now) => _keepAliveAt = isOn ? now + KeepAliveMilliseconds : TimerWheel.Never;
 
-    /// <summary>Prevents the connection from being aborted until the commit's result can be sent (I1).</summary>
+    /// <summary>
+    /// Prevents the connection from being aborted until the commit's result can be sent (invariant I1).
+    /// </summary>
     public void BeginCommit() => _isCommitting = true;
 
     /// <summary>Ends that protection. The time allowed for the final reply starts now.</summary>

@@ -13,7 +13,7 @@ namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
 /// Receives one message. Its beginning (the head) stays in memory, and the rest is staged in the store in chunks as it
-/// arrives. A connection never holds more than the head and one chunk (I8).
+/// arrives. A connection never holds more than the head and one chunk (invariant I8).
 /// </summary>
 internal sealed class BodySpool : IIncoming, IDisposable
 {

@@ -16,8 +16,8 @@ internal interface ISessionTurns
     void Ask<TAnswer>(ValueTask<TAnswer> question, Action<TAnswer> then);
 
     /// <summary>
-    /// Waits for a message's commit. The result reaches the client even if a timeout expires meanwhile (I1). The token
-    /// is cancelled on a timeout or drain, which tells the operation to skip optional waits.
+    /// Waits for a message's commit. The result reaches the client even if a timeout expires meanwhile (invariant I1).
+    /// The token is cancelled on a timeout or drain, which tells the operation to skip optional waits.
     /// </summary>
     void AskForCommit<TAnswer>(Func<CancellationToken, ValueTask<TAnswer>> question, Action<TAnswer> then);
 

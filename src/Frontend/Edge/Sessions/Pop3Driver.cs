@@ -33,7 +33,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
 
     public int LineOctetsMax => session.LineOctetsMax;
 
-    /// <summary>A drain lets a logged-in session run until its QUIT (I7).</summary>
+    /// <summary>A drain lets a logged-in session run until its QUIT (invariant I7).</summary>
     public bool IsBusy => session.IsAuthenticated;
 
     public long Commands { get; private set; }

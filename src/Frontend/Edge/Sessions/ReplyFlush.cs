@@ -14,7 +14,7 @@ internal struct ReplyFlush
 
     /// <summary>
     /// Sends the go-ahead for a body once the read of that body is pending. If the client resets the connection right
-    /// after its last dot, only a pending read still gets the octets.
+    /// after its last dot, only a pending read still gets the bytes.
     /// </summary>
     public void FlushWhileReading(ClientConnection connection, Awaited awaited)
     {

@@ -4,7 +4,7 @@ namespace MailCluster.Shared.Mailboxes.Folders;
 
 /// <summary>
 /// The mailbox actor's record of its folders and keywords. It allocates their ids. Ids allocated for a failed commit
-/// are never reused (I4).
+/// are never reused (invariant I4).
 /// </summary>
 /// <param name="nextUidValidity">
 /// Higher than any UIDVALIDITY so far. The Unix time is used instead if it is higher.
