@@ -79,7 +79,7 @@ internal sealed class DomainPace(int most, int perMinute)
         if (UnderWay > 0 || _succeededSince > 0)
         {
             // Other transfers are running or have just succeeded, so the server may only be limiting connections.
-            // Halve the limit, and run one transfer at a time until one succeeds.
+            // Halve the limit, and run one transfer at a time until the server answers.
             _allowed = Math.Max(1, _allowed / 2);
             (_isDoubted, _succeededSince) = (true, 0);
             return false;

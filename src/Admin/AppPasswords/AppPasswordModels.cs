@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Admin;
 public sealed record AppPasswordView(
     string Name,
     DateTimeOffset Created,
-    [property: Description("Accurate to the hour. Null: never used")] DateTimeOffset? LastUsed);
+    [property: Description("The last use, accurate to the hour, or null if never used")] DateTimeOffset? LastUsed);
 
 public sealed record NewAppPassword(
     [property: Description("Names the device or program: 1 to 64 characters, unique for the user")] string Name);

@@ -115,6 +115,6 @@ internal sealed class ForwardingOperations(
         // An import is the only write that lets an alias have the name of a user.
         var added = new ImportedAlias(0, account.LocalPart, account.DomainName, targets);
         var result = await users.ImportAsync(new DirectoryImport(null, [], [added]), cancellationToken);
-        return result.Faults.IsEmpty ? null : Refusal.Conflict("The change is not possible", result.Faults[0].Reason);
+        return result.Faults.IsEmpty ? null : Refusal.Conflict("Cannot set up forwarding", result.Faults[0].Reason);
     }
 }

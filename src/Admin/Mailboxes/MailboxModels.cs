@@ -11,8 +11,8 @@ public sealed record MailboxView(
     long Octets,
     DateTimeOffset? Oldest,
     DateTimeOffset? Newest,
-    [property: Description("The storage quota in bytes. Null: no limit")] long? QuotaOctets = null,
-    [property: Description("Percent of the quota in use, rounded down. Null: no limit")] long? UsedPercent = null);
+    [property: Description("The storage quota in bytes; null if unlimited")] long? QuotaOctets = null,
+    [property: Description("Percent of the quota in use, rounded down; null if unlimited")] long? UsedPercent = null);
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(MailboxView))]

@@ -13,13 +13,13 @@ public sealed record QueuedView(
     long Octets,
     DateTimeOffset Queued,
     [property: Description("Includes failed attempts to reach the recipient's domain")] int Attempts,
-    [property: Description("Null: the message is held or was given up, and waits for an administrator")]
+    [property: Description("Null if the message is held or was given up, and waits for an administrator")]
     DateTimeOffset? NextAttempt,
     string? LastError,
-    [property: Description("The remote domain. Null: the message is for a local mailbox")] string? Domain = null,
+    [property: Description("The remote domain, or null for a local mailbox")] string? Domain = null,
     [property: Description(
         "Why the message is held: limit (its sender exceeded the sending limit), operator (an administrator held it) "
-            + "or junk (a filter or DMARC flagged it). Null: not held")]
+            + "or junk (a filter or DMARC flagged it). Null if the message is not held")]
     string? Held = null);
 
 public sealed record RetriedView(long Retried);

@@ -5,15 +5,15 @@ using System.Text.Json.Serialization;
 namespace MailCluster.Frontend.Admin;
 
 public sealed record LimitView(
-    [property: Description("Null: no limit")] long? Value,
+    [property: Description("The limit, or null if there is none")] long? Value,
     [property: Description("Where the limit is set: configuration, tenant, domain or mailbox")] string From);
 
 public sealed record QuotaView(
     string Name,
-    [property: Description("Bytes")] LimitView Storage,
-    [property: Description("Percent of the storage quota")] LimitView Warning,
-    [property: Description("Days")] LimitView Retention,
-    [property: Description("Null for a tenant or a domain")] long? UsedOctets,
+    [property: Description("The storage quota in bytes")] LimitView Storage,
+    [property: Description("The warning threshold, in percent of the storage quota")] LimitView Warning,
+    [property: Description("The retention period in days")] LimitView Retention,
+    [property: Description("Bytes in use, or null for a tenant or a domain")] long? UsedOctets,
     [property: Description("Percent of the storage quota in use, rounded down")] long? UsedPercent);
 
 public sealed record NewLimits(

@@ -8,8 +8,9 @@ public sealed record TenantView(
     string Name,
     bool Suspended,
     long Domains,
-    [property: Description("Storage limit for all its mailboxes together, in bytes. Null: no limit")] long? TotalOctets,
-    [property: Description("User limit, not counting each domain's postmaster. Null: no limit")] int? MaxUsers,
+    [property: Description("Storage limit for all its mailboxes together, in bytes; null if unlimited")]
+    long? TotalOctets,
+    [property: Description("User limit, not counting each domain's postmaster; null if unlimited")] int? MaxUsers,
     [property: Description(TenantView.DmarcDescription)] string Dmarc = "junk",
     [property: Description(TenantView.SearchIndexDescription)] bool SearchIndex = true)
 {

@@ -7,11 +7,11 @@ namespace MailCluster.Frontend.Admin;
 public sealed record TraceView(
     DateTimeOffset Time,
     [property: Description(TraceRequest.Events)] string Event,
-    [property: Description("The id in the 250 reply and the Received header. Null: the event has no message")]
+    [property: Description("The id in the 250 reply and the Received header, or null if there is no message")]
     string? Message,
-    [property: Description("The address of the mailbox. Null: there is none, or it was removed")] string? Mailbox,
-    [property: Description("The client's IP address. Null: the node itself")] string? Source,
-    [property: Description("Empty: the null reverse-path (RFC 5321 §4.5.5). Null: the event has no message")]
+    [property: Description("The address of the mailbox, or null if there is none or it was removed")] string? Mailbox,
+    [property: Description("The client's IP address, or null if the node itself caused the event")] string? Source,
+    [property: Description("The envelope sender: empty for <> (RFC 5321 §4.5.5), null if there is no message")]
     string? Sender,
     string? Recipient,
     [property: Description("The user who was logged in, or who tried to log in")] string? User,

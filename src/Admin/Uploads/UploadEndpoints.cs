@@ -54,7 +54,7 @@ internal static class UploadEndpoints
                     CancellationToken cancel) => folders.EndAsync(caller, address, ended, cancel).NoContentAsync())
             .Describe("endUploads", "Marks the end of one pass over another server's folders", 404)
             .WithDescription(
-                "New mail gets UIDs far above those of the other server, which leaves room for a later pass.");
+                "New mail then gets UIDs far above the imported ones, so that a later import can keep its UIDs.");
     }
 
     private static async Task<Results<Ok<UploadAnswer>, ProblemHttpResult>> UploadAsync(

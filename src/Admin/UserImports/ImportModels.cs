@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Admin;
 public sealed record ImportedUserRow(
     string Address,
     [property: Description(
-        "Dovecot's {SCHEME}value, crypt(3)'s $…, or {PLAIN} and a password. Null: the user cannot log in")]
+        "Dovecot's {SCHEME}value, crypt(3)'s $…, or {PLAIN} and a password. If null, the user cannot log in")]
     string? Password = null,
     bool Suspended = false,
     [property: Description("The line in the source file, for error messages")] int Line = 0);

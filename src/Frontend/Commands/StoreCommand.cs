@@ -46,8 +46,8 @@ internal static class StoreCommand
                     : SqliteMailStore.AcceptRestore(options.Node.DataDirectory, TimeProvider.System);
                 terminal.Line(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"The restore is accepted: {mailboxes} mailboxes will use new message ids. You can now start the "
-                    + $"nodes."));
+                    $"The restore is accepted: {mailboxes} mailboxes will skip the message ids issued since the "
+                    + $"backup. You can now start the nodes."));
             }
             catch (StoreOpenException refusal)
             {

@@ -116,7 +116,7 @@ public static class ConfigurationLoader
             if (!names.Add(name))
             {
                 reading.Faults.Add(
-                    new($"{Root}:{key[..^"Endpoint".Length]}Name", name, "a name that no other binding has"));
+                    new($"{Root}:{key[..^"Endpoint".Length]}Name", name, "a name that no other listener has"));
             }
 
             foreach (var endpoint in endpoints)
@@ -124,7 +124,7 @@ public static class ConfigurationLoader
                 if (endpoint.Port != 0 && !addresses.TryAdd(endpoint, key))
                 {
                     reading.Faults.Add(new($"{Root}:{key}", endpoint.ToString(),
-                        $"an address and port that no other binding has; {Root}:{addresses[endpoint]} has it"));
+                        $"an address and port that no other listener has; {Root}:{addresses[endpoint]} has it"));
                 }
             }
         }

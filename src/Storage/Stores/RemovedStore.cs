@@ -12,7 +12,7 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
     /// </summary>
     private const int ErasedAtOnceMax = 100;
 
-    // If the domain belongs to another tenant by now, its former users cannot be restored and must not be shown (I9).
+    // If another tenant now owns the domain, its former users cannot be restored or shown (invariant I9).
     private const string ListAccounts =
         "SELECT id, local_part || '@' || removed_from, removed FROM account a WHERE removed >= 0 AND removed_from = $1 "
         + "AND NOT EXISTS (SELECT 1 FROM domain d WHERE d.folded = $1 AND d.tenant <> -a.tenant) "

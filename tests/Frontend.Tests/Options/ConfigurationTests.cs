@@ -91,7 +91,8 @@ public sealed class ConfigurationTests
         """, "MailCluster:Tls:Certificates", "need a certificate")]
     [InlineData("""{"Accounts":{"ScramIterations":4095}}""", "MailCluster:Accounts:ScramIterations", "4096")]
     [InlineData("""{"Http":{"Endpoint":"127.0.0.1:2110"}}""", "MailCluster:Http:Endpoint", "MailCluster:Pop3:Bindings:0:Endpoint has it")]
-    [InlineData("""{"Smtp":{"Bindings":[{"Name":"pop3"}]}}""", "MailCluster:Pop3:Bindings:0:Name", "no other binding has")]
+    [InlineData("""{"Smtp":{"Bindings":[{"Name":"pop3"}]}}""", "MailCluster:Pop3:Bindings:0:Name",
+        "no other listener has")]
     public void A_fault_names_the_key_and_what_is_allowed(string section, string key, string allowed)
     {
         var faults = Assert.Throws<ConfigurationFaultException>(() => Load(section)).Faults;

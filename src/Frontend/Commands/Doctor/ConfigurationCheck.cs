@@ -32,8 +32,8 @@ internal static class ConfigurationCheck
         {
             findings.Add(Finding.Warning(
                 "Smtp.Bindings", "No gateway listener can be reached from other machines.",
-                "Add a binding with \"Role\": \"Gateway\" and \"Endpoint\": \"[::]:25\", unless a proxy on this machine "
-                    + "forwards port 25."));
+                "Add a listener with \"Role\": \"Gateway\" and \"Endpoint\": \"[::]:25\", unless a proxy on this "
+                    + "machine forwards port 25."));
         }
 
         foreach (var (setting, path) in FilesOf(options))
