@@ -216,7 +216,7 @@ public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClas
         Submission.Send(Node, user, "Subject: round\r\n\r\nbody\r\n", $"bob@{domain}");
 
         Assert.Equal([new ReportedFate($"bob@{domain}", "failed", "5.4.6")], Reports.Await(Node, user));
-        Assert.Matches(@"leads\s+back", Assert.Single(Node.Mailbox(user)).Text);
+        Assert.Matches(@"loops\s+back", Assert.Single(Node.Mailbox(user)).Text);
     }
 
     [Fact]
@@ -234,7 +234,7 @@ public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClas
         Submission.Send(node, 1, "Subject: round\r\n\r\nbody\r\n", "bob@wildcard.test");
 
         Assert.Equal([new ReportedFate("bob@wildcard.test", "failed", "5.4.6")], Reports.Await(node, 1));
-        Assert.Matches(@"leads\s+back", Assert.Single(node.Mailbox(1)).Text);
+        Assert.Matches(@"loops\s+back", Assert.Single(node.Mailbox(1)).Text);
     }
 
     [Fact]
