@@ -45,7 +45,7 @@ x-node-environment: &node-environment
   # The driver reads the password from Passfile, which has the format of ~/.pgpass.
   MailCluster__Store__ConnectionString: >-
     Host=postgres;Port=5432;Database=mailcluster;Username=mailcluster;Passfile=/run/secrets/pgpass;Target Session Attributes=read-write
-  # Outbound.Enabled is false, so mail for other hosts is accepted from users and stays in the queue. To send it,
+  # Outbound.Enabled is false, so outbound mail is accepted from users and stays in the queue. To send it,
   # uncomment these lines and give the name in the PTR record of this machine's address (docs/outbound.md).
   # MailCluster__Outbound__Enabled: "true"
   # MailCluster__Outbound__HostName: mx.example.org

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Mail for other hosts: what relaying costs beside Postfix, and what a queue that nobody takes costs the rest.
+"""Outbound mail: compares the cost of relaying with Postfix, and measures how a stalled queue slows other mail.
 
   benchmarks/relay.py relay   [--messages 20000] [--postfix-messages 3000] [--domains 1] [--runs 3] [--only …]
   benchmarks/relay.py waiting [--messages 100000] [--domains 10000] [--rate 100] [--seconds 5] [--runs 12] [--nice -10]

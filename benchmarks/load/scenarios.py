@@ -174,8 +174,8 @@ def rows(records):
                 out.append(line(f"{title}: {WORDS[name]}, {text}", "ms", scenario, lambda r: r["clients"][name][key]))
         out.append(line(f"{title}: failed messages and sessions", "count", scenario, lambda r: sum(c["failed"] for c in r["clients"].values())))
         out.append(line(f"{title}: peak memory", "MiB", scenario, lambda r: r["memory_mib"]))
-    out.append(line("Rising rate: highest step sustained", "messages/s", CEILING, lambda r: r["held"], True))
-    out.append(line("Rising rate: first step not sustained", "messages/s", CEILING, lambda r: r["lost"]).rsplit("|", 2)[0] + "| |")
+    out.append(line("Rising rate: highest rate sustained", "messages/s", CEILING, lambda r: r["held"], True))
+    out.append(line("Rising rate: lowest rate that overloaded the server", "messages/s", CEILING, lambda r: r["lost"]).rsplit("|", 2)[0] + "| |")
     return out
 
 

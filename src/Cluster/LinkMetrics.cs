@@ -32,10 +32,11 @@ internal sealed class LinkMetrics
         var faults = Enum.GetValues<LinkFault>().Select(LinkFaults.NameOf).ToArray();
         _up = meter.CreateUpDownCounter<long>("mailcluster.links.up", "{link}", "Links to other nodes that are up.");
         _ended = meter.CreateCounter<long>(
-            "mailcluster.links.ended", "{link}", "Links that were up and ended, by reason.")
+            "mailcluster.links.ended", "{link}", "Established links to other nodes that ended, by reason.")
             .WithSeries(("reason", Enum.GetValues<LinkEnd>().Select(LinkEnds.NameOf)));
         _reconnected = meter.CreateCounter<long>(
-            "mailcluster.links.reconnects", "{link}", "Links that were re-established after an interruption.");
+            "mailcluster.links.reconnects", "{link}", "Links to other nodes that were re-established after an "
+                + "interruption.");
         _dialFailures = meter.CreateCounter<long>(
             "mailcluster.links.dial.failures", "{attempt}", "Failed attempts to link to another node, by reason.")
             .WithSeries(("reason", faults));
@@ -43,24 +44,29 @@ internal sealed class LinkMetrics
             "mailcluster.links.handshakes.refused", "{connection}",
             "Connections to the cluster port that were refused, by reason.")
             .WithSeries(("reason", faults));
-        _framesSent = meter.CreateCounter<long>("mailcluster.links.frames.sent", "{frame}", "Frames sent, by lane.")
+        _framesSent = meter.CreateCounter<long>("mailcluster.links.frames.sent", "{frame}", "Frames sent to other "
+            + "nodes, by lane: asks (requests and replies) or bulk (parts of large replies).")
             .WithSeries(("lane", lanes));
         _framesReceived = meter.CreateCounter<long>(
-            "mailcluster.links.frames.received", "{frame}", "Frames received, by lane.")
+            "mailcluster.links.frames.received", "{frame}", "Frames received from other nodes, by lane: asks (requests "
+                + "and replies) or bulk (parts of large replies).")
             .WithSeries(("lane", lanes));
         _octetsSent = meter.CreateCounter<long>(
-            "mailcluster.links.octets.sent", "By", "Bytes sent in frames, by lane.")
+            "mailcluster.links.octets.sent", "By", "Bytes sent to other nodes, by lane: asks (requests and replies) or "
+                + "bulk (parts of large replies).")
             .WithSeries(("lane", lanes));
         _octetsReceived = meter.CreateCounter<long>(
-            "mailcluster.links.octets.received", "By", "Bytes received in frames, by lane.")
+            "mailcluster.links.octets.received", "By", "Bytes received from other nodes, by lane: asks (requests and "
+                + "replies) or bulk (parts of large replies).")
             .WithSeries(("lane", lanes));
         _refusedFrames = meter.CreateCounter<long>(
             "mailcluster.links.frames.refused", "{frame}",
-            "Frames that could not be queued for sending, by reason (no_link, full, too_long).")
+            "Frames for other nodes that could not be queued for sending, by reason (no_link, full, too_long).")
             .WithSeries(("reason", ["no_link", "full", "too_long"]));
         _flushes = meter.CreateCounter<long>(
             "mailcluster.links.flushes", "{flush}",
-            "Batches of frames passed to Akka.Remote. Frames sent divided by this is the batch size.");
+            "Batches of frames passed to Akka.Remote. Divide the number of frames sent by this to get the average "
+            + "batch size.");
         _addresses = meter.CreateCounter<long>(
             "mailcluster.links.address.failures", "{attempt}",
             "Failed attempts to connect to the advertised address of a node that can itself reach this node.");

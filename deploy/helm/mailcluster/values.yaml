@@ -116,7 +116,7 @@ configuration:
       - { Name: gateway, Role: Gateway, Endpoint: "0.0.0.0:2525", Tls: StartTls }
       - { Name: submission, Role: Submission, Endpoint: "0.0.0.0:2587", Tls: StartTls }
       - { Name: submissions, Role: Submission, Endpoint: "0.0.0.0:2465", Tls: Implicit }
-  # While this is false, mail for other hosts is accepted from users and stays in the queue. Before you set it to true,
+  # While this is false, outbound mail is accepted from users and stays in the queue. Before you set it to true,
   # give the pods' outgoing address a PTR record and put its name into Outbound.HostName (docs/outbound.md).
   Outbound: { Enabled: false }
   Pop3:

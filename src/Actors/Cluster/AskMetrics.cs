@@ -46,7 +46,7 @@ public sealed class AskMetrics
             "Requests from other nodes for shards that this node does not own.");
         _unanswered = meter.CreateCounter<long>(
             "mailcluster.cluster.asks.answers_lost", "{answer}",
-            "Replies that could not be sent because the link was down or its queue was full.");
+            "Replies to other nodes that could not be sent because the link was down or its queue was full.");
     }
 
     internal void Local() => _local.Add(1);

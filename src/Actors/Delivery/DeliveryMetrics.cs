@@ -51,11 +51,11 @@ public sealed class DeliveryMetrics
             "Recipients whose mailbox was deleted between RCPT and the commit. The other recipients got the message.");
         _retries = meter.CreateCounter<long>(
             "mailcluster.delivery.retries", "{unit}",
-            "Delivery writes that were retried because a mailbox could not take part.");
+            "Local deliveries that were retried because one of the mailboxes could not accept the write.");
         _imported = meter.CreateCounter<long>(
             "mailcluster.delivery.imported", "{message}", "Messages imported from other servers.");
         _duration = meter.CreateHistogram<double>(
-            "mailcluster.delivery.duration", "s", "Time from receiving a message to the result of storing it.",
+            "mailcluster.delivery.duration", "s", "Time from receiving a message until it is stored or refused.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10],

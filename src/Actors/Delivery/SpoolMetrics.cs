@@ -40,7 +40,7 @@ public sealed class SpoolMetrics
             "Messages that were safely spooled and acknowledged before they reached all their mailboxes.");
         _told = _meter.CreateCounter<long>(
             "mailcluster.spool.handed_over", "{row}",
-            "Message copies spooled for mailboxes that other nodes own. Those nodes were notified.");
+            "Message copies that were spooled for another node to deliver, because that node owns the mailbox.");
         _waits = _meter.CreateHistogram<double>(
             "mailcluster.spool.acknowledgement.wait", "s",
             "Time from receiving a spooled message to acknowledging it, by the reason why the wait ended.",
@@ -62,7 +62,7 @@ public sealed class SpoolMetrics
     {
         _meter.CreateObservableGauge(
             "mailcluster.spool.length", length, "{message}",
-            "Spooled message copies that are not in their mailbox yet, including those whose delivery was given up.");
+            "Spooled message copies that are not in their mailbox yet, including those that are no longer retried.");
         _meter.CreateObservableGauge(
             "mailcluster.spool.waiters", waiters, "{session}", "Sessions that wait for a delivery from the spool.");
         _meter.CreateObservableGauge(

@@ -116,7 +116,7 @@ public sealed class LimitsMetrics
             "Connections of this node that count against a connection limit.");
         _meter.CreateObservableGauge(
             "mailcluster.limits.debts", debts, "{source}",
-            "Client addresses whose next connection is delayed by the tarpit (OXSMTP-EV-19).");
+            "Client addresses whose next connection is delayed by the tarpit (requirement OXSMTP-EV-19).");
         _meter.CreateObservableGauge(
             "mailcluster.limits.failing", failing, "{name}",
             "Client addresses and login names with recent failed logins.");
@@ -130,6 +130,7 @@ public sealed class LimitsMetrics
             "Connections at other nodes that count against limits in this node's shards.");
         _meter.CreateObservableGauge(
             "mailcluster.limits.permits.silent", silent, "{permit}",
-            "Counted connections at other nodes that have not yet reported them to this node.");
+            "Connections at other nodes that still count against a limit, although those nodes have not yet confirmed "
+            + "them in a report.");
     }
 }

@@ -23,12 +23,13 @@ public sealed class MailboxMetrics
         _removed = meter.CreateCounter<long>(
             "mailcluster.mailbox.messages_removed", "{message}", "Messages removed from mailboxes.");
         _abandoned = meter.CreateCounter<long>(
-            "mailcluster.mailbox.writes_abandoned", "{write}", "Writes that did not commit. Their ids are not reused.");
+            "mailcluster.mailbox.writes_abandoned", "{write}", "Mailbox writes that were not committed. Their message "
+                + "ids are not reused.");
         _reloads = meter.CreateCounter<long>(
             "mailcluster.mailbox.reloads", "{reload}", "Times a mailbox dropped its state and was reloaded from the store.");
         _fences = meter.CreateCounter<long>(
             "mailcluster.mailbox.fences", "{fence}",
-            "Mailbox loads that had to wait for pending writes of a previous mailbox actor.");
+            "Times that loading a mailbox had to wait until earlier writes to it were committed.");
         _loads = meter.CreateHistogram<double>(
             "mailcluster.mailbox.load.duration", "s", "Time to load a mailbox from the store, by result.",
             advice: new InstrumentAdvice<double>

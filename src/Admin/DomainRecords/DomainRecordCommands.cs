@@ -76,7 +76,8 @@ internal static class DomainRecordCommands
     private static Command Add(Terminal terminal, AdminTarget target)
     {
         var name = Name();
-        var command = new Command("add", "Creates DKIM keys, which sign once 'domain dns' finds their records") { name };
+        var command =
+            new Command("add", "Creates DKIM keys; signing starts when 'domain dns' finds their records") { name };
         command.SetExamples("domain key add example.test");
         command.SetAction(async (arguments, cancellationToken) =>
         {

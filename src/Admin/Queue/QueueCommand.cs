@@ -118,7 +118,7 @@ internal static class QueueCommand
         var all = new Option<bool>("--all") { Description = "Retries every message that is not held" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Counts the messages and changes nothing" };
         var command =
-            new Command("retry", "Retries delivery now, also for messages that were given up") { id, all, dryRun };
+            new Command("retry", "Retries delivery now, even if automatic retries have stopped") { id, all, dryRun };
         command.Validators.Add(result =>
         {
             if (result.GetValue(id) is null != result.GetValue(all))

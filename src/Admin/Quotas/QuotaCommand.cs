@@ -16,7 +16,7 @@ internal static class QuotaCommand
     };
 
     private static readonly Option<string?> Tenant =
-        new("--tenant") { Description = "Selects a tenant, not a mailbox" };
+        new("--tenant") { Description = "Selects this tenant instead of a mailbox or a domain" };
 
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "quota", "Manages storage quotas and retention times", Show, Set);
@@ -54,9 +54,14 @@ internal static class QuotaCommand
     private static Command Set(Terminal terminal, AdminTarget target)
     {
         var storage = new Option<string?>("--storage") { Description = $"{LimitText.SizeForms}, {Values}" };
-        var warning = new Option<string?>("--warning") { Description = $"Warns at this percentage; {Values}" };
-        var retention =
-            new Option<string?>("--retention") { Description = $"Keeps mail this long (30, 30d, 4w, 1y); {Values}" };
+        var warning = new Option<string?>("--warning")
+        {
+            Description = $"The percentage of the quota at which the user is warned, {Values}",
+        };
+        var retention = new Option<string?>("--retention")
+        {
+            Description = $"How long mail stays in INBOX: a number of days, a period such as 4w or 1y, {Values}",
+        };
         var command = new Command("set", "Sets the given limits and leaves the others unchanged")
         {
             Name, Tenant, storage, warning, retention,

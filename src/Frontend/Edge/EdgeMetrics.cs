@@ -89,7 +89,8 @@ internal sealed class EdgeMetrics
             .WithSeries(("protocol", Protocols), ("who", Origins), ("why", ["turn", "commit"]));
         _waited = meter.CreateHistogram(
             "mailcluster.edge.turn.delay", "s",
-            "Time that the longest-waiting new connection waits between its TCP handshake and being served.",
+            "Time from the TCP handshake until a new connection is served, measured for the connection that has waited "
+            + "longest.",
             advice: new InstrumentAdvice<double>
             {
                 HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5],

@@ -23,7 +23,7 @@ internal static partial class ObservabilityLog
     public static partial void CertificateEnds(ILogger log, string advice);
 
     [LoggerMessage(2505, LogLevel.Warning,
-        "Outbound delivery is off, and mail for other hosts is waiting in the queue. To send it, set Outbound.Enabled "
-            + "to true and restart the node.")]
+        "Outbound delivery is off, and mail for remote servers is waiting in the queue. To send it, set "
+            + "Outbound.Enabled to true and restart the node.")]
     public static partial void OutboundIsOff(ILogger log);
 }

@@ -41,7 +41,8 @@ public sealed record ImapOptions(
         var day = TimeSpan.FromDays(1);
         return new(
             reader.Sections("Bindings", "[]",
-                "The IMAP listeners. None by default; `serve --demo` opens imap 2143 and imaps 2993 (implicit TLS) on 127.0.0.1 and [::1].",
+                "The IMAP listeners. There are none by default. `serve --demo` opens imap on port 2143 and imaps on "
+                + "port 2993 (implicit TLS) on 127.0.0.1 and [::1].",
                 [], item => AccessBindingOptions.Read(item, "imap", 2143)),
             reader.Choice("LoginType", Shared.Sasl.LoginType.SecureLogin,
                 "Which login methods are allowed without TLS. See Pop3.LoginType."),
@@ -57,8 +58,8 @@ public sealed record ImapOptions(
                 + "of a search in one command. Before login, the limit is at most 16,384."))
         {
             AuthMechanisms = reader.Words("AuthMechanisms", SmtpBindingOptions.PresetMechanisms, SaslMechanisms.Names,
-                "The SASL mechanisms to offer in CAPABILITY, in this order. Unavailable ones are left out, as for "
-                + "SMTP. This list does not affect the LOGIN command."),
+                "The SASL mechanisms to offer in CAPABILITY, in this order. NTLM and GSSAPI need their files in the "
+                + "Accounts section. This list does not affect the LOGIN command."),
             MaxLogonFailures =
                 reader.Number("MaxLogonFailures", 3, 0, 10,
                     "The connection is closed after this many failed logins. 0 means no limit."),

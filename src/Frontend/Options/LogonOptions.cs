@@ -69,8 +69,8 @@ public sealed record LogonOptions(
         {
             MaxLogonFailuresPerSource = reader.Limit("MaxLogonFailuresPerSource", 100, 1, 1_000_000,
                 "The maximum number of failed logins from one IP address within LogonFailureWindow, across all "
-                + "connections and protocols. Further logins from that address get a temporary failure (decision 10). "
-                + "The default allows for 100 users behind one address who each mistype their password once."),
+                + "connections and protocols. Further logins from that address get a temporary failure. The default "
+                + "allows for 100 users behind one address who each mistype their password once."),
             MaxLogonFailuresPerUser = reader.Limit("MaxLogonFailuresPerUser", 50, 1, 1_000_000,
                 "The maximum number of failed logins for one user name within LogonFailureWindow. Each IP address from "
                 + "which the user has logged in during the last day has its own count. All other addresses share one "

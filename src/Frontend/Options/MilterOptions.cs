@@ -74,8 +74,9 @@ public sealed record MilterOptions
     private static ImmutableArray<string> ReadJunkFields(OptionReader reader)
     {
         var fields = reader.Texts("JunkFields", JunkField.Defaults,
-            "A message is junk when this filter adds one of these header fields. Case is ignored, the value has to begin "
-                + "with the given words, and a name alone matches any value. With an empty list only a quarantine makes junk.");
+            "A message is junk when this filter adds one of these header fields. Case is ignored, the value has to "
+                + "begin with the given words, and a name alone matches any value. If the list is empty, this filter "
+                + "can mark a message as junk only by quarantining it.");
         if (fields.Any(static text => JunkField.Parse(text) is null))
         {
             reader.Fault("JunkFields", "a list of header fields such as \"X-Spam: Yes\"");

@@ -98,10 +98,10 @@ public sealed record BackPressureOptions(
 
     internal static BackPressureOptions Read(OptionReader reader) => new(
         reader.Size("MinFreeDisk", 1024 * 1024 * 1024, 0, long.MaxValue,
-            "The minimum free space on the data directory's file system. Below it, new mail gets 452 4.3.1 "
-            + "(OXSMTP-EV-12) until 110% of this amount is free. The reserve leaves room to drain the node and to "
-            + "delete mail. Reusable pages inside the store count as free space, up to half of this amount. 0 disables "
-            + "the check."),
+            "The minimum free space on the data directory's file system. Below it, new mail gets 452 4.3.1 until 110% "
+            + "of this amount is free. The reserve leaves room to drain the node and to delete mail. Reusable pages "
+            + "inside the store count as free space, up to half of this amount. 0 disables the check. (Requirement "
+            + "OXSMTP-EV-12.)"),
         reader.SizeLimit("MaxProcessMemory", null, 64 * 1024 * 1024, long.MaxValue,
             "The maximum resident memory of the process. Above it, new mail gets 452 4.3.1 until usage falls to 95% of "
             + "this amount. If null, it is 85% of the lowest memory limit of the container, its parent control groups "
@@ -110,9 +110,9 @@ public sealed record BackPressureOptions(
         reader.Duration("MaxTurnDelay", Second / 20, TimeSpan.Zero, 60 * Second,
             "The threshold for CPU overload. If new connections wait longer than this to be served, for 200 ms without "
             + "a break, gateway listeners reject new connections with 421 4.3.2. The listeners for users (submission, "
-            + "relay, POP3 and IMAP) reject them only at four times this delay. Open sessions continue. While their "
-            + "work is delayed by more than a fifth of this value, new connections are queued, and users are served "
-            + "first. 0 disables the check."),
+            + "relay, POP3 and IMAP) reject them only at four times this delay. Open sessions continue. When they are "
+            + "delayed by more than a fifth of this value, new connections wait in a queue, in which users go first. 0 "
+            + "disables the check."),
         reader.Duration("MaxCommitDelay", Second, TimeSpan.Zero, 60 * Second,
             "The threshold for a slow store. If messages wait longer than this to be committed, for one second without "
             + "a break, gateway listeners reject new connections with 421 4.3.2. Users can still connect: their "

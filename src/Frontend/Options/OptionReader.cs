@@ -79,11 +79,11 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
             nullable: true);
 
     public string Text(string key, string preset, string why, string? presetText = null) =>
-        Scalar(key, "text", "a text that is not empty", preset, presetText ?? $"\"{preset}\"", why,
+        Scalar(key, "text", "a non-empty string", preset, presetText ?? $"\"{preset}\"", why,
             (string text, out string value) => (value = text).Trim().Length > 0);
 
     public string? OptionalText(string key, string why, string? preset = null) =>
-        Scalar<string?>(key, "text", "a text, or null", preset, preset is null ? "null" : $"\"{preset}\"", why,
+        Scalar<string?>(key, "text", "a string, or null", preset, preset is null ? "null" : $"\"{preset}\"", why,
             (string text, out string? value) =>
             {
                 value = text.Length == 0 ? null : text;
@@ -105,12 +105,12 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
             (string text, out ImmutableArray<IPEndPoint> value) => OptionText.TryEndpoints(text, out value));
 
     public ImmutableArray<string> Texts(string key, ImmutableArray<string> preset, string why) =>
-        Values(key, "texts that are not empty", preset, OptionText.Write(preset), why,
+        Values(key, "non-empty strings", preset, OptionText.Write(preset), why,
             (string text, out string value) => (value = text).Trim().Length > 0) ?? [];
 
     /// <summary>Reads an optional list. An empty list is different from null.</summary>
     public ImmutableArray<string>? OptionalTexts(string key, string why) =>
-        Values(key, "texts that are not empty, or null", null, "null", why,
+        Values(key, "non-empty strings, or null", null, "null", why,
             (string text, out string value) => (value = text).Trim().Length > 0, nullable: true);
 
     public ImmutableArray<string> Words(

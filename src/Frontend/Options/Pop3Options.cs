@@ -69,26 +69,27 @@ public sealed record Pop3Options
         var day = TimeSpan.FromDays(1);
         var options = new Pop3Options
         {
-            Bindings = reader.Sections("Bindings", "pop3 and pop3s on loopback, as ./run.sh has them",
+            Bindings = reader.Sections("Bindings", "pop3 and pop3s on loopback",
                 "The POP3 listeners. The defaults are pop3 on port 2110 and pop3s on port 2995 (implicit TLS), both on "
                 + "127.0.0.1 and [::1].",
                 preset.Bindings, ReadBinding),
             AuthMechanisms = reader.Words("AuthMechanisms", preset.AuthMechanisms, SaslMechanisms.Names,
-                "The SASL mechanisms to offer in CAPA, in this order (STANXPOP3-E0002), on listeners that have no list "
-                + "of their own. Unavailable ones are left out, as for SMTP. This list does not affect USER and PASS."),
+                "The SASL mechanisms to offer in CAPA, in this order, on listeners that have no list of their own. "
+                + "NTLM and GSSAPI need their files in the Accounts section. This list does not affect USER and PASS. "
+                + "(Requirement STANXPOP3-E0002.)"),
             LoginType = reader.Choice("LoginType", Shared.Sasl.LoginType.SecureLogin,
                 "Which login methods are allowed without TLS. SecureLogin allows none. PlainTextAuthentication allows "
                 + "only mechanisms that do not reveal the password. PlainTextLogin allows all. The default keeps "
                 + "passwords off unencrypted connections, as in Exchange."),
             PreAuthenticatedConnectionTimeout = reader.Duration("PreAuthenticatedConnectionTimeout",
                 preset.PreAuthenticatedConnectionTimeout, TimeSpan.FromSeconds(1), day,
-                "How long a client may be idle before it logs in (STANXPOP3-V0002: 60 s)."),
+                "How long a client may be idle before it logs in. (Requirement STANXPOP3-V0002.)"),
             AuthenticatedConnectionTimeout = reader.Duration("AuthenticatedConnectionTimeout",
                 preset.AuthenticatedConnectionTimeout, TimeSpan.FromSeconds(1), day,
-                "How long a client may be idle after it logs in (STANXPOP3-V0002: 1800 s)."),
+                "How long a client may be idle after it logs in. (Requirement STANXPOP3-V0002.)"),
             MaxCommandSize = reader.Number("MaxCommandSize", 512, 40, 1024,
-                "The maximum length of a command in bytes, including CRLF (STANXPOP3-E0006). If it is below 255, CAPA "
-                + "is not offered (RFC 2449 §4)."),
+                "The maximum length of a command in bytes, including CRLF. If it is below 255, CAPA is not offered, "
+                + "because RFC 2449 §4 requires that length. (Requirement STANXPOP3-E0006.)"),
             MaxLogonFailures =
                 reader.Number("MaxLogonFailures", 3, 0, 10,
                     "The connection is closed after this many failed logins. 0 means no limit."),
@@ -110,8 +111,9 @@ public sealed record Pop3Options
                 + "message unchanged."),
         };
         _ = reader.Flag("EnableExactRFC822Size", false,
-            "Accepted for compatibility with Exchange (STANXPOP3-NV-2.1.4, 2.1.5), but has no effect. STAT, LIST and "
-            + "RETR always report the exact size, because some clients stop reading after that many bytes.");
+            "Accepted for compatibility with Exchange, but has no effect. STAT, LIST and RETR always report the exact "
+            + "size, because some clients stop reading after that many bytes. (Requirements STANXPOP3-NV-2.1.4 and "
+            + "2.1.5.)");
         Advise(reader, options);
         return options;
     }
@@ -130,7 +132,8 @@ public sealed record Pop3Options
     {
         if (options.MaxCommandSize < 255)
         {
-            reader.Advise("MaxCommandSize", "below 255 CAPA is not offered (RFC 2449 §4, STANXPOP3-E0007)");
+            reader.Advise("MaxCommandSize", "with a value below 255, CAPA is not offered (RFC 2449 §4, requirement "
+                + "STANXPOP3-E0007)");
         }
 
         if (options.AuthenticatedConnectionTimeout < TimeSpan.FromMinutes(10))

@@ -149,10 +149,10 @@ public sealed record SmtpBindingOptions
     private static SmtpBindingOptions ReadAccess(OptionReader reader, SmtpBindingOptions preset) => preset with
     {
         RemoteIPRanges = reader.Networks("RemoteIPRanges", preset.RemoteIPRanges,
-            "The client addresses that may connect. Other clients get 421 4.3.2 (OXSMTP-EV-14). The default allows all "
-            + "addresses, because a gateway is public."),
+            "The client addresses that may connect. Other clients get 421 4.3.2. The default allows all addresses, "
+            + "because a gateway is public. (Requirement OXSMTP-EV-14.)"),
         BlockedIPRanges = reader.Networks("BlockedIPRanges", [],
-            "The client addresses that may not connect. On a gateway they get 550 5.7.1 (OXSMTP-EV-17)."),
+            "The client addresses that may not connect. On a gateway they get 550 5.7.1. (Requirement OXSMTP-EV-17.)"),
         RelayFrom = reader.Networks("RelayFrom", [],
             "The client addresses that may relay to any domain without authentication, such as your printers and web "
             + "servers. The list is empty by default, because too wide a range creates an open relay. Authenticated "
@@ -163,81 +163,83 @@ public sealed record SmtpBindingOptions
             + "default: it uses tls-server-end-point channel binding, and clients that support only tls-exporter would "
             + "choose it and fail."),
         AnnouncesObsoleteAuth = reader.Flag("AnnouncesObsoleteAuth", false,
-            "Also announces \"AUTH=\" in EHLO. Only clients that predate RFC 2554 need it (OXSMTP-GEN-02)."),
+            "Also announces \"AUTH=\" in EHLO. Only clients that predate RFC 2554 need it. (Requirement "
+            + "OXSMTP-GEN-02.)"),
         RequireTlsForPlaintextAuth = reader.Flag("RequireTlsForPlaintextAuth", true,
             "Offers PLAIN and LOGIN only over TLS, as RFC 4954 §4 requires."),
         SaslSupportedText = reader.Words("SaslSupportedText", preset.SaslSupportedText, SaslMechanisms.Names,
-            "The mechanisms whose first challenge is \"334 <mechanism> supported\" (OXSMTP-SASL-03, 07). The default "
-            + "is NTLM only. With other mechanisms, clients decode this text as base64 (RFC 4954 §4) and fail, as mutt "
-            + "does with GSSAPI."),
+            "The mechanisms for which AUTH is answered with \"334 <mechanism> supported\", as in Exchange, instead of "
+            + "an empty challenge. The default is NTLM only. With other mechanisms, clients decode this text as base64 "
+            + "(RFC 4954 §4) and fail, as mutt does with GSSAPI. (Requirements OXSMTP-SASL-03 and 07.)"),
         AllowedUsers = reader.OptionalTexts("AllowedUsers",
-            "The users who may use this listener. Other users get 421 4.3.2 after AUTH (OXSMTP-EV-14). If null, all "
-            + "users of all tenants are allowed."),
+            "The users who may use this listener. Other users get 421 4.3.2 after AUTH. If null, all users of all "
+            + "tenants are allowed. (Requirement OXSMTP-EV-14.)"),
     };
 
     private static SmtpBindingOptions ReadLimits(OptionReader reader, SmtpBindingOptions preset) => preset with
     {
         ConnectionTimeout = reader.Duration("ConnectionTimeout", preset.ConnectionTimeout, Second, Day,
-            "The maximum duration of a connection, even if it is active. MS-OXSMTP specifies the defaults "
-            + "(OXSMTP-EV-01, 03).",
+            "The maximum duration of a connection, even if it is active. The defaults are the same as in Exchange. "
+            + "(Requirements OXSMTP-EV-01 and 03.)",
             "\"00:05:00\" Gateway, \"00:10:00\" Relay and Submission"),
         ConnectionInactivityTimeout =
             reader.Duration("ConnectionInactivityTimeout", preset.ConnectionInactivityTimeout, Second, Day,
-            "How long a client may be idle (OXSMTP-EV-02). RFC 5321 §4.5.3.2.7 recommends at least 5 minutes. It must "
-            + "not exceed ConnectionTimeout.",
+            "How long a client may be idle. RFC 5321 §4.5.3.2.7 recommends at least 5 minutes. It must not exceed "
+            + "ConnectionTimeout. (Requirement OXSMTP-EV-02.)",
             "\"00:05:00\", or ConnectionTimeout when that is shorter"),
         MaxInboundConnections = reader.Limit("MaxInboundConnections", 5000, 1, int.MaxValue,
-            "The maximum number of concurrent connections to this listener on this node (OXSMTP-EV-15). The default is "
-            + "the same as in Exchange."),
+            "The maximum number of concurrent connections to this listener on this node. The default is the same as in "
+            + "Exchange. (Requirement OXSMTP-EV-15.)"),
         MaxInboundConnectionPerSource = reader.Limit("MaxInboundConnectionPerSource", 20, 1, int.MaxValue,
-            "The maximum number of concurrent connections from one IP address, across the cluster (OXSMTP-EV-16). The "
-            + "default is the same as in Exchange. Unlike in Exchange, values above 10,000 are allowed, for load tests "
-            + "from a single address."),
+            "The maximum number of concurrent connections from one IP address, across the cluster. The default is the "
+            + "same as in Exchange. Unlike in Exchange, values above 10,000 are allowed, for load tests from a single "
+            + "address. (Requirement OXSMTP-EV-16.)"),
         MaxInboundConnectionPercentagePerSource = reader.Number("MaxInboundConnectionPercentagePerSource", 100, 1, 100,
-            "The percentage of the listener's free connection slots that one IP address may use (OXSMTP-EV-16). "
-            + "Exchange defaults to 2. With 100, only MaxInboundConnectionPerSource applies."),
+            "The percentage of the listener's free connection slots that one IP address may use. Exchange defaults to "
+            + "2. With 100, only MaxInboundConnectionPerSource applies. (Requirement OXSMTP-EV-16.)"),
         MessageRateLimit = reader.Limit("MessageRateLimit", preset.MessageRateLimit, 1, int.MaxValue,
-            "The maximum number of messages per minute, counted as MessageRateSource specifies "
-            + "(OXSMTP-EV-08).", "600; null for Relay"),
+            "The maximum number of messages per minute, counted as MessageRateSource specifies. (Requirement "
+            + "OXSMTP-EV-08.)", "600; null for Relay"),
         MessageRateSource = reader.Choice("MessageRateSource", preset.MessageRateSource,
             "Whether MessageRateLimit applies per IP address, per user, to all messages together, or not at all. The "
             + "default depends on Role: IPAddress for Gateway, User for Submission and None for Relay."),
         MaxHopCount = reader.Number(
             "MaxHopCount", 30, 1, 500,
-                "The maximum number of Received headers in a message. A message with more gets 554 5.4.6 "
-                + "(OXSMTP-EV-05). The default is the same as in Exchange."),
+                "The maximum number of Received headers in a message. A message with more gets 554 5.4.6. The default "
+                + "is the same as in Exchange. (Requirement OXSMTP-EV-05.)"),
         MaxLocalHopCount = reader.Number("MaxLocalHopCount", 8, 0, 50,
-            "The maximum number of Received headers that this cluster's own nodes have added to a message "
-            + "(OXSMTP-EV-06). 0 disables the check. The default is the same as in Exchange."),
+            "The maximum number of Received headers that this cluster's own nodes have added to a message. 0 disables "
+            + "the check. The default is the same as in Exchange. (Requirement OXSMTP-EV-06.)"),
         MaxRecipientsPerMessage = reader.Number("MaxRecipientsPerMessage", 200, 1, 512_000,
-            "The maximum number of recipients of one message. Further recipients get 452 4.5.3 (OXSMTP-EV-07). The "
-            + "default is the same as in Exchange, and twice the minimum in RFC 5321 §4.5.3.1.8."),
+            "The maximum number of recipients of one message. Further recipients get 452 4.5.3. The default is the "
+            + "same as in Exchange, and twice the minimum in RFC 5321 §4.5.3.1.8. (Requirement OXSMTP-EV-07.)"),
         MaxHeaderSize = reader.Number(
             "MaxHeaderSize", 256 * 1024, 1, int.MaxValue,
-                "The maximum size of a message's header section, in bytes. A larger one gets 552 5.3.4 (OXSMTP-EV-09). "
-                + "The default is the same as in Exchange."),
+                "The maximum size of a message's header section, in bytes. A larger one gets 552 5.3.4. The default is "
+                + "the same as in Exchange. (Requirement OXSMTP-EV-09.)"),
         MaxMessageSize = reader.Size("MaxMessageSize", 36 * 1024 * 1024, 64 * 1024, int.MaxValue,
-            "The maximum message size, which is announced with SIZE (RFC 1870). A larger message gets 552 5.3.4 "
-            + "(OXSMTP-EV-10). The default is the same as in Exchange."),
+            "The maximum message size, which is announced with SIZE (RFC 1870). A larger message gets 552 5.3.4. The "
+            + "default is the same as in Exchange. (Requirement OXSMTP-EV-10.)"),
         MaxProtocolErrors = reader.Limit("MaxProtocolErrors", 5, 0, int.MaxValue,
-            "How many protocol errors a client may make before the connection is closed with 421 4.7.0 (OXSMTP-EV-11). "
-            + "0 means no limit. The default is the same as in Exchange."),
+            "How many protocol errors a client may make before the connection is closed with 421 4.7.0. 0 means no "
+            + "limit. The default is the same as in Exchange. (Requirement OXSMTP-EV-11.)"),
         MaxLogonFailures = reader.Number("MaxLogonFailures", 3, 0, 10,
-            "How many logins may fail before the connection is closed with 421 4.7.0 (OXSMTP-EV-11). 0 means no limit. "
-            + "The default is the same as in Exchange."),
+            "How many logins may fail before the connection is closed with 421 4.7.0. 0 means no limit. The default is "
+            + "the same as in Exchange. (Requirement OXSMTP-EV-11.)"),
         TarpitInterval =
             reader.Duration("TarpitInterval", preset.TarpitInterval, TimeSpan.Zero, TimeSpan.FromMinutes(10),
-            "How long error replies to unauthenticated clients are delayed (OXSMTP-EV-19: 5 s). 0 disables the delay."),
+            "How long error replies to unauthenticated clients are delayed. 0 disables the delay. (Requirement "
+            + "OXSMTP-EV-19.)"),
         AuthTarpitInterval =
             reader.Duration("AuthTarpitInterval", preset.AuthTarpitInterval, TimeSpan.Zero, TimeSpan.FromMinutes(10),
-            "How long the reply to a failed AUTH is delayed (OXSMTP-EV-19: 5 s). 0 disables the delay."),
+            "How long the reply to a failed AUTH is delayed. 0 disables the delay. (Requirement OXSMTP-EV-19.)"),
         WhenLimitHomeUnreachable = reader.Choice("WhenLimitHomeUnreachable", LimitFallback.Refuse,
             "What to do with a new connection when the node that counts connections for its IP address does not "
             + "respond. Refuse replies 421, so that the limit is never exceeded. Admit accepts the connection."),
         MaxAcknowledgementDelay =
             reader.Duration("MaxAcknowledgementDelay", preset.MaxAcknowledgementDelay, TimeSpan.Zero, Day,
-            "How long the final 250 waits for delivery to the mailboxes once the message is safely stored "
-            + "(OXSMTP-EV-18). The default is the same as in Exchange."),
+            "How long the final 250 waits for delivery to the mailboxes once the message is safely stored. The default "
+            + "is the same as in Exchange. (Requirement OXSMTP-EV-18.)"),
     };
 
     private static SmtpBindingOptions Checked(OptionReader reader, SmtpBindingOptions binding)
@@ -247,7 +249,8 @@ public sealed record SmtpBindingOptions
             if (reader.IsSet("ConnectionInactivityTimeout"))
             {
                 reader.Fault("ConnectionInactivityTimeout",
-                    $"at most ConnectionTimeout, which is {OptionText.Write(binding.ConnectionTimeout)} (OXSMTP-EV-02)");
+                    $"at most ConnectionTimeout, which is {OptionText.Write(binding.ConnectionTimeout)} "
+                    + "(requirement OXSMTP-EV-02)");
             }
 
             binding = binding with { ConnectionInactivityTimeout = binding.ConnectionTimeout };
@@ -255,8 +258,8 @@ public sealed record SmtpBindingOptions
 
         if (binding.ConnectionTimeout != ConnectionTimeoutOf(binding.Role))
         {
-            reader.Advise("ConnectionTimeout", $"non-conformant: OXSMTP-EV-03 fixes {binding.Role} at "
-                + OptionText.Write(ConnectionTimeoutOf(binding.Role)));
+            reader.Advise("ConnectionTimeout", $"non-conformant: for a {binding.Role} listener, MS-OXSMTP specifies "
+                + $"{OptionText.Write(ConnectionTimeoutOf(binding.Role))} (requirement OXSMTP-EV-03)");
         }
 
         if (binding.ConnectionInactivityTimeout < TimeSpan.FromMinutes(1))

@@ -8,7 +8,7 @@ public sealed record SmtpOptions(ImmutableArray<SmtpBindingOptions> Bindings)
 
     internal static SmtpOptions Read(OptionReader reader) => new(reader.Sections(
         "Bindings",
-        "gateway, submission and submissions on loopback, as ./run.sh has them",
+        "gateway, submission and submissions on loopback",
         "The SMTP listeners. The defaults are gateway on port 2525, submission on port 2587 and submissions on port "
         + "2465 (implicit TLS). They listen only on 127.0.0.1 and [::1], so a first start needs no privileges and "
         + "exposes nothing. Setting this list replaces all three.",

@@ -29,12 +29,13 @@ internal static class ImportCommand
         var path = new Argument<string>("path") { Description = "The directory that contains cur and new" };
         var uidl = new Option<string?>("--uidl-from")
         {
-            Description = "dovecot: keeps the POP3 unique-ids from Dovecot's dovecot-uidlist. Default: assigns new ids",
+            Description = "With the value dovecot, keeps the POP3 unique-ids from the file dovecot-uidlist. Default: "
+                + "assigns new ids",
         };
         uidl.AcceptOnlyFromAmong(Dovecot);
         var format = new Option<string>("--uidl-format")
         {
-            Description = "Dovecot's pop3_uidl_format",
+            Description = "The value of pop3_uidl_format on the old Dovecot server, for --uidl-from",
             DefaultValueFactory = _ => UniqueIdFormat.Default,
         };
         var inboxOnly = new Option<bool>("--inbox-only") { Description = "Imports only the inbox, no other folders" };
@@ -65,13 +66,15 @@ internal static class ImportCommand
         var path = new Argument<string>("path") { Description = "The mbox file" };
         var format = new Option<string>("--mbox-format")
         {
-            Description = "How \"From \" lines are quoted. rd (mboxrd): unquotes \">From \", \">>From \" and so on; o (mboxo): only \">From \"",
+            Description = "The mbox variant. With rd (mboxrd), one \">\" is removed from \">From \", \">>From \" and "
+                + "so on. With o (mboxo), it is removed only from \">From \"",
             DefaultValueFactory = _ => "rd",
         };
         format.AcceptOnlyFromAmong("rd", "o");
         var uidl = new Option<string?>("--uidl-from")
         {
-            Description = "x-uidl: keeps the POP3 unique-ids from the X-UIDL fields. Default: assigns new ids",
+            Description = "With the value x-uidl, keeps the POP3 unique-ids from the X-UIDL headers. Default: assigns "
+                + "new ids",
         };
         uidl.AcceptOnlyFromAmong(XUidl);
         var command = new Command("mbox", "Imports an mbox file") { path, format, uidl };

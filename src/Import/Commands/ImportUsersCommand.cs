@@ -20,7 +20,8 @@ internal sealed class ImportUsersCommand
 
     private readonly Argument<string> _path = new("file")
     {
-        Description = "CSV whose first line names the columns (address, password, aliases, targets), or a passwd-file",
+        Description = "The list of users: a Dovecot passwd-file, or a CSV file with a header row that names its "
+            + "columns, such as address, password, aliases and targets",
     };
 
     private readonly Option<string?> _format = new("--format")

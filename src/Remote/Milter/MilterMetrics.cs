@@ -36,7 +36,8 @@ public sealed class MilterMetrics
             .WithSeries(("reason", ["away", "slow", "protocol"]));
         _addresses = meter.CreateCounter<long>(
             "mailcluster.milter.addresses.refused", "{address}",
-            "Recipients added and senders set by a milter that were ignored because the address was not acceptable.");
+            "Requests by a milter to add a recipient or change the sender that were ignored because the address was "
+            + "not acceptable.");
         _duration = meter.CreateHistogram<double>(
             "mailcluster.milter.duration", "s", "Time that a milter took to return a verdict or fail.",
             advice: new InstrumentAdvice<double>

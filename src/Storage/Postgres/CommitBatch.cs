@@ -74,7 +74,7 @@ internal sealed class CommitBatch
         {
             if (!TryGuard(guard))
             {
-                return "writes to one shard under two different epochs";
+                return "one shard is written under two different epochs";
             }
         }
 
@@ -140,14 +140,14 @@ internal sealed class CommitBatch
         var staged = body.Octets - body.Head.Length;
         if (staged < 0 || (body.Chunks == 0 && staged != 0))
         {
-            return "a body's size is not the sum of its parts";
+            return "the size of a message body is not the sum of its chunks";
         }
 
         if (body.Chunks > 0)
         {
             if (!TryTouchStaged(body.Body.Value))
             {
-                return "a body whose chunks are staged or discarded earlier in the same transaction";
+                return "the chunks of a message body are staged or discarded earlier in the same transaction";
             }
 
             Columns.MadeLive.Add(body.Body.Value);
@@ -190,7 +190,7 @@ internal sealed class CommitBatch
     {
         if (!TryTouchStaged(body))
         {
-            return "a discard of chunks that are staged in the same transaction";
+            return "chunks are staged and discarded in the same transaction";
         }
 
         Columns.Discard.Add(body);
@@ -208,7 +208,7 @@ internal sealed class CommitBatch
         if (mark.IsClosedBefore(_units.Count) || message.Number.Value <= mark.Number
             || message.ModSeq.Value < mark.ModSeq || (isKnown && message.Uid.Value < Columns.FolderUid[at]))
         {
-            return "a message number, UID or MODSEQ that was given before";
+            return "a message number, UID or MODSEQ has already been used";
         }
 
         var (number, modSeq, uidNext) = (message.Number.Value, message.ModSeq.Value, message.Uid.Value + 1L);
@@ -286,7 +286,7 @@ internal sealed class CommitBatch
     {
         if (MarkOf(import.Mailbox.Value).IsClosedBefore(_units.Count))
         {
-            return "an import after a removal in the same transaction";
+            return "an import follows a removal in the same transaction";
         }
 
         Columns.ImportMailbox.Add(import.Mailbox.Value);
@@ -299,7 +299,7 @@ internal sealed class CommitBatch
         ref var mark = ref MarkOf(delete.Mailbox.Value);
         if (!mark.TryClose(_units.Count) || delete.ModSeq.Value < mark.ModSeq || mark.IsRemoving)
         {
-            return "a MODSEQ that was given before";
+            return "the MODSEQ has already been used";
         }
 
         mark.ModSeq = delete.ModSeq.Value;
@@ -329,7 +329,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(mailbox).TryClose(_units.Count))
         {
-            return "a folder change after a removal in the same transaction";
+            return "a folder change follows a removal in the same transaction";
         }
 
         Columns.Others.Add(operation);
@@ -346,7 +346,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(mailbox).TryClose(_units.Count))
         {
-            return "a quota warning after a removal in the same transaction";
+            return "a quota warning follows a removal in the same transaction";
         }
 
         Columns.Warned.Add(mailbox);
@@ -357,7 +357,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(rearm.Mailbox.Value).TryClose(_units.Count))
         {
-            return "a quota warning after a removal in the same transaction";
+            return "a quota warning follows a removal in the same transaction";
         }
 
         Columns.RearmMailbox.Add(rearm.Mailbox.Value);
@@ -369,7 +369,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(raise.Mailbox.Value).TryClose(_units.Count))
         {
-            return "an update of the oldest date after a removal in the same transaction";
+            return "an update of the oldest date follows a removal in the same transaction";
         }
 
         Columns.RaiseMailbox.Add(raise.Mailbox.Value);

@@ -18,7 +18,7 @@ internal static class CommitSql
 
     public const string Check =
         "SELECT CASE WHEN NOT EXISTS (SELECT FROM node WHERE id = $1 AND incarnation = $2 AND state <> 3) "
-        + "THEN refuse('MC001', 'another node has taken the place of this one') "
+        + "THEN refuse('MC001', 'another node has replaced this one') "
         + "WHEN lost IS NOT NULL THEN refuse('MC002', lost) END "
         + "FROM (SELECT string_agg(g.cell || '/' || g.number, ' ') AS lost "
         + "FROM (SELECT unnest($3::int[]) AS cell, unnest($4::int[]) AS number, unnest($5::bigint[]) AS epoch) g "
@@ -44,7 +44,7 @@ internal static class CommitSql
         "WITH gone AS (DELETE FROM staged s USING (SELECT unnest($1::bigint[]) AS body, unnest($2::int[]) AS chunks, "
         + "unnest($3::bigint[]) AS octets) u WHERE s.body = u.body AND s.chunks = u.chunks AND s.octets = u.octets "
         + "RETURNING 1) SELECT CASE WHEN count(*) <> cardinality($1) "
-        + "THEN refuse('MC003', 'a body''s staged chunks are not all there') END FROM gone";
+        + "THEN refuse('MC003', 'some staged chunks of a message body are missing') END FROM gone";
 
     public const string InsertBodies =
         "INSERT INTO body (id, octets, chunks, head) "
@@ -56,20 +56,20 @@ internal static class CommitSql
 
     // The bodies stay locked until the commit, and the sweeper skips locked rows.
     public const string FindBodies =
-        "SELECT CASE WHEN count(*) <> cardinality($1) THEN refuse('MC003', 'a message without a body') END "
+        "SELECT CASE WHEN count(*) <> cardinality($1) THEN refuse('MC003', 'the body of a message is missing') END "
         + "FROM (SELECT 1 FROM body WHERE id = ANY ($1) FOR KEY SHARE) found";
 
     public const string TakeForeign =
         "WITH taken AS (INSERT INTO foreign_unique_id (mailbox, unique_id, number) "
         + "SELECT unnest($1::bigint[]), unnest($2::text[]), unnest($3::bigint[]) ON CONFLICT DO NOTHING RETURNING 1) "
         + "SELECT CASE WHEN count(*) <> cardinality($1) "
-        + "THEN refuse('MC003', 'a foreign unique-id that was given before') END FROM taken";
+        + "THEN refuse('MC003', 'an imported POP3 unique-id has already been used') END FROM taken";
 
     public const string RecordImports =
         "WITH noted AS (INSERT INTO import_mark (mailbox, source, since) "
         + "SELECT unnest($1::bigint[]), unnest($2::text[]), $3 ON CONFLICT DO NOTHING RETURNING 1) "
         + "SELECT CASE WHEN count(*) <> cardinality($1) "
-        + "THEN refuse('MC003', 'a message that was imported before') END FROM noted";
+        + "THEN refuse('MC003', 'a message has already been imported') END FROM noted";
 
     public const string InsertMessages =
         "INSERT INTO message (mailbox, number, folder, uid, modseq, body, octets, wire_octets, internal_date, traits, "
@@ -91,8 +91,8 @@ internal static class CommitSql
         + "AND u.first_modseq >= f.highest_modseq AND u.first_modseq >= m.modseq "
         + "AND NOT EXISTS (SELECT FROM folder o WHERE o.mailbox = u.mailbox AND o.id <> u.folder "
         + "AND (o.last_number >= u.first_number OR o.highest_modseq > u.first_modseq)) RETURNING 1) "
-        + "SELECT CASE WHEN count(*) <> cardinality($1) THEN refuse('MC003', 'a message for a folder that is not "
-        + "there, or a number, UID or MODSEQ that was given before') END FROM written";
+        + "SELECT CASE WHEN count(*) <> cardinality($1) THEN refuse('MC003', 'the folder of a message does not "
+        + "exist, or its number, UID or MODSEQ has already been used') END FROM written";
 
     public const string InsertSpool =
         "INSERT INTO spool (id, tenant, shard, local, body, octets, wire_octets, sender, recipient, mailbox, "
@@ -122,10 +122,10 @@ internal static class CommitSql
         + "SELECT body, $3 FROM gone WHERE named <> body GROUP BY body ORDER BY body "
         + "ON CONFLICT (body) DO UPDATE SET since = EXCLUDED.since) "
         + "SELECT CASE WHEN count(*) <> cardinality($1) "
-        + "THEN refuse('MC003', 'a spooled message that is not there') "
+        + "THEN refuse('MC003', 'a message is no longer in the spool') "
         + "WHEN bool_or(CASE WHEN named IN (0, body) THEN false "
         + "ELSE (SELECT b.id FROM body b WHERE b.id = named FOR KEY SHARE) IS NULL END) "
-        + "THEN refuse('MC003', 'a message without a body') END FROM gone";
+        + "THEN refuse('MC003', 'the body of a message is missing') END FROM gone";
 
     public const string DeferSpooled =
         "UPDATE spool s SET attempts = u.attempts, next_attempt = u.next_attempt, last_error = u.last_error "
@@ -195,8 +195,8 @@ internal static class CommitSql
     private const string Verdict =
         " FROM r WHERE m.id = r.mailbox RETURNING 1) "
         + "SELECT CASE WHEN (SELECT count(*) FROM shrunk) <> cardinality($5) OR (SELECT count(*) FROM counted) "
-        + "<> cardinality($5) THEN refuse('MC003', 'a removal of messages that are not all there, or a MODSEQ that "
-        + "was given before') END";
+        + "<> cardinality($5) THEN refuse('MC003', 'a message to be removed does not exist, or the MODSEQ has "
+        + "already been used') END";
 
     public const string TrimTombstones =
         "SELECT trim_tombstones(id, $2) FROM mailbox WHERE id = ANY ($1) AND tombstones > 2 * $2";
@@ -204,14 +204,14 @@ internal static class CommitSql
     public const string MarkWarned =
         "WITH marked AS (UPDATE mailbox SET is_warned = true WHERE id = ANY ($1) RETURNING id) "
         + "SELECT CASE WHEN count(*) <> (SELECT count(DISTINCT u) FROM unnest($1) AS u) "
-        + "THEN refuse('MC003', 'a warning of a mailbox that does not exist') END FROM marked";
+        + "THEN refuse('MC003', 'the mailbox for a quota warning does not exist') END FROM marked";
 
     public const string RearmWarning =
         "WITH u AS (SELECT unnest($1::bigint[]) AS mailbox, unnest($2::bigint[]) AS below), "
         + "rearmed AS (UPDATE mailbox m SET is_warned = false FROM u WHERE m.id = u.mailbox AND m.is_warned "
         + "AND (SELECT coalesce(sum(f.octets), 0) FROM folder f WHERE f.mailbox = u.mailbox) < u.below) "
         + "SELECT CASE WHEN EXISTS (SELECT FROM u WHERE NOT EXISTS (SELECT FROM mailbox m WHERE m.id = u.mailbox)) "
-        + "THEN refuse('MC003', 'a warning of a mailbox that does not exist') END";
+        + "THEN refuse('MC003', 'the mailbox for a quota warning does not exist') END";
 
     public const string RaiseOldest =
         "UPDATE folder f SET oldest = u.oldest FROM (SELECT unnest($1::bigint[]) AS mailbox, "
@@ -225,7 +225,7 @@ internal static class CommitSql
     public const string Token =
         "WITH written AS (UPDATE commit_token SET token = $3 WHERE node = $1 AND lane = $2 AND looked = $4 "
         + "RETURNING 1) SELECT CASE WHEN count(*) <> 1 "
-        + "THEN refuse('MC004', 'this connection has been given up') END FROM written";
+        + "THEN refuse('MC004', 'the node has abandoned this database connection') END FROM written";
 
     // FOR UPDATE waits for a running commit, which has locked the row.
     public const string FindToken = "SELECT token, looked FROM commit_token WHERE node = $1 AND lane = $2 FOR UPDATE";

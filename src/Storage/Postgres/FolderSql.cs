@@ -15,27 +15,28 @@ internal static class FolderSql
         + "keywords = (keywords & ~$7::bigint) | $8::bigint, modseq = $3, changed = $3 WHERE mailbox = $1 "
         + "AND number = ANY ($4) AND folder = $2 AND modseq <= $9 AND ((flags & ~$5::int) | $6::int <> flags "
         + "OR (keywords & ~$7::bigint) | $8::bigint <> keywords)) SELECT CASE WHEN count(*) <> 1 "
-        + "THEN refuse('MC003', 'flags for a folder that is not there, or a MODSEQ that was given before') END FROM f";
+        + "THEN refuse('MC003', 'the folder for a flag change does not exist, or the MODSEQ has already been used') "
+        + "END FROM f";
 
     private const string Insert =
         "WITH m AS (UPDATE mailbox SET next_folder = greatest(next_folder, $2 + 1), "
         + "next_uidvalidity = greatest(next_uidvalidity, $4 + 1) WHERE id = $1 RETURNING modseq), "
         + "f AS (INSERT INTO folder (mailbox, id, name, uidvalidity, highest_modseq, special_use) "
         + "SELECT $1, $2, $3, $4, modseq, nullif($5, '') FROM m ON CONFLICT DO NOTHING RETURNING 1) "
-        + "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'a folder that is there already') END FROM f";
+        + "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'the folder already exists') END FROM f";
 
     private const string Rename =
         "WITH r AS (UPDATE folder f SET name = u.name FROM (SELECT unnest($1::bigint[]) AS mailbox, "
         + "unnest($2::int[]) AS id, unnest($3::text[]) AS name) u WHERE f.mailbox = u.mailbox AND f.id = u.id "
         + "RETURNING 1) SELECT CASE WHEN count(*) <> cardinality($1) "
-        + "THEN refuse('MC003', 'a folder that is not there') END FROM r";
+        + "THEN refuse('MC003', 'the folder does not exist') END FROM r";
 
     // The folder's last message number and MODSEQ are preserved in the mailbox's row (invariant I4).
     private const string Delete =
         "WITH f AS (DELETE FROM folder WHERE mailbox = $1 AND id = $2 RETURNING last_number, highest_modseq), "
         + "m AS (UPDATE mailbox SET last_number = greatest(mailbox.last_number, f.last_number), "
         + "modseq = greatest(modseq, f.highest_modseq) FROM f WHERE id = $1 RETURNING 1) "
-        + "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'a folder that is not there') END FROM m";
+        + "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'the folder does not exist') END FROM m";
 
     private const string HideAll =
         $"WITH g AS ({MailboxSql.HideMessages} RETURNING octets) UPDATE mailbox SET removed_octets = removed_octets "
@@ -47,7 +48,8 @@ internal static class FolderSql
         + "ON CONFLICT (body) DO UPDATE SET since = EXCLUDED.since";
 
     private const string CheckKeyword =
-        "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'a keyword whose place is taken') END FROM k";
+        "SELECT CASE WHEN count(*) <> 1 "
+        + "THEN refuse('MC003', 'the slot for a new keyword is already in use') END FROM k";
 
     // A cast to bit(n) pads on the right. The binary form of a bit string is its length in four bytes, then its bits.
     private static readonly string ChangedMoreKeywords =
@@ -65,7 +67,7 @@ internal static class FolderSql
     private const string SetUids =
         "WITH f AS (UPDATE folder SET uidvalidity = $3, uid_next = greatest(uid_next, $4) WHERE mailbox = $1 "
         + "AND id = $2 RETURNING 1), m AS (UPDATE mailbox SET next_uidvalidity = greatest(next_uidvalidity, $3 + 1) "
-        + "WHERE id = $1) SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'a folder that is not there') END FROM f";
+        + "WHERE id = $1) SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'the folder does not exist') END FROM f";
 
     // A moved message lives on in another folder, so it must not be restorable here.
     private const string ForgetMoved = "DELETE FROM message WHERE mailbox = -$1 AND number = ANY ($2)";

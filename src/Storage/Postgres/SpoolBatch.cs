@@ -52,7 +52,7 @@ internal sealed class SpoolBatch(CommitColumns columns)
     {
         if (!_deferred.Add(deferred.Id.Value))
         {
-            return "a delivery attempt that is recorded twice";
+            return "a delivery attempt is recorded twice";
         }
 
         columns.DeferId.Add(deferred.Id.Value);
@@ -97,7 +97,7 @@ internal sealed class SpoolBatch(CommitColumns columns)
         }
         else if (columns.SentHour[at] != hour)
         {
-            return "recipient counts of one user for two different hours";
+            return "the recipients of one user are counted for two different hours";
         }
 
         var recipients = columns.SentRecipients[at] += sent.Recipients;

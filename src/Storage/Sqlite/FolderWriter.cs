@@ -19,12 +19,12 @@ internal sealed class FolderWriter(Database database, CounterCache counters, Rem
         var mailbox = counters.Find(change.Mailbox.Value);
         if (mailbox?.Find(change.Folder.Value) is not { } folder)
         {
-            return "flags for a mailbox or folder that does not exist";
+            return "the mailbox or folder for a flag change does not exist";
         }
 
         if (change.ModSeq.Value < mailbox.ModSeq)
         {
-            return "a MODSEQ that was given before";
+            return "the MODSEQ has already been used";
         }
 
         foreach (var number in change.Numbers)
@@ -80,7 +80,7 @@ internal sealed class FolderWriter(Database database, CounterCache counters, Rem
     {
         if (counters.Find(insert.Mailbox.Value) is not { } mailbox || mailbox.Find(insert.Folder.Value) is not null)
         {
-            return "a folder that is there already, or for a mailbox that does not exist";
+            return "the folder already exists, or its mailbox does not exist";
         }
 
         Run(
@@ -102,7 +102,7 @@ internal sealed class FolderWriter(Database database, CounterCache counters, Rem
     public string? Rename(StoreOperation.RenameFolder rename)
     {
         Run(MailboxSql.RenameFolder, rename.Mailbox.Value, (long)rename.Folder.Value, rename.Name);
-        return database.Changes == 1 ? null : "a folder that is not there";
+        return database.Changes == 1 ? null : "the folder does not exist";
     }
 
     /// <summary>
@@ -113,7 +113,7 @@ internal sealed class FolderWriter(Database database, CounterCache counters, Rem
         var mailbox = counters.Find(delete.Mailbox.Value);
         if (mailbox?.Find(delete.Folder.Value) is not { } folder)
         {
-            return "a folder that is not there";
+            return "the folder does not exist";
         }
 
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -147,7 +147,7 @@ internal sealed class FolderWriter(Database database, CounterCache counters, Rem
     public string? Insert(StoreOperation.InsertKeyword keyword)
     {
         Run(KeywordSql.Insert(keyword), keyword.Mailbox.Value, (long)keyword.Bit, keyword.Name, keyword.Replaced ?? "");
-        return database.Changes == 1 ? null : "a keyword whose place is taken";
+        return database.Changes == 1 ? null : "the slot for a new keyword is already in use";
     }
 
     public string? Raise(StoreOperation.RaiseRecent raise)

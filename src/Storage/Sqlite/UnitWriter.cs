@@ -133,13 +133,13 @@ internal sealed class UnitWriter(
             _unstage.Reset();
             if (chunks != body.Chunks)
             {
-                return "a body's staged chunks are not all there";
+                return "some staged chunks of a message body are missing";
             }
         }
 
         if (body.Head.Length + staged != body.Octets)
         {
-            return "a body's size is not the sum of its parts";
+            return "the size of a message body is not the sum of its chunks";
         }
 
         _insertBody.Bind(1, body.Body.Value);
@@ -212,24 +212,24 @@ internal sealed class UnitWriter(
         var mailbox = counters.Find(message.Mailbox.Value);
         if (mailbox?.Find(message.Folder.Value) is not { } folder)
         {
-            return "a message for a mailbox or folder that does not exist";
+            return "the mailbox or folder for a new message does not exist";
         }
 
         if (message.Number.Value <= mailbox.LastNumber || message.Uid.Value < folder.UidNext
             || message.ModSeq.Value < mailbox.ModSeq)
         {
-            return "a message number, UID or MODSEQ that was given before";
+            return "a message number, UID or MODSEQ has already been used";
         }
 
         var body = message.Body.Value;
         if (!_bodies.IsInserted(body) && !IsThere(_findBody, body))
         {
-            return "a message without a body";
+            return "the body of a message is missing";
         }
 
         if (message.ForeignUniqueId is { } foreign && !TryTake(mailbox.Mailbox, foreign))
         {
-            return "a foreign unique-id that was given before";
+            return "an imported POP3 unique-id has already been used";
         }
 
         _insertMessage.Bind(1, mailbox.Mailbox);
@@ -280,7 +280,7 @@ internal sealed class UnitWriter(
         _recordImport.Bind(2, import.Key);
         _recordImport.Bind(3, time.GetUtcNow().ToUnixTimeMilliseconds());
         _recordImport.Run();
-        return database.Changes == 1 ? null : "a message that was imported before";
+        return database.Changes == 1 ? null : "a message has already been imported";
     }
 
     private string? Delete(StoreOperation.DeleteMessages delete)
@@ -288,12 +288,12 @@ internal sealed class UnitWriter(
         var mailbox = counters.Find(delete.Mailbox.Value);
         if (mailbox?.Find(delete.Folder.Value) is not { } folder)
         {
-            return "a removal from a mailbox or folder that does not exist";
+            return "the mailbox or folder for a removal does not exist";
         }
 
         if (delete.ModSeq.Value < mailbox.ModSeq)
         {
-            return "a MODSEQ that was given before";
+            return "the MODSEQ has already been used";
         }
 
         var isKept = removed.MessagesFor > TimeSpan.Zero && !delete.IsMove;
@@ -302,7 +302,7 @@ internal sealed class UnitWriter(
         {
             if (TakeOut(mailbox.Mailbox, folder, number, isKept) is not var (uid, body))
             {
-                return "a removal of a message that does not exist";
+                return "a message to be removed does not exist";
             }
 
             _insertTombstone.Bind(1, mailbox.Mailbox);
@@ -364,7 +364,7 @@ internal sealed class UnitWriter(
     {
         if (counters.Find(mailbox.Value) is not { } found)
         {
-            return "a warning of a mailbox that does not exist";
+            return "the mailbox for a quota warning does not exist";
         }
 
         var isWarned = rearmBelow is not { } below || (found.IsWarned && found.Octets() >= below);
@@ -394,7 +394,7 @@ internal sealed class UnitWriter(
     {
         if (!_bodies.IsInserted(row.Body.Value) && !IsThere(_findBody, row.Body.Value))
         {
-            return "a spooled message without a body";
+            return "the body of a spooled message is missing";
         }
 
         _spool.Insert(row);
@@ -406,7 +406,7 @@ internal sealed class UnitWriter(
     {
         if (_spool.Take(taken.Id) is not { } body)
         {
-            return "a spooled message that is not there";
+            return "a message is no longer in the spool";
         }
 
         SpoolChange--;

@@ -25,7 +25,7 @@ internal static class OutboundCheck
         const string Fix = "Set Outbound.Enabled to true and restart the node.";
         return context.Options.Outbound.IsOn ? Finding.Ok(Setting, "Outbound delivery is on.")
             : isMailWaiting ? Finding.Error(Setting, "Outbound delivery is off, and mail is waiting for it.", Fix)
-            : Finding.Warning(Setting, "Outbound delivery is off, so mail for other hosts will stay in the queue.", Fix);
+            : Finding.Warning(Setting, "Outbound delivery is off, so mail for remote servers stays queued.", Fix);
     }
 
     public static async Task<List<Finding>> ProbeAsync(

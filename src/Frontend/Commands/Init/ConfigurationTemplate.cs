@@ -46,7 +46,7 @@ internal static class ConfigurationTemplate
                     { "Name": "submissions", "Role": "Submission", "Endpoint": "{{any}}:465", "Tls": "Implicit" }
                   ]
                 },
-                // Delivery to other hosts. If outbound port 25 is blocked, add a smart host under "Routes".
+                // Delivery to remote servers. If outbound port 25 is blocked, add a smart host under "Routes".
                 "Outbound": { "Enabled": true },
                 "Imap": {
                   "Bindings": [
