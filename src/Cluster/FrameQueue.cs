@@ -9,7 +9,7 @@ namespace MailCluster.Frontend.Cluster;
 /// A bounded queue of serialised frames for one peer, needed because Akka's own buffer is unbounded. Any thread may
 /// append; the link's actor takes.
 /// </summary>
-/// <param name="octetsMax">Maximum bytes queued in each lane.</param>
+/// <param name="octetsMax">Maximum bytes in each of the two queues (requests and bulk data).</param>
 internal sealed class FrameQueue(int octetsMax, int framesMax)
 {
     /// <summary>Target size of a pack. Its last frame may make it twice as large.</summary>
@@ -20,7 +20,7 @@ internal sealed class FrameQueue(int octetsMax, int framesMax)
     private readonly Lane _bulk = new();
     private bool _isAwake;
 
-    /// <summary>Queues a frame. Returns false if the lane is full.</summary>
+    /// <summary>Queues a frame. Returns false if its queue is full.</summary>
     /// <param name="wakes">True if the link's actor is idle and the caller must wake it.</param>
     public bool TryAppend(ByteString frame, LinkLane lane, out bool wakes)
     {

@@ -20,12 +20,12 @@ internal sealed record LinkOptions
     public int InboundMax { get; init; } = 1024;
 
     /// <summary>
-    /// Maximum bytes queued per peer and lane; beyond it <see cref="INodeLinks.TrySend"/> returns false. 4 MiB holds
-    /// one second of requests at 50,000 a second.
+    /// Maximum bytes queued per peer in each of its two send queues; beyond it <see cref="INodeLinks.TrySend"/> returns
+    /// false. 4 MiB holds one second of requests at 50,000 a second.
     /// </summary>
     public int WaitingOctetsMax { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>Maximum frames queued per peer and lane.</summary>
+    /// <summary>Maximum frames queued per peer in each of its two send queues.</summary>
     public int WaitingFramesMax { get; init; } = 65_536;
 
     /// <summary>Maximum bytes sent to a peer and not yet acknowledged.</summary>

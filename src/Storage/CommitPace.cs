@@ -12,13 +12,15 @@ internal sealed class CommitPace(TimeProvider time)
     /// <summary>The longest pause between two commits on a busy node.</summary>
     public static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(4);
 
-    /// <summary>Once this many commit units, or bytes, are queued, waiting for more gains nothing.</summary>
+    /// <summary>Once this many write batches, or bytes, are queued, waiting for more gains nothing.</summary>
     public const int FullUnits = 16;
 
     /// <inheritdoc cref="FullUnits"/>
     public const int FullOctets = 128 * 1024;
 
-    /// <summary>A node counts as busy if a commit, plus the queue at its end, held at least this many units.</summary>
+    /// <summary>
+    /// A node counts as busy if a commit, plus the queue at its end, held at least this many write batches.
+    /// </summary>
     private const int BusyUnits = 3;
 
     private int _running;
@@ -26,7 +28,9 @@ internal sealed class CommitPace(TimeProvider time)
     private long _ended;
     private TimeSpan _pause;
 
-    /// <summary>Returns how long the queued units must wait before their commit. Zero or less means now.</summary>
+    /// <summary>
+    /// Returns how long the queued write batches must wait before their commit. Zero or less means now.
+    /// </summary>
     public TimeSpan Delay(int units, long octets) =>
         units >= FullUnits || octets >= FullOctets ? TimeSpan.Zero
         : _running > 0 ? OvertakeAfter - time.GetElapsedTime(_began)
@@ -38,7 +42,7 @@ internal sealed class CommitPace(TimeProvider time)
         _began = time.GetTimestamp();
     }
 
-    /// <param name="units">The number of units in the finished commit plus those still queued.</param>
+    /// <param name="units">The number of write batches in the finished commit plus those still queued.</param>
     public void End(int units)
     {
         _running--;

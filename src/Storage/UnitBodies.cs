@@ -3,8 +3,8 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage;
 
 /// <summary>
-/// Which bodies a commit unit inserts and which it refers to, collected in one pass over its operations. A writer
-/// reuses one instance for all units.
+/// Which bodies a write batch inserts and which it refers to, collected in one pass over its operations. A writer
+/// reuses one instance for all write batches.
 /// </summary>
 internal sealed class UnitBodies
 {
@@ -15,14 +15,14 @@ internal sealed class UnitBodies
     private HashSet<long> _referenced = [];
 
     /// <summary>
-    /// The body that the unit moves from its single spool row into mailboxes. That row keeps the body from being swept
-    /// until the commit. 0 if the unit does anything else.
+    /// The body that the write batch moves from its single spool row into mailboxes. That row keeps the body from being
+    /// swept until the commit. 0 if the write batch does anything else.
     /// </summary>
     public long TakenFromSpool { get; private set; }
 
     public bool IsInserted(long body) => _inserted.Contains(body);
 
-    /// <summary>Whether a message or spool row that the unit inserts refers to the body.</summary>
+    /// <summary>Whether a message or spool row that the write batch inserts refers to the body.</summary>
     public bool IsReferenced(long body) => _referenced.Contains(body);
 
     public void Read(IReadOnlyList<StoreOperation> operations)
@@ -65,7 +65,7 @@ internal sealed class UnitBodies
     }
 
     /// <summary>
-    /// Returns the one already stored body that the unit's messages use, or 0 if they use none or several.
+    /// Returns the one already stored body that the write batch's messages use, or 0 if they use none or several.
     /// </summary>
     private long OnlyStoredBody(IReadOnlyList<StoreOperation> operations)
     {

@@ -38,7 +38,7 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
     }
 
     /// <param name="depth">The number of aliases between the recipient and this alias.</param>
-    /// <param name="owner">As in <see cref="Target"/>.</param>
+    /// <param name="owner">The mailbox of the last user whose forwarding led to this alias, or null.</param>
     public void Follow(AddressName name, AliasRecord alias, int depth, MailboxId? owner)
     {
         if (!_followed.Add(name))

@@ -23,8 +23,8 @@ public static class LinkFrames
 }
 
 /// <summary>
-/// One duplex link to every other node that is up. Frames in a lane arrive in order and exactly once unless the link
-/// breaks. Frames in transit are then lost, and it is up to the requester to retry.
+/// One duplex link to every other node that is up. Frames in the same send queue (lane) arrive in order and exactly
+/// once unless the link breaks. Frames in transit are then lost, and it is up to the requester to retry.
 /// </summary>
 public interface INodeLinks
 {

@@ -7,7 +7,7 @@ public sealed record DeliveryOptions
     /// How long a message's mailboxes may take to load and join its commit before the message is spooled instead. The
     /// default of 2 s is far more than a healthy mailbox needs and far less than a client waits. It must be short
     /// because, while one mailbox does not respond, the message's other mailboxes accept no mail. The commit itself has
-    /// no timeout: a queued unit always ends, and only its outcome is reliable.
+    /// no timeout: a queued write batch always ends, and only its outcome is reliable.
     /// </summary>
     public TimeSpan DirectPatience { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -20,7 +20,8 @@ namespace MailCluster.Actors.Delivery;
 internal readonly record struct DirectEnd(CommitOutcome Outcome, ImmutableArray<MailboxId> Mailboxes);
 
 /// <summary>
-/// Delivers a message to mailboxes on this node, in one atomic unit that writes the body and one row per mailbox.
+/// Delivers a message to mailboxes on this node, in one atomic write batch that writes the body and one row per
+/// mailbox.
 /// </summary>
 internal sealed class DirectDelivery(
     MailboxRegion region, DeliveryOptions options, TimeProvider time, DeliveryMetrics metrics, ILogger log)
@@ -174,7 +175,7 @@ internal sealed class DirectDelivery(
     private sealed record Contribution(Deliver Delivery, BodyId Body, ILogger Log)
     {
         /// <summary>
-        /// Cancels the delivery. This has no effect once the unit is in the commit queue, where only the commit
+        /// Cancels the delivery. This has no effect once the write batch is in the commit queue, where only the commit
         /// decides.
         /// </summary>
         public void GiveUp()

@@ -14,9 +14,9 @@ namespace MailCluster.Actors.Delivery;
 
 /// <summary>
 /// Performs the final commit of a message. Normally the node that owns all its mailboxes, this one or another, writes
-/// the body and one row per mailbox in one atomic unit. If there is no such node, or a mailbox does not respond in
-/// time, one unit writes the body and its spool rows instead. The verdict always comes from the outcome of a unit: a
-/// timeout can cancel a mailbox's contribution, but never decides a commit.
+/// the body and one row per mailbox in one atomic write batch. If there is no such node, or a mailbox does not respond
+/// in time, one write batch writes the body and its spool rows instead. The verdict always comes from the outcome of a
+/// write batch: a timeout can cancel a mailbox's contribution, but never decides a commit.
 /// </summary>
 public sealed class MessageAcceptor
 {
@@ -77,7 +77,7 @@ public sealed class MessageAcceptor
             message.Body, checked((uint)message.Octets), message.WireOctets, message.Traits);
         var (verdict, isSpooled) = (AcceptVerdict.Unavailable, false);
 
-        // If any recipient is remote, one unit spools the copies for all recipients.
+        // If any recipient is remote, one write batch spools the copies for all recipients.
         var isOurs = !message.GoesElsewhere;
         if (isOurs && _direct.IsHome(mailboxes))
         {

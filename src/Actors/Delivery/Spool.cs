@@ -14,8 +14,8 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// The queue of accepted messages that could not be delivered to their mailboxes immediately. One unit stores the body
-/// and a row per mailbox. Delivery then continues in the background and survives restarts.
+/// The queue of accepted messages that could not be delivered to their mailboxes immediately. One write batch stores
+/// the body and a row per mailbox. Delivery then continues in the background and survives restarts.
 /// </summary>
 public sealed class Spool
 {

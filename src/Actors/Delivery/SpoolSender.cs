@@ -15,9 +15,9 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Delivers spool rows to their mailbox. For each row, the mailbox actor commits one unit that adds the message and
-/// removes the row atomically (invariant I2). The failed rows of a visit are recorded together in one unit. Only the
-/// owning node can write that unit, so a node that has lost the shard cannot defer anything.
+/// Delivers spool rows to their mailbox. For each row, the mailbox actor commits one write batch that adds the message
+/// and removes the row atomically (invariant I2). The rows that fail in one pass are recorded together in one write
+/// batch. Only the owning node can commit it, so a node that has lost the shard cannot defer anything.
 /// </summary>
 internal sealed class SpoolSender(
     MailboxRegion region,

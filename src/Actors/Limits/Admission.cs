@@ -19,7 +19,7 @@ public enum Admission
     TooMany,
 
     /// <summary>
-    /// The limit could not be checked in time. No permit is held, and WhenLimitHomeUnreachable applies.
+    /// The limit could not be checked in time. No connection permit is held, and WhenLimitHomeUnreachable applies.
     /// </summary>
     Unreachable,
 }

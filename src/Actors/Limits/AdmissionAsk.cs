@@ -26,8 +26,8 @@ internal readonly struct AdmissionAsk(
         Shard, new SourceProtocol.Admit(home, binding, permit, limit), patience);
 
     /// <summary>
-    /// Requests the permit from another node. While the request is pending, the permit appears in this node's reports,
-    /// so that a new shard owner counts it: the old owner may have granted it.
+    /// Requests the connection permit from another node. While the request is pending, the permit appears in this
+    /// node's reports, so that a new shard owner counts it: the old owner may have granted it.
     /// </summary>
     public async ValueTask<Admission> AskThere(ShardAsks asks, NodePeer at, TimeSpan patience)
     {
@@ -72,7 +72,7 @@ internal readonly struct AdmissionAsk(
         }
         else
         {
-            // The shard has moved, and its new owner may know of this pending permit from a report.
+            // The shard has moved, and its new owner may know of this pending connection permit from a report.
             peers!.GiveBack(home, permit.Connection);
         }
 

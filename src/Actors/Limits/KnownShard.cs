@@ -4,7 +4,7 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>
-/// The permits that other nodes hold in one shard, under one epoch. The caller must synchronise access.
+/// The connection permits that other nodes hold in one shard, under one epoch. The caller must synchronise access.
 /// </summary>
 internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer<HomeKey> comparer)
 {
@@ -21,7 +21,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     /// <summary>Timestamp at which this node became the owner.</summary>
     public long Since => since;
 
-    /// <summary>Number of permits held by other nodes. Safe to read on any thread.</summary>
+    /// <summary>Number of connection permits held by other nodes. Safe to read on any thread.</summary>
     public int Count => _count;
 
     /// <summary>How complete the counts are. Safe to read on any thread.</summary>
@@ -32,14 +32,14 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     public IEnumerable<NodePeer> Awaited =>
         _peers.Where(peer => peer.IsAwaited && !peer.HasReported).Select(peer => peer.Who);
 
-    /// <summary>Permits of nodes that were asked for a report and have not sent it.</summary>
+    /// <summary>Connection permits of nodes that were asked for a report and have not sent it.</summary>
     public int CountOfSilent => _sources.Values.Sum(
         source => _peers.Where(peer => peer.IsAwaited && !peer.HasReported).Sum(peer => source.CountOf(peer.Who)));
 
-    /// <summary>Nodes that were awaited, have reported, or were granted a permit.</summary>
+    /// <summary>Nodes that were awaited, have reported, or were granted a connection permit.</summary>
     public IEnumerable<NodePeer> Holders => _peers.Select(peer => peer.Who);
 
-    /// <summary>Nodes whose permits are known, from their own report or from the previous owner.</summary>
+    /// <summary>Nodes whose connection permits are known, from their own report or from the previous owner.</summary>
     public IEnumerable<NodePeer> Heard =>
         _peers.Where(peer => peer.HasReported || peer.IsVouched || !peer.IsAwaited).Select(peer => peer.Who);
 
@@ -73,7 +73,9 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
         Put(source, permit, new KnownPermit(binding, _round, isGranted || before is { IsGranted: true }));
     }
 
-    /// <summary>Keeps a known permit whose request to this node is pending; it may already have been granted.</summary>
+    /// <summary>
+    /// Keeps a known connection permit whose request to this node is pending; it may already have been granted.
+    /// </summary>
     private void Touch(HomeKey source, Permit permit)
     {
         if (Find(source) is { } known && known.Find(permit) is { } before)
@@ -82,7 +84,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
         }
     }
 
-    /// <param name="freed">Receives the keys for which permits were released.</param>
+    /// <param name="freed">Receives the keys for which connection permits were released.</param>
     public void EndReport(NodePeer from, List<HomeKey> freed)
     {
         var peer = Of(from);
@@ -105,7 +107,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
         }
     }
 
-    /// <summary>Applies one part of a node's report of its permits.</summary>
+    /// <summary>Applies one part of a node's report of its connection permits.</summary>
     public void Apply(NodePeer from, ShardPermits part, List<HomeKey> freed)
     {
         if (part.IsFirst)
@@ -143,7 +145,8 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
     }
 
     /// <summary>
-    /// Adopts a node's permits as the previous owner knew them, unless that node has already reported them itself.
+    /// Adopts a node's connection permits as the previous owner knew them, unless that node has already reported them
+    /// itself.
     /// </summary>
     public void Adopt(NodePeer holder, IEnumerable<SourcePermits> rows)
     {
@@ -168,7 +171,7 @@ internal sealed class KnownShard(ShardEpoch shard, long since, IEqualityComparer
         }
     }
 
-    /// <summary>Drops the permits of a node whose lease has ended.</summary>
+    /// <summary>Drops the connection permits of a node whose lease has ended.</summary>
     public void RemoveNode(NodePeer holder, List<HomeKey> freed)
     {
         RemoveBefore(holder, long.MaxValue, freed);

@@ -2,7 +2,9 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>The permits that other nodes hold for one client address or user, as known to the shard's owner.</summary>
+/// <summary>
+/// The connection permits that other nodes hold for one client address or user, as known to the shard's owner.
+/// </summary>
 internal sealed class KnownSource
 {
     private readonly Dictionary<Permit, KnownPermit> _permits = [];
@@ -14,7 +16,7 @@ internal sealed class KnownSource
 
     public KnownPermit? Find(Permit permit) => _permits.TryGetValue(permit, out var known) ? known : null;
 
-    /// <summary>Adds or replaces a permit. Returns the change of the count: 1 or 0.</summary>
+    /// <summary>Adds or replaces a connection permit. Returns the change of the count: 1 or 0.</summary>
     public int Put(Permit permit, KnownPermit known)
     {
         var change = 1 - Remove(permit);
@@ -23,7 +25,7 @@ internal sealed class KnownSource
         return change;
     }
 
-    /// <summary>Removes a permit. Returns the number removed: 0 or 1.</summary>
+    /// <summary>Removes a connection permit. Returns the number removed: 0 or 1.</summary>
     public int Remove(Permit permit)
     {
         if (!_permits.Remove(permit, out var known))
@@ -36,7 +38,7 @@ internal sealed class KnownSource
     }
 
     /// <summary>
-    /// Removes a node's permits that were last reported before the given round. Returns their number.
+    /// Removes a node's connection permits that were last reported before the given round. Returns their number.
     /// </summary>
     public int RemoveBefore(NodePeer holder, long round)
     {
@@ -58,9 +60,10 @@ internal sealed class KnownSource
     public IEnumerable<(Permit Permit, KnownPermit Known)> All => _permits.Select(one => (one.Key, one.Value));
 }
 
-/// <param name="Binding">The listener that the permit counts against.</param>
-/// <param name="Round">The shard's report round in which the permit was last confirmed.</param>
+/// <param name="Binding">The listener that the connection permit counts against.</param>
+/// <param name="Round">The shard's report round in which the connection permit was last confirmed.</param>
 /// <param name="IsGranted">
-/// False if the holder was still waiting for another node's reply. The permit counts, but was not granted here.
+/// False if the holder was still waiting for another node's reply. The connection permit counts, but was not granted
+/// here.
 /// </param>
 internal readonly record struct KnownPermit(string Binding, long Round, bool IsGranted);

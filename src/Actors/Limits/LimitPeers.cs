@@ -86,7 +86,9 @@ internal sealed class LimitPeers : IShardResidents
         }
     }
 
-    /// <summary>Clears cached refusals, here and on other nodes, after a permit of this key was released.</summary>
+    /// <summary>
+    /// Clears cached refusals, here and on other nodes, after a connection permit of this key was released.
+    /// </summary>
     public void Freed(HomeKey source)
     {
         _refusals.Free(source);
@@ -96,7 +98,9 @@ internal sealed class LimitPeers : IShardResidents
         }
     }
 
-    /// <summary>Schedules a report to the key's owner, which does not know about a permit held here.</summary>
+    /// <summary>
+    /// Schedules a report to the key's owner, which does not know about a connection permit held here.
+    /// </summary>
     public void ReportSoon(HomeKey source)
     {
         if (_asks.Homes.Find(source.Shard) is { Kind: HomeKind.There } home)

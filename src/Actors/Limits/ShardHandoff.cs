@@ -10,7 +10,7 @@ internal static class ShardHandoff
 {
     private const int ConnectionsPerPart = 500;
 
-    /// <summary>Lists the known permits of each node, including nodes known to hold none.</summary>
+    /// <summary>Lists the known connection permits of each node, including nodes known to hold none.</summary>
     public static ImmutableArray<Envelope> Write(KnownShard shard, ShardHome next)
     {
         var parts = ImmutableArray.CreateBuilder<Envelope>();

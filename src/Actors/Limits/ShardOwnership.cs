@@ -3,10 +3,10 @@ namespace MailCluster.Actors.Limits;
 /// <summary>How complete the owner's connection counts for a shard are.</summary>
 internal enum ShardOwnership
 {
-    /// <summary>All permits are known.</summary>
+    /// <summary>All connection permits are known.</summary>
     Complete,
 
-    /// <summary>The permits of a live node are unknown, so the counts are only a lower bound.</summary>
+    /// <summary>The connection permits of a live node are unknown, so the counts are only a lower bound.</summary>
     Partial,
 
     /// <summary>The owner is still waiting for the other nodes' reports.</summary>

@@ -5,8 +5,8 @@ namespace MailCluster.Actors.Limits;
 /// <summary>The dependencies that all SourcesActor instances of a node share.</summary>
 /// <param name="Remembered">Counts the keys that all of them track.</param>
 /// <param name="Held">Permits held by connections of this node.</param>
-/// <param name="Known">Permits held at other nodes; null on a single node.</param>
-/// <param name="Freed">Called with a key whenever one of its permits is released.</param>
+/// <param name="Known">Connection permits held at other nodes; null on a single node.</param>
+/// <param name="Freed">Called with a key whenever one of its connection permits is released.</param>
 internal sealed record SourceDependencies(
     SourceLimitOptions Options,
     HomeKey.Comparer Comparer,
@@ -19,7 +19,7 @@ internal sealed record SourceDependencies(
     TimeProvider Time,
     ILogger Log);
 
-/// <summary>Counts the keys that have permits or a rate window, across all shards of a node.</summary>
+/// <summary>Counts the keys that have connection permits or a rate window, across all shards of a node.</summary>
 internal sealed class OwnerCache(int most)
 {
     private int _count;

@@ -44,14 +44,14 @@ public sealed record SourceLimitOptions
     public TimeSpan ClusterAskDeadline { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// How long a new shard owner waits for the other nodes' permit reports before it replies. Default 500 ms. A node
-    /// that has not reported by then may hold uncounted permits (decision 17).
+    /// How long a new shard owner waits for the other nodes' reports of open connections before it replies. Default 500
+    /// ms. A node that has not reported by then may hold uncounted connection permits (decision 17).
     /// </summary>
     public TimeSpan GatherTime { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// How often a node reports its permits to every shard owner. This bounds how long a lost message leaves a count
-    /// wrong. Default 5 s.
+    /// How often a node reports its connection permits to every shard owner. This bounds how long a lost message leaves
+    /// a count wrong. Default 5 s.
     /// </summary>
     public TimeSpan ReportInterval { get; init; } = TimeSpan.FromSeconds(5);
 

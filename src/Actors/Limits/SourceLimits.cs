@@ -231,7 +231,7 @@ public sealed class SourceLimits
                 _refusals.Add(ask.Binding, ask.Home, ask.Limit, asked.Freed);
                 break;
             case Admission.Unreachable:
-                // The permit may have been granted anyway. This release is ordered after the request and undoes it.
+                // The connection may have been counted anyway. This release follows the request and undoes it.
                 GiveBack(ask.Home, ask.Permit.Connection, isOfAsk: true);
                 break;
         }

@@ -21,9 +21,11 @@ internal static class SourceProtocol
         public void Refuse(AskFailure why, IActorRef sender) => sender.Answer(Admission.Unreachable);
     }
 
-    /// <summary>Releases a permit after a disconnect or a failed request. Has no effect if it is not held.</summary>
+    /// <summary>
+    /// Releases a connection permit after a disconnect or a failed request. Has no effect if it is not held.
+    /// </summary>
     /// <param name="IsOfAsk">
-    /// True when undoing a failed request: a permit taken since then without a grant is kept.
+    /// True when undoing a failed request: a connection permit taken since then without a grant is kept.
     /// </param>
     public sealed record GiveBack(HomeKey Home, Permit Permit, bool IsOfAsk) : Command(Home);
 
@@ -35,7 +37,8 @@ internal static class SourceProtocol
     }
 
     /// <summary>
-    /// Resumes a source's waiting admissions: its shard has stopped gathering reports of permits, or has moved away.
+    /// Resumes a source's waiting admissions: its shard has stopped gathering reports of connection permits, or has
+    /// moved away.
     /// </summary>
     public sealed record Settled(HomeKey Home) : Command(Home);
 

@@ -19,7 +19,8 @@ internal sealed class SourcesActor(SourceDependencies parts) : UntypedActor, IWi
     private const int SweepsPerIdleTimeout = 8;
 
     /// <summary>
-    /// The keys that have permits or rate windows. Each has one window per listener that it sends to, usually one.
+    /// The keys that have connection permits or rate windows. Each has one window per listener that it sends to,
+    /// usually one.
     /// </summary>
     private readonly Dictionary<HomeKey, BindingCounts[]> _homes = new(parts.Comparer);
 
@@ -129,7 +130,7 @@ internal sealed class SourcesActor(SourceDependencies parts) : UntypedActor, IWi
                 standing == ShardOwnership.Partial);
         if (verdict == Admission.Admitted && parts.Known?.IsHere(home) == false)
         {
-            // The shard has just moved, and this permit may have missed the report to its new owner.
+            // The shard has just moved, and this connection permit may have missed the report to its new owner.
             GiveBack(home, admit.Permit, keepsUnasked: true);
             asker.Refuse(AskFailure.NotHere);
             return;
@@ -166,7 +167,7 @@ internal sealed class SourcesActor(SourceDependencies parts) : UntypedActor, IWi
         GiveBack(back.Home, back.Permit, back.IsOfAsk);
         if (_waiting.ContainsKey(back.Home))
         {
-            // A waiting request may be for this same permit, so repeat the release after it.
+            // A waiting request may be for this same connection permit, so repeat the release after it.
             PutAside(back, asker);
         }
     }

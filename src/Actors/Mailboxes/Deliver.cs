@@ -18,7 +18,7 @@ internal enum DeliveryJoin
     /// </summary>
     Held,
 
-    /// <summary>The last mailbox has joined, and the unit is queued for commit.</summary>
+    /// <summary>The last mailbox has joined, and the write batch is queued for commit.</summary>
     Placed,
 }
 
@@ -32,10 +32,10 @@ internal interface IDeliveryParticipant : ICommitParticipant
 }
 
 /// <summary>
-/// The atomic delivery of a message to one or more mailboxes, in one commit unit. It passes from mailbox to mailbox in
+/// The atomic delivery of a message to one or more mailboxes, in one write batch. It passes from mailbox to mailbox in
 /// ascending order. Each mailbox assigns its ids and holds back its other writes until the last mailbox queues the
-/// whole unit. As a result, each mailbox's writes are queued in id order, as the store requires, and the commit queue
-/// never waits for a mailbox. All deliveries use the same order, so they cannot deadlock.
+/// whole write batch. As a result, each mailbox's writes are queued in id order, as the store requires, and the commit
+/// queue never waits for a mailbox. All deliveries use the same order, so they cannot deadlock.
 /// </summary>
 internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
 {
@@ -53,7 +53,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     /// <param name="first">
     /// The operation that supplies the message: it inserts the body or removes the spool row.
     /// </param>
-    /// <param name="more">Further operations to write in the same unit.</param>
+    /// <param name="more">Further operations to write in the same write batch.</param>
     public Deliver(
         MailboxRegion region,
         ImmutableArray<MailboxId> mailboxes,
@@ -75,15 +75,17 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
 
     public bool IsShared => _mailboxes.Length > 1;
 
-    /// <summary>The reason why a mailbox refused the message. Read it after the unit has ended.</summary>
+    /// <summary>The reason why a mailbox refused the message. Read it after the write batch has ended.</summary>
     public MailboxRefusal Refusal => (MailboxRefusal)Volatile.Read(ref _refusal);
 
-    /// <summary>True if this node no longer owns one of the mailboxes. Read it after the unit has ended.</summary>
+    /// <summary>
+    /// True if this node no longer owns one of the mailboxes. Read it after the write batch has ended.
+    /// </summary>
     public bool IsElsewhere => Volatile.Read(ref _isElsewhere);
 
     public void Begin() => _region.Tell(_mailboxes[0], this);
 
-    /// <summary>Adds one mailbox's write to the unit; called by each mailbox actor in ascending order.</summary>
+    /// <summary>Adds one mailbox's write to the write batch; called by each mailbox actor in ascending order.</summary>
     public DeliveryJoin Join(IDeliveryParticipant participant, StoreOperation operation)
     {
         lock (_gate)
@@ -100,7 +102,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
                 return DeliveryJoin.Held;
             }
 
-            // Queue the unit under the lock, so that it is in the queue whenever TryGiveUp sees _isOver.
+            // Queue the write batch under the lock, so that it is in the queue whenever TryGiveUp sees _isOver.
             var isPlaced = Unit.Contribute(_region.Committer, IsShared ? this : participant, _operations);
             _isOver = true;
             if (isPlaced)
@@ -133,8 +135,8 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     }
 
     /// <summary>
-    /// Cancels the delivery and notifies the mailboxes that have joined. It does nothing if the unit is already queued
-    /// for commit. It can be called from any thread.
+    /// Cancels the delivery and notifies the mailboxes that have joined. It does nothing if the write batch is already
+    /// queued for commit. It can be called from any thread.
     /// </summary>
     public bool TryGiveUp(MailboxRefusal refusal = MailboxRefusal.None)
     {
@@ -154,7 +156,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
         return true;
     }
 
-    /// <summary>Passes the outcome on to all mailboxes. The delivery is the unit's only participant.</summary>
+    /// <summary>Passes the outcome on to all mailboxes. The delivery is the write batch's only participant.</summary>
     public void Ended(CommitUnit unit, CommitOutcome outcome) => EndFor(_participants.Length, outcome);
 
     public void Refuse(AskFailure why, IActorRef sender)

@@ -8,14 +8,14 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The decision on a change: the operations of one commit unit and their effect on the mailbox's state.
+/// The decision on a change: the operations of one write batch and their effect on the mailbox's state.
 /// </summary>
 /// <param name="Reply">The reply to send after the commit.</param>
 /// <param name="Then">Updates the in-memory folder state after the commit.</param>
 /// <param name="IsCertain">
 /// True if the store can refuse the change only when the mailbox's in-memory state is wrong.
 /// </param>
-/// <param name="Undone">Reverts the in-memory folder state if the unit could not be queued.</param>
+/// <param name="Undone">Reverts the in-memory folder state if the write batch could not be queued.</param>
 internal sealed record FolderDecision(
     MailboxChanged Reply,
     ImmutableArray<StoreOperation> Operations = default,
@@ -84,7 +84,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
     /// <summary>Restores the given keyword list after a decision that added keywords could not be queued.</summary>
     public void Undo(ImmutableArray<string> keywords) => book.Unname(keywords);
 
-    /// <param name="bodies">As in <see cref="MailboxProtocol.Change"/>.</param>
+    /// <param name="bodies">The bodies of the added messages, in order. Empty if they are already stored.</param>
     public FolderDecision Decide(
         MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies, DateTimeOffset now) => change switch
     {

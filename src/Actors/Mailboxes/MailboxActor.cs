@@ -10,8 +10,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The single writer of a mailbox (invariant I3). It decides each request on speculative state, contributes to a commit
-/// unit and continues without waiting. The outcome comes back as a message. Only then does the change become visible
+/// The single writer of a mailbox (invariant I3). It decides each request on speculative state, contributes to a write
+/// batch and continues without waiting. The outcome comes back as a message. Only then does the change become visible
 /// and the request get its reply.
 /// </summary>
 internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticipant

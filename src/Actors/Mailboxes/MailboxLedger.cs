@@ -11,7 +11,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The state of a loaded mailbox and its pending writes. It decides on requests, contributes to commit units and
+/// The state of a loaded mailbox and its pending writes. It decides on requests, contributes to write batches and
 /// applies their outcomes. It belongs to one actor instance, which discards it and reloads the mailbox whenever the
 /// state may be wrong.
 /// </summary>
@@ -173,7 +173,7 @@ internal sealed class MailboxLedger(
     }
 
     /// <summary>
-    /// Releases the hold if this unit is the held delivery. Returns true if stashed requests may continue.
+    /// Releases the hold if this write batch is the held delivery. Returns true if stashed requests may continue.
     /// </summary>
     public bool TryRelease(CommitUnit unit)
     {
@@ -198,7 +198,7 @@ internal sealed class MailboxLedger(
 
         _mayHaveFreedKeywords = true;
 
-        // If nothing is left to remove, an earlier removal may still be pending. An empty unit ends after it.
+        // If nothing is left to remove, an earlier removal may still be pending. An empty write batch ends after it.
         var rearmBelow = removed is null ? null : watch.RearmBelow;
         var write = new PendingWrite(new CommitUnit(1), removed, asker) { RearmBelow = rearmBelow };
         var isPlaced = (removed, rearmBelow) switch
@@ -252,8 +252,8 @@ internal sealed class MailboxLedger(
                 return true;
             }
 
-            // The caller cannot see a removal before its commit and would repeat the same request. An empty unit delays
-            // the reply until then.
+            // The caller cannot see a removal before its commit and would repeat the same request. An empty write batch
+            // delays the reply until then.
             decision = decision with { Operations = [] };
         }
 
@@ -313,14 +313,14 @@ internal sealed class MailboxLedger(
     }
 
     /// <summary>
-    /// Applies the outcome of a unit. Returns false if the state may now be wrong; no further reply may then be based
-    /// on it.
+    /// Applies the outcome of a write batch. Returns false if the state may now be wrong; no further reply may then be
+    /// based on it.
     /// </summary>
     public bool TryEnd(CommitUnit unit, CommitOutcome outcome)
     {
         if (!_pending.TryEnd(unit, outcome))
         {
-            // The unit belongs to an earlier instance or was given up. The load that followed already includes it.
+            // The write batch is from an earlier actor or was abandoned. The later load already includes it.
             return true;
         }
 

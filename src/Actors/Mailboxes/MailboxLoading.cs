@@ -9,8 +9,8 @@ namespace MailCluster.Actors.Mailboxes;
 /// <summary>
 /// Loads the state of a mailbox actor. The load must wait until all of the mailbox's queued writes have ended,
 /// including those of earlier actor instances, because a load that missed one would reuse its ids (invariant I4). If
-/// there are such writes, an empty unit (the fence) is queued after them, and the load starts when it ends. Nothing
-/// blocks: the ends of the fence and of the load arrive as messages.
+/// there are such writes, an empty write batch (the fence) is queued after them, and the load starts when it ends.
+/// Nothing blocks: the ends of the fence and of the load arrive as messages.
 /// </summary>
 internal sealed class MailboxLoading(MailboxId mailbox, MailboxDependencies parts, IDeliveryParticipant participant)
 {
@@ -47,7 +47,9 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxDependencies part
         return false;
     }
 
-    /// <summary>Starts the load if this unit was the fence. All units queued before it have then ended too.</summary>
+    /// <summary>
+    /// Starts the load if this write batch was the fence. All write batches queued before it have then ended too.
+    /// </summary>
     public void Pass(CommitUnit unit, IActorRef self)
     {
         if (ReferenceEquals(unit, _fence))

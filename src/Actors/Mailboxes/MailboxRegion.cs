@@ -89,7 +89,7 @@ public sealed class MailboxRegion
             mailbox, new MailboxProtocol.Remove(new MailboxCommand.Remove(numbers)), deadline)).IsRemoved;
 
     /// <inheritdoc cref="SnapshotAsync"/>
-    /// <param name="bodies">As in <see cref="MailboxProtocol.Change"/>.</param>
+    /// <param name="bodies">The bodies of the added messages, in order. Empty if they are already stored.</param>
     internal async ValueTask<MailboxChanged> ChangeAsync(
         MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies, TimeSpan deadline) =>
         (await AskAsync<MailboxProtocol.Changed>(mailbox, new MailboxProtocol.Change(change, bodies), deadline)).Value;

@@ -6,9 +6,9 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The pending writes of one mailbox actor, in the order in which it made them. A unit with several mailboxes may end
-/// before a write that this mailbox made earlier. Results are still published in the original order, because message
-/// numbers and UIDs would otherwise appear out of order.
+/// The pending writes of one mailbox actor, in the order in which it made them. A write batch with several mailboxes
+/// may end before a write that this mailbox made earlier. Results are still published in the original order, because
+/// message numbers and UIDs would otherwise appear out of order.
 /// </summary>
 internal sealed class PendingWrites
 {
@@ -26,7 +26,8 @@ internal sealed class PendingWrites
     public PendingWrite? LastDelivery() => _writes.FindLast(static write => write?.Event is MailboxEvent.MessageAdded);
 
     /// <summary>
-    /// Records a unit's outcome. Returns false if the unit belongs to another actor instance or was given up.
+    /// Records a write batch's outcome. Returns false if the write batch belongs to another actor instance or was given
+    /// up.
     /// </summary>
     public bool TryEnd(CommitUnit unit, CommitOutcome outcome)
     {
@@ -97,12 +98,12 @@ internal sealed class PendingWrites
     }
 }
 
-/// <param name="unit">The commit unit that the write belongs to.</param>
+/// <param name="unit">The write batch that the write belongs to.</param>
 /// <param name="event">
 /// Null for a write that changes no messages, such as a removal that only waits for earlier removals.
 /// </param>
 /// <param name="asker">
-/// The actor that receives the reply. Nobody for a delivery, whose caller awaits the unit instead.
+/// The actor that receives the reply. Nobody for a delivery, whose caller awaits the write batch instead.
 /// </param>
 internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActorRef asker)
 {

@@ -10,8 +10,8 @@ public sealed record QuotaNotices(MailboxQuotas Quotas, IBodyStore Bodies, Quota
 
 /// <summary>
 /// Decides whether a loaded mailbox is due a quota warning. The "warned" mark is also kept in the store. It is set by
-/// the unit that adds the warning and cleared by the removal that frees enough space. There is therefore one warning
-/// each time the threshold is crossed, even after a crash.
+/// the write batch that adds the warning and cleared by the removal that frees enough space. There is therefore one
+/// warning each time the threshold is crossed, even after a crash.
 /// </summary>
 /// <param name="quota">The quota loaded with the mailbox, or null if there is none.</param>
 internal sealed class QuotaWatch(MailboxId mailbox, QuotaNotices? notices, MailboxQuota? quota, bool isMarked)

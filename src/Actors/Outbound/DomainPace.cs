@@ -61,7 +61,7 @@ internal sealed class DomainPace(int most, int perMinute)
         _begunInMinute = Math.Max(0, _begunInMinute - 1);
     }
 
-    /// <param name="isSlowedDown">As in <see cref="SendEnd.Settled"/>.</param>
+    /// <param name="isSlowedDown">True if the server replied 421, or deferred recipients and accepted none.</param>
     public void Answered(bool isSlowedDown)
     {
         UnderWay--;

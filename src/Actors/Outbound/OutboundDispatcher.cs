@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Outbound;
 
 /// <summary>
-/// Sends queued copies and records each result in one unit with its bounce or other DSN. A successful delivery is
-/// always recorded, whichever node owns the domain by then. Only the current owner can record a deferral, so a node
+/// Sends queued copies and records each result in one write batch with its bounce or other DSN. A successful delivery
+/// is always recorded, whichever node owns the domain by then. Only the current owner can record a deferral, so a node
 /// that has lost the shard defers nothing.
 /// </summary>
 internal sealed class OutboundDispatcher(

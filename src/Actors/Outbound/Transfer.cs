@@ -15,7 +15,7 @@ namespace MailCluster.Actors.Outbound;
 /// <param name="RequiresTls">
 /// True if the message may be sent only over verified TLS, to servers that offer REQUIRETLS (RFC 8689).
 /// </param>
-/// <param name="ForwardedBy">As in <see cref="Storage.RemoteCopy"/>.</param>
+/// <param name="ForwardedBy">The local alias that forwarded the message, or null if it was addressed directly.</param>
 /// <param name="SubmittedBy">
 /// The address of the authenticated user who submitted the message, or null if there was none.
 /// </param>
@@ -35,7 +35,7 @@ public sealed record Transfer(
     string? SubmittedBy = null);
 
 /// <param name="Address">The address as written in SMTP.</param>
-/// <param name="OriginalRecipient">As in <see cref="ReportWishes"/>.</param>
+/// <param name="OriginalRecipient">The decoded ORCPT= value, or null if it was not given.</param>
 public sealed record TransferRecipient(string Address, NotifyOn Notify, string? OriginalRecipient);
 
 /// <summary>A remote server's reply, or a locally generated result in its place.</summary>

@@ -3,15 +3,15 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>The result of a commit unit.</summary>
+/// <summary>The result of a write batch.</summary>
 public enum CommitOutcome
 {
-    /// <summary>The unit is durable and survives a power loss.</summary>
+    /// <summary>The write batch is durable and survives a power loss.</summary>
     Committed,
 
     /// <summary>
-    /// The unit itself was invalid, for example because a row was missing or a count did not match. The store never
-    /// retries it.
+    /// The write batch itself was invalid, for example because a row was missing or a count did not match. The store
+    /// never retries it.
     /// </summary>
     Refused,
 
@@ -26,8 +26,8 @@ public enum CommitOutcome
 }
 
 /// <summary>
-/// Is notified when a unit ends. The callback runs on the store writer's thread, so it must only send an actor message
-/// and return.
+/// Is notified when a write batch ends. The callback runs on the store writer's thread, so it must only send an actor
+/// message and return.
 /// </summary>
 public interface ICommitParticipant
 {
@@ -35,10 +35,10 @@ public interface ICommitParticipant
 }
 
 /// <summary>
-/// An atomic group of store operations from one or more actors. The unit enters the commit queue with its first
-/// contribution, so each mailbox's writes commit in the order in which its actor made them. It can commit once the last
-/// contribution is in. Contributors never wait for each other, so an incomplete unit blocks the head of the queue only
-/// briefly.
+/// A write batch: an atomic group of store operations from one or more actors. The write batch enters the commit queue
+/// with its first contribution, so each mailbox's writes commit in the order in which its actor made them. It can
+/// commit once the last contribution is in. Contributors never wait for each other, so an incomplete write batch blocks
+/// the head of the queue only briefly.
 /// </summary>
 public sealed class CommitUnit
 {
@@ -55,7 +55,8 @@ public sealed class CommitUnit
     private bool _ended;
 
     /// <param name="contributors">
-    /// The number of <see cref="Contribute"/> or <see cref="Withdraw"/> calls that complete the unit; at least 1.
+    /// The number of <see cref="Contribute"/> or <see cref="Withdraw"/> calls that complete the write batch; at least
+    /// 1.
     /// </param>
     /// <param name="first">Operations that precede those of the contributors, such as the insert of the body.</param>
     public CommitUnit(int contributors, params ReadOnlySpan<StoreOperation> first)
@@ -77,7 +78,8 @@ public sealed class CommitUnit
     public long Weight { get; private set; }
 
     /// <summary>
-    /// True if the unit has a single contributor, so <see cref="ICommitter.TryEnqueue"/> sees all its operations.
+    /// True if the write batch has a single contributor, so <see cref="ICommitter.TryEnqueue"/> sees all its
+    /// operations.
     /// </summary>
     public bool HasOneContributor => _contributors == 1;
 
@@ -112,14 +114,14 @@ public sealed class CommitUnit
     public IReadOnlyList<StoreOperation> Operations => _operations;
 
     /// <summary>
-    /// The shard epochs that must still be current when the unit is written, one per shard. A store shared by several
-    /// nodes fails the unit (<see cref="CommitOutcome.StoreFailed"/>) if this node no longer owns one of the shards
-    /// under that epoch (invariant I3). The list is stable once <see cref="IsComplete"/> is true.
+    /// The shard epochs that must still be current when the write batch is written, one per shard. A store shared by
+    /// several nodes fails the write batch (<see cref="CommitOutcome.StoreFailed"/>) if this node no longer owns one of
+    /// the shards under that epoch (invariant I3). The list is stable once <see cref="IsComplete"/> is true.
     /// </summary>
     public IReadOnlyList<ShardEpoch> Guards => _guards;
 
     /// <summary>
-    /// Adds one contributor's writes. Returns false if the commit queue was full or the unit has already failed;
+    /// Adds one contributor's writes. Returns false if the commit queue was full or the write batch has already failed;
     /// nothing is written in that case.
     /// </summary>
     public bool Contribute(
@@ -194,7 +196,7 @@ public sealed class CommitUnit
         }
     }
 
-    /// <summary>Records that a contributor cannot take part. The whole unit will be refused.</summary>
+    /// <summary>Records that a contributor cannot take part. The whole write batch will be refused.</summary>
     public void Withdraw(ICommitter committer)
     {
         bool complete;

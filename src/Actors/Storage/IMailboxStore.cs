@@ -7,7 +7,7 @@ namespace MailCluster.Actors.Storage;
 
 /// <summary>A folder's counters as committed.</summary>
 /// <param name="Octets">The total stored size of the folder's messages.</param>
-/// <param name="SpecialUse">As in <see cref="Shared.Mailboxes.Folders.FolderRow"/>.</param>
+/// <param name="SpecialUse">A special-use attribute such as "\Sent" (RFC 6154 §2), or null.</param>
 public sealed record FolderImage(
     FolderId Folder, string Name, UidValidity UidValidity, Uid UidNext, ModSeq HighestModSeq, long Octets = 0,
     string? SpecialUse = null);

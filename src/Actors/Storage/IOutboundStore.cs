@@ -4,7 +4,7 @@ using MailCluster.Shared;
 namespace MailCluster.Actors.Storage;
 
 /// <summary>The backoff state of a remote domain that accepted no mail at the last attempt.</summary>
-/// <param name="Domain">As in <see cref="QueueKey.Domain"/>.</param>
+/// <param name="Domain">The remote domain, in the same form as <see cref="QueueKey.Domain"/>.</param>
 /// <param name="Failures">The number of consecutive failed attempts.</param>
 /// <param name="Since">The time of the first of these failures.</param>
 /// <param name="Host">The server that the failure refers to, or empty if no server was found.</param>

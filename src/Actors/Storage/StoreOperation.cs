@@ -41,7 +41,7 @@ public abstract record StoreOperation
 
     /// <summary>
     /// Adds a message to a folder and advances the mailbox and folder counters to match it (last number, MODSEQ,
-    /// UIDNEXT = Uid + 1). The unit is refused if a message in the mailbox has, or had, the same
+    /// UIDNEXT = Uid + 1). The write batch is refused if a message in the mailbox has, or had, the same
     /// <paramref name="ForeignUniqueId"/> (STANXPOP3-C0008).
     /// </summary>
     public sealed record InsertMessage(
@@ -61,17 +61,17 @@ public abstract record StoreOperation
 
     /// <summary>
     /// Records that the source message <paramref name="Key"/> was imported, in the same commit that adds the message.
-    /// The unit is refused if the key is already recorded, so nothing is imported twice.
+    /// The write batch is refused if the key is already recorded, so nothing is imported twice.
     /// </summary>
     public sealed record RecordImport(MailboxId Mailbox, string Key) : StoreOperation;
 
     /// <summary>
-    /// Removes exactly these messages and leaves tombstones with <paramref name="ModSeq"/>. The unit is refused if the
-    /// number of removed rows differs from the number of messages listed, so that no other message can be lost
+    /// Removes exactly these messages and leaves tombstones with <paramref name="ModSeq"/>. The write batch is refused
+    /// if the number of removed rows differs from the number of messages listed, so that no other message can be lost
     /// (invariant I5).
     /// </summary>
     /// <param name="IsMove">
-    /// True if the same unit adds the messages to another folder, so they are not kept for restoring.
+    /// True if the same write batch adds the messages to another folder, so they are not kept for restoring.
     /// </param>
     public sealed record DeleteMessages(
         MailboxId Mailbox, FolderId Folder, ImmutableArray<MessageNumber> Numbers, ModSeq ModSeq, bool IsMove = false)
@@ -101,7 +101,7 @@ public abstract record StoreOperation
 
     /// <summary>
     /// Changes the keywords beyond the first 63. It follows the <see cref="SetFlags"/> or <see cref="InsertMessage"/>
-    /// of the same unit, which gives out the MODSEQ. The sets are as in <see cref="KeywordSet.More"/>.
+    /// of the same write batch, which gives out the MODSEQ. The sets are as in <see cref="KeywordSet.More"/>.
     /// </summary>
     internal sealed record SetMoreKeywords(
         MailboxId Mailbox,
@@ -165,15 +165,15 @@ public abstract record StoreOperation
     public sealed record RaiseOldest(
         MailboxId Mailbox, FolderId Folder, DateTimeOffset? Oldest, MessageNumber LastNumber) : StoreOperation;
 
-    /// <summary>Adds a copy to the spool. Its body must be in this unit or already in the store.</summary>
+    /// <summary>Adds a copy to the spool. Its body must be in this write batch or already in the store.</summary>
     public sealed record InsertSpool(SpoolRow Row) : StoreOperation
     {
         public override long Weight => 1024;
     }
 
     /// <summary>
-    /// Removes a copy from the spool, in the same unit that adds it to its mailbox. The unit is refused if the copy is
-    /// already gone, so nothing is delivered twice (invariant I2).
+    /// Removes a copy from the spool, in the same write batch that adds it to its mailbox. The write batch is refused
+    /// if the copy is already gone, so nothing is delivered twice (invariant I2).
     /// </summary>
     public sealed record TakeSpooled(SpoolId Id) : StoreOperation;
 
@@ -201,7 +201,7 @@ public abstract record StoreOperation
     public sealed record ClearTrouble(string Domain) : StoreOperation;
 
     /// <summary>
-    /// Adds to a user's count of remote recipients. The unit is refused if the count would exceed
+    /// Adds to a user's count of remote recipients. The write batch is refused if the count would exceed
     /// <paramref name="PerHour"/> in this clock hour, or <paramref name="PerDay"/> in this hour plus the 23 before it.
     /// </summary>
     /// <param name="PerHour">0 means no limit.</param>

@@ -26,8 +26,9 @@ internal sealed class CommandHints(string? configFile)
         $"mailcluster {arguments}{(AdminTarget.ConfigurationOf(null) == configFile ? "" : ConfigOption)}";
 
     /// <summary>
-    /// The unit makes everything but its state directory read-only. Returns what to do about another data directory, or
-    /// null if the node is not the service, or if the unit or one of its drop-in files allows the directory.
+    /// The systemd unit makes everything but its state directory read-only. Returns what to do about another data
+    /// directory, or null if the node is not the service, or if the unit or one of its drop-in files allows the
+    /// directory.
     /// </summary>
     public string? AllowDirectory(string directory) =>
         !IsService || WritablePaths().Any(path => $"{directory}/".StartsWith($"{path}/", StringComparison.Ordinal))

@@ -9,8 +9,8 @@ public readonly record struct NodeId(int Value) : IComparable<NodeId>
 }
 
 /// <summary>
-/// Identifies one run of a node, so that its shards and permits can be distinguished from those of a dead run. Values
-/// start at 1 and strictly increase across the whole cluster.
+/// Identifies one run of a node, so that its shards and connection permits can be distinguished from those of a dead
+/// run. Values start at 1 and strictly increase across the whole cluster.
 /// </summary>
 public readonly record struct Incarnation(long Value) : IComparable<Incarnation>
 {

@@ -7,9 +7,9 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Collects commit units into column arrays for one transaction. A batch writes all insertions before all removals, so
-/// an operation that this would reorder goes into the next batch: anything that follows a removal, a mark or a discard
-/// for the same mailbox or body.
+/// Collects write batches into column arrays for one transaction. A transaction writes all insertions before all
+/// removals, so an operation that this would reorder goes into the next transaction: anything that follows a removal, a
+/// mark or a discard for the same mailbox or body.
 /// </summary>
 internal sealed class CommitBatch
 {
@@ -32,8 +32,8 @@ internal sealed class CommitBatch
     public long SpoolChange { get; private set; }
 
     /// <summary>
-    /// Adds the unit and returns null, or adds nothing and returns the reason. A rejected unit belongs in the next
-    /// batch, unless this batch is empty, in which case the unit is invalid.
+    /// Adds the write batch and returns null, or adds nothing and returns the reason. A rejected write batch belongs in
+    /// the next transaction, unless this transaction is empty, in which case the write batch is invalid.
     /// </summary>
     public string? Add(CommitUnit unit)
     {
@@ -324,7 +324,9 @@ internal sealed class CommitBatch
         return null;
     }
 
-    /// <summary>These operations are written last, so no later unit in the batch may touch the mailbox.</summary>
+    /// <summary>
+    /// These operations are written last, so no later write batch in the transaction may touch the mailbox.
+    /// </summary>
     private string? Add(StoreOperation operation, long mailbox)
     {
         if (!MarkOf(mailbox).TryClose(_units.Count))

@@ -17,7 +17,9 @@ internal sealed class CommitColumns
     public readonly List<int> BodyChunks = [];
     public readonly List<ReadOnlyMemory<byte>> BodyHead = [];
 
-    /// <summary>New bodies that no message of their unit refers to, and bodies that must already exist.</summary>
+    /// <summary>
+    /// New bodies that no message of their write batch refers to, and bodies that must already exist.
+    /// </summary>
     public readonly List<long> Unreferenced = [];
     public readonly List<long> Existing = [];
 

@@ -14,11 +14,11 @@ internal abstract record CommitAttempt
 
     public sealed record Committed : CommitAttempt;
 
-    /// <summary>A unit in the batch conflicts with the stored data.</summary>
+    /// <summary>A write batch in the transaction conflicts with the stored data.</summary>
     public sealed record Refused(string Reason) : CommitAttempt;
 
     /// <summary>
-    /// Some shards of the batch are no longer owned by this node under the epoch that the units name.
+    /// Some shards of the transaction are no longer owned by this node under the epoch that the write batches name.
     /// </summary>
     public sealed record ShardsLost(IReadOnlyList<ShardId> Shards) : CommitAttempt;
 
@@ -31,12 +31,12 @@ internal abstract record CommitAttempt
     public sealed record Failed(string Reason, bool IsOutOfSpace = false) : CommitAttempt;
 
     /// <summary>The reply was lost. The batch may have been committed, or may still be.</summary>
-    /// <param name="IsOfUnit">True if the attempt failed on a value that a unit tried to write.</param>
+    /// <param name="IsOfUnit">True if the attempt failed on a value that a write batch tried to write.</param>
     public sealed record Unknown(string Reason, bool IsOfUnit = false) : CommitAttempt;
 }
 
 /// <summary>
-/// The database connection of one commit lane, reopened when it breaks. Every commit increments a token, which shows
+/// The database connection of one commit queue, reopened when it breaks. Every commit increments a token, which shows
 /// whether a commit whose reply was lost went through. Not safe for concurrent use.
 /// </summary>
 /// <param name="statements">Creates the statements for a new connection; prepared statements cannot be shared.</param>

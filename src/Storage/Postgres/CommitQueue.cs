@@ -5,10 +5,10 @@ using MailCluster.Shared;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Queues commit units in lanes. Each shard maps to one lane, so the writes to a mailbox commit in order. A unit that
-/// spans several lanes is queued in all of them and runs when it is first in each. All queueing happens under one lock,
-/// so such units have the same order in every lane and the oldest can always run. The total is bounded in bytes and in
-/// units. Adding never blocks.
+/// Queues write batches in lanes: parallel commit queues, each with its own writer. Each shard maps to one lane, so the
+/// writes to a mailbox commit in order. A write batch that spans several lanes is queued in all of them and runs when
+/// it is first in each. All queueing happens under one lock, so such write batches have the same order in every lane
+/// and the oldest can always run. The total is bounded in bytes and in write batches. Adding never blocks.
 /// </summary>
 internal sealed class CommitQueue : ICommitter
 {
@@ -55,12 +55,12 @@ internal sealed class CommitQueue : ICommitter
 
     public bool TryEnqueue(CommitUnit unit)
     {
-        // The lanes of a unit that is empty or has several contributors are not known yet, so it is queued in all.
+        // A write batch that is empty or has several contributors goes into all lanes: its own are not known yet.
         var lanes = unit.HasOneContributor ? LanesOf(unit) : 0;
         var weight = unit.Weight;
         lock (_gate)
         {
-            // A unit that is larger than the limit would never fit, so it is accepted when the queue is empty.
+            // A write batch that is larger than the limit would never fit, so it is accepted when the queue is empty.
             if (_closed || _units >= _unitsMax || (_octets + weight > _octetsMax && _units > 0))
             {
                 _metrics.LaneFull.Add(1);
@@ -108,8 +108,8 @@ internal sealed class CommitQueue : ICommitter
     public Task WaitAsync(int lane, TimeSpan patience) => _lanes[lane].Signal.WaitAsync(patience);
 
     /// <summary>
-    /// Takes complete units from the head of the lane, in order and up to the limits. A unit that spans several lanes
-    /// also claims the others, if they are idle. The caller owns the claimed lanes until it calls
+    /// Takes complete write batches from the head of the lane, in order and up to the limits. A write batch that spans
+    /// several lanes also claims the others, if they are idle. The caller owns the claimed lanes until it calls
     /// <see cref="Release"/>. Returns false if nothing can be committed now.
     /// </summary>
     public bool TryTake(int lane, long octetsMax, int unitsMax, List<CommitEntry> into, out uint claimed)
@@ -143,7 +143,7 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>Frees the queue capacity of finished units.</summary>
+    /// <summary>Frees the queue capacity of finished write batches.</summary>
     public void Ended(long octets, int units)
     {
         lock (_gate)
@@ -154,7 +154,7 @@ internal sealed class CommitQueue : ICommitter
     }
 
     /// <summary>Releases the claimed lanes and wakes the writers that can now proceed.</summary>
-    /// <param name="units">The number of units that were taken.</param>
+    /// <param name="units">The number of write batches that were taken.</param>
     public void Release(uint claimed, int units)
     {
         lock (_gate)
@@ -165,7 +165,7 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>Stops accepting units. The writers still commit those that are complete.</summary>
+    /// <summary>Stops accepting write batches. The writers still commit those that are complete.</summary>
     public void Close()
     {
         lock (_gate)
@@ -179,7 +179,7 @@ internal sealed class CommitQueue : ICommitter
         }
     }
 
-    /// <summary>Removes and returns the uncommitted units. Call it after all writers have stopped.</summary>
+    /// <summary>Removes and returns the uncommitted write batches. Call it after all writers have stopped.</summary>
     public List<CommitEntry> Drain()
     {
         lock (_gate)
@@ -199,7 +199,7 @@ internal sealed class CommitQueue : ICommitter
     }
 
     /// <summary>
-    /// Returns a bit mask of the unit's lanes, chosen by shard, or 0 if no operation determines a lane.
+    /// Returns a bit mask of the write batch's lanes, chosen by shard, or 0 if no operation determines a lane.
     /// </summary>
     private uint LanesOf(CommitUnit unit)
     {
@@ -268,8 +268,8 @@ internal sealed class CommitQueue : ICommitter
     }
 
     /// <summary>
-    /// Returns a mask of this lane and all idle lanes whose first unit can run. If this lane's first unit cannot run,
-    /// returns this lane alone.
+    /// Returns a mask of this lane and all idle lanes whose first write batch can run. If this lane's first write batch
+    /// cannot run, returns this lane alone.
     /// </summary>
     private uint Joined(int lane)
     {
@@ -293,7 +293,7 @@ internal sealed class CommitQueue : ICommitter
     private uint Of(long number) => 1u << (int)((ulong)number % (uint)_lanes.Length);
 
     /// <summary>
-    /// Finds the oldest unit that can run at the head of the caller's lanes, and claims its other lanes.
+    /// Finds the oldest write batch that can run at the head of the caller's lanes, and claims its other lanes.
     /// </summary>
     private bool TryNext(ref uint mine, [NotNullWhen(true)] out CommitEntry? next)
     {
@@ -357,7 +357,7 @@ internal sealed class CommitQueue : ICommitter
     }
 
     /// <summary>
-    /// Returns false if nothing is queued, or if the units must wait. In that case it sets the timer.
+    /// Returns false if nothing is queued, or if the write batches must wait. In that case it sets the timer.
     /// </summary>
     private bool IsDue()
     {
@@ -413,6 +413,6 @@ internal sealed class CommitQueue : ICommitter
     }
 }
 
-/// <summary>A commit unit in the queue.</summary>
-/// <param name="Lanes">A bit mask of the lanes in which the unit is queued.</param>
+/// <summary>A write batch in the queue.</summary>
+/// <param name="Lanes">A bit mask of the lanes in which the write batch is queued.</param>
 internal sealed record CommitEntry(CommitUnit Unit, uint Lanes, long Weight, long Sequence);

@@ -113,8 +113,8 @@ internal static class CommitSql
         + "unnest($22::bigint[]) AS tenant, unnest($23::int[]) AS marks, "
         + "unnest($24::text[]) AS forwarded_by) u";
 
-    // A unit that delivers from the spool names the body that it puts into the mailbox. Usually that is the body of the
-    // spool row, which then stays referenced. Any other body must exist, and is locked as in FindBodies.
+    // A write batch that delivers from the spool names the body that it puts into the mailbox. Usually that is the body
+    // of the spool row, which then stays referenced. Any other body must exist, and is locked as in FindBodies.
     public const string TakeSpooled =
         "WITH gone AS (DELETE FROM spool s USING (SELECT unnest($1::bigint[]) AS id, unnest($2::bigint[]) AS body) u "
         + "WHERE s.id = u.id RETURNING s.body, u.body AS named), "

@@ -20,7 +20,7 @@ internal sealed class CommitStatements : IDisposable
     private readonly NpgsqlParameter<long> _token = new();
     private readonly NpgsqlParameter<long> _looked = new();
 
-    /// <param name="lane">The number of the commit lane on this node.</param>
+    /// <param name="lane">The number of the commit queue on this node.</param>
     public CommitStatements(CommitColumns c, int lane, PostgresStoreOptions options, int timeoutSeconds)
     {
         var isKept = options.Removed.MessagesFor > TimeSpan.Zero;

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>The dependencies that the writers of all commit lanes share.</summary>
+/// <summary>The dependencies that the writers of all commit queues share.</summary>
 internal sealed record WriterDependencies(
     PostgresStoreOptions Options,
     CommitQueue Queue,
@@ -15,8 +15,8 @@ internal sealed record WriterDependencies(
     StorageMetrics Metrics);
 
 /// <summary>
-/// Writes the units of one commit lane. The complete units at its head form one transaction, and those that arrive in
-/// the meantime form the next.
+/// Commits the write batches of one commit queue. The complete ones at its head form one transaction, and those that
+/// arrive in the meantime form the next.
 /// </summary>
 internal sealed class LaneWriter(
     int lane, CommitBatch batch, CommitConnection connection, WriterDependencies surroundings) : IAsyncDisposable
@@ -37,7 +37,8 @@ internal sealed class LaneWriter(
     /// <summary>The number of commits known to be durable, including earlier runs of the node. Thread-safe.</summary>
     public long Position => connection.Position;
 
-    // While the database is unavailable, units fail fast during the backoff. Otherwise every unit is attempted.
+    // While the database is unavailable, write batches fail fast during the backoff. Otherwise every write batch is
+    // attempted.
     private bool IsPausing =>
         _isAway && surroundings.Time.GetElapsedTime(_failedAt) < _pause;
 
@@ -64,7 +65,7 @@ internal sealed class LaneWriter(
 
     public void Start() => _loop = Task.Run(RunAsync);
 
-    /// <summary>Waits until the complete units are committed. Close the queue first.</summary>
+    /// <summary>Waits until the complete write batches are committed. Close the queue first.</summary>
     public async ValueTask DisposeAsync()
     {
         await _loop.ConfigureAwait(false);
@@ -122,7 +123,7 @@ internal sealed class LaneWriter(
         return left > TimeSpan.Zero ? left : TimeSpan.Zero;
     }
 
-    /// <summary>Writes the taken units in order, with as many in each transaction as it can hold.</summary>
+    /// <summary>Commits the dequeued write batches in order, with as many in each transaction as it can hold.</summary>
     private async Task WriteTakenAsync()
     {
         var at = 0;
@@ -166,9 +167,10 @@ internal sealed class LaneWriter(
     }
 
     /// <summary>
-    /// Writes units that fit into one batch and reports each outcome. An empty list tests whether writes work.
+    /// Commits write batches that fit into one transaction and reports each outcome. An empty list tests whether writes
+    /// work.
     /// </summary>
-    /// <param name="isBuilt">True if the units have already been added to the batch.</param>
+    /// <param name="isBuilt">True if the write batches have already been added to the transaction.</param>
     private async Task WriteAsync(IReadOnlyList<CommitUnit> units, bool isBuilt = false)
     {
         if (surroundings.Availability is { IsNodeLost: true } or { IsUnreachable: true } or { IsSetBack: true })
@@ -271,7 +273,7 @@ internal sealed class LaneWriter(
 
     /// <summary>
     /// Finds out whether a commit went through, retrying until the database answers or the store closes. Meanwhile the
-    /// lane is blocked and the units get no outcome.
+    /// commit queue is blocked and the write batches get no outcome.
     /// </summary>
     private async Task<CommitAttempt> LookUpAsync(IReadOnlyList<CommitUnit> units, CommitAttempt.Unknown unknown)
     {
@@ -336,7 +338,7 @@ internal sealed class LaneWriter(
         }
     }
 
-    // Invalid units are rare, so a refused batch is bisected until the offending unit is found.
+    // Invalid write batches are rare, so a refused transaction is bisected until the offending write batch is found.
     private async Task BisectAsync(IReadOnlyList<CommitUnit> units, string reason)
     {
         if (units.Count == 1)
@@ -353,7 +355,7 @@ internal sealed class LaneWriter(
         }
     }
 
-    /// <summary>Fails the units that write to a lost shard, and returns the others.</summary>
+    /// <summary>Fails the write batches that write to a lost shard, and returns the others.</summary>
     private List<CommitUnit> FailLost(IReadOnlyList<CommitUnit> units, IReadOnlyList<ShardId> lost)
     {
         var left = new List<CommitUnit>(units.Count);

@@ -16,8 +16,8 @@ internal struct MailboxMark
     public bool IsRemoving { get; set; }
 
     /// <summary>
-    /// True if this unit must wait for the next batch. That happens when an earlier unit has an operation on the
-    /// mailbox that is written last, such as a deletion or a quota warning.
+    /// True if this write batch must wait for the next transaction. That happens when an earlier write batch has an
+    /// operation on the mailbox that is written last, such as a deletion or a quota warning.
     /// </summary>
     public readonly bool IsClosedBefore(int unit) => _closedBy >= 0 && _closedBy != unit;
 

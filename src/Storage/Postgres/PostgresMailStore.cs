@@ -134,7 +134,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         () => _writers.Sum(static writer => writer.Position),
         _time);
 
-    /// <summary>Commits the complete units if the database accepts them, and fails the rest.</summary>
+    /// <summary>Commits the complete write batches if the database accepts them, and fails the rest.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_sweeper is not null)

@@ -6,8 +6,8 @@ namespace MailCluster.Storage.Postgres;
 public sealed record PostgresStoreOptions
 {
     /// <summary>
-    /// The number of commit connections, each with its own lane. Several write at once when a commit is slow or the
-    /// queue is long.
+    /// The number of commit connections, each with its own commit queue. Several write at once when a commit is slow or
+    /// the queue is long.
     /// </summary>
     public int CommitConnections { get; init; } = 4;
 
@@ -17,13 +17,17 @@ public sealed record PostgresStoreOptions
     /// <summary>The maximum number of reads that wait for a connection. Further reads fail as unavailable.</summary>
     public int ReadsWaitingMax { get; init; } = 65_536;
 
-    /// <summary>The maximum number of bytes queued in all lanes. A slow disk writes 64 MiB in seconds.</summary>
+    /// <summary>
+    /// The maximum number of bytes in all commit queues together. A slow disk writes 64 MiB in seconds.
+    /// </summary>
     public long LaneOctetsMax { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>The maximum number of commit units queued in all lanes.</summary>
+    /// <summary>The maximum number of write batches in all commit queues together.</summary>
     public int LaneUnitsMax { get; init; } = 16_384;
 
-    /// <summary>The maximum bytes per transaction, which limits how long the first unit waits for the last.</summary>
+    /// <summary>
+    /// The maximum bytes per transaction, which limits how long the first write batch waits for the last.
+    /// </summary>
     public long BatchOctetsMax { get; init; } = 8L * 1024 * 1024;
 
     public int BatchUnitsMax { get; init; } = 1_024;

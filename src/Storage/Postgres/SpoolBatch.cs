@@ -3,8 +3,8 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Collects a batch's spool changes and per-sender recipient counts, so that each row is written once. Changes of marks
-/// are combined in order, and the recipients of one user are summed over all units.
+/// Collects a transaction's spool changes and per-sender recipient counts, so that each row is written once. Changes of
+/// marks are combined in order, and the recipients of one user are summed over all write batches.
 /// </summary>
 internal sealed class SpoolBatch(CommitColumns columns)
 {
@@ -79,8 +79,8 @@ internal sealed class SpoolBatch(CommitColumns columns)
     }
 
     /// <summary>
-    /// Counts recipients against the sender's limits. Every unit must fit together with the earlier ones, so the count
-    /// allowed before the batch is the minimum over all units.
+    /// Counts recipients against the sender's limits. Every write batch must fit together with the earlier ones, so the
+    /// count allowed before the transaction is the minimum over all write batches.
     /// </summary>
     public string? Count(StoreOperation.CountSent sent)
     {

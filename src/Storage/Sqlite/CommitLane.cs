@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>An entry in the commit queue: either a commit unit from the actors or other work for the writer.</summary>
+/// <summary>An entry in the commit queue: either a write batch from the actors or other work for the writer.</summary>
 internal readonly record struct LaneEntry(CommitUnit? Unit, WriterWork? Work, long Weight);
 
 /// <summary>

@@ -107,7 +107,7 @@ internal sealed class FolderCache(IFolderStore stored) : IFolderStore
         MailboxId mailbox, FolderId folder, ModSeq since, CancellationToken cancellationToken) =>
         stored.FindRemovedAsync(mailbox, folder, since, cancellationToken);
 
-    /// <summary>Called by the writer for each committed unit.</summary>
+    /// <summary>Called by the writer for each committed write batch.</summary>
     public void Committed(CommitUnit unit)
     {
         lock (_gate)
@@ -123,7 +123,7 @@ internal sealed class FolderCache(IFolderStore stored) : IFolderStore
         }
     }
 
-    /// <summary>Clears the cache. The writer calls it when mailboxes may have changed outside a commit unit.</summary>
+    /// <summary>Clears the cache. The writer calls it when mailboxes may have changed outside a write batch.</summary>
     public void Forget()
     {
         lock (_gate)

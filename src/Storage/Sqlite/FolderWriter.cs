@@ -178,7 +178,7 @@ internal sealed class FolderWriter(Database database, CounterCache counters, Rem
 
     public string? Hide(StoreOperation.HideCopy hide)
     {
-        // The statement copies the folder's row, which must include the earlier units of this transaction.
+        // The statement copies the folder's row, which must include the earlier write batches of this transaction.
         counters.Flush();
         Run(UnfinishedCopySql.Hide, hide.Mailbox.Value, (long)hide.Folder.Value, (long)hide.UidEnd.Value);
         return null;

@@ -19,7 +19,7 @@ internal sealed class RemovalStamps
 
     public void Committed(CommitUnit unit)
     {
-        // A removal always has its own commit unit, in which it is the first operation.
+        // A removal always has its own write batch, in which it is the first operation.
         if (unit.Operations is [StoreOperation.DeleteMessages delete, ..])
         {
             ref var removals = ref _removals[delete.Mailbox.Value & (Stripes - 1)];

@@ -22,10 +22,12 @@ public sealed record SqliteStoreOptions
     /// <summary>The maximum number of bytes in the commit queue. A slow disk writes 64 MiB in seconds.</summary>
     public long LaneOctetsMax { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>The maximum number of commit units and directory changes in the commit queue.</summary>
+    /// <summary>The maximum number of write batches and directory changes in the commit queue.</summary>
     public int LaneUnitsMax { get; init; } = 16_384;
 
-    /// <summary>The maximum bytes per transaction, which limits how long the first unit waits for the last.</summary>
+    /// <summary>
+    /// The maximum bytes per transaction, which limits how long the first write batch waits for the last.
+    /// </summary>
     public long BatchOctetsMax { get; init; } = 8L * 1024 * 1024;
 
     public int BatchUnitsMax { get; init; } = 1_024;

@@ -5,7 +5,7 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>Writes the operations of a commit unit as rows, inside the caller's transaction.</summary>
+/// <summary>Writes the operations of a write batch as rows, inside the caller's transaction.</summary>
 internal sealed class UnitWriter(
     Database database, CounterCache counters, RemovedKeeping removed, TimeProvider time)
 {
@@ -65,7 +65,7 @@ internal sealed class UnitWriter(
     public long SpoolChange { get; set; }
 
     /// <summary>
-    /// Returns null on success. Otherwise returns why the unit is refused, and the caller must roll back.
+    /// Returns null on success. Otherwise returns why the write batch is refused, and the caller must roll back.
     /// </summary>
     public string? Write(CommitUnit unit)
     {

@@ -18,9 +18,9 @@ internal sealed record WriterContext(
     FreeList FreeList);
 
 /// <summary>
-/// The single SQLite writer thread. It commits the complete units at the head of the queue as one transaction with one
-/// sync, then reports their outcomes. Units that arrive meanwhile form the next batch, which starts when
-/// <see cref="CommitPace"/> allows.
+/// The single SQLite writer thread. It commits the complete write batches at the head of the queue as one transaction
+/// with one sync, then reports their outcomes. Write batches that arrive meanwhile form the next transaction, which
+/// starts when <see cref="CommitPace"/> allows.
 /// </summary>
 internal sealed class Writer
 {
@@ -71,7 +71,9 @@ internal sealed class Writer
 
     public void Start() => _thread.Start();
 
-    /// <summary>Waits until complete units are committed and the rest have failed. Close the queue first.</summary>
+    /// <summary>
+    /// Waits until complete write batches are committed and the rest have failed. Close the queue first.
+    /// </summary>
     public void Join() => _thread.Join();
 
     /// <summary>
@@ -114,7 +116,7 @@ internal sealed class Writer
         FailWhatIsLeft();
     }
 
-    // True if the queue is closed and its first unit waits for contributors that will never finish.
+    // True if the queue is closed and its first write batch waits for contributors that will never finish.
     private bool IsClosing() => _context.Lane.IsClosed && _waiting.Count > 0 && !HeadIsReady();
 
     private bool HeadIsReady() =>
@@ -171,7 +173,7 @@ internal sealed class Writer
         var started = _context.Time.GetTimestamp();
         try
         {
-            // Invalid units are rare. Only if there is one is the batch rewritten with a savepoint per unit.
+            // Invalid write batches are rare, so a savepoint per batch is used only after one has failed.
             if (!TryWriteAll())
             {
                 WriteEach();
@@ -202,7 +204,9 @@ internal sealed class Writer
         EndBatch();
     }
 
-    /// <summary>Reports the outcomes of a committed batch, some of whose units may have been refused.</summary>
+    /// <summary>
+    /// Reports the outcomes of a committed transaction, some of whose write batches may have been refused.
+    /// </summary>
     private void EndBatch()
     {
         foreach (var (unit, reason) in _refused)
@@ -217,7 +221,7 @@ internal sealed class Writer
             _batch.Remove(unit);
         }
 
-        // The caches are updated first, because a refused caller reads again and must see the other units' writes.
+        // Update the caches first: a refused caller reads again and must see what the other batches wrote.
         foreach (var unit in _batch)
         {
             _context.Removals.Committed(unit);
@@ -278,7 +282,7 @@ internal sealed class Writer
         Commit();
     }
 
-    /// <summary>Returns null, or why the unit is refused. Database failures are thrown to the caller.</summary>
+    /// <summary>Returns null, or why the write batch is refused. Database failures are thrown to the caller.</summary>
     private string? WriteOne(CommitUnit unit, bool flush)
     {
         try
@@ -293,7 +297,7 @@ internal sealed class Writer
         }
         catch (Exception thrown) when (thrown is not SqliteFault { IsOfWriter: false })
         {
-            // An invalid unit is refused, so that it does not stop all other mail.
+            // An invalid write batch is refused, so that it does not stop all other mail.
             return thrown.Message;
         }
     }

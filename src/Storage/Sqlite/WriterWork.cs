@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>
-/// A write other than a commit unit, such as a directory change or a sweep. It runs in its own transaction, in queue
+/// A write other than a write batch, such as a directory change or a sweep. It runs in its own transaction, in queue
 /// order.
 /// </summary>
 internal abstract class WriterWork

@@ -7,7 +7,7 @@ namespace MailCluster.Storage.Stores;
 /// </summary>
 internal static class OutboundSql
 {
-    /// <summary>The refusal reason for a commit unit that would exceed its user's sending limit.</summary>
+    /// <summary>The refusal reason for a write batch that would exceed its user's sending limit.</summary>
     public const string OverLimit = "more recipients than its user may send to";
 
     /// <summary>Matches outbound rows that are neither held nor given up.</summary>

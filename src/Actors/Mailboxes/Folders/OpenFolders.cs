@@ -154,7 +154,7 @@ public sealed class OpenFolders : IDisposable
     }
 
     /// <summary>Applies a change on the node that owns the mailbox. A large change takes several commits.</summary>
-    /// <param name="bodies">As in <see cref="MailboxProtocol.Change"/>.</param>
+    /// <param name="bodies">The bodies of the added messages, in order. Empty if they are already stored.</param>
     /// <exception cref="AskFailedException">It is unknown whether the change was made.</exception>
     public ValueTask<MailboxChanged> ChangeAsync(
         MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies) =>

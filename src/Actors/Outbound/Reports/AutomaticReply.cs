@@ -65,7 +65,7 @@ public static class AutomaticReply
             : ReplyHindrance.NotToUser;
     }
 
-    /// <param name="octets">As in <see cref="HindranceOf"/>.</param>
+    /// <param name="octets">The received message as stored, or only its header.</param>
     /// <param name="sender">The message's sender, who gets the reply (RFC 3834 §4).</param>
     /// <param name="address">The user's address.</param>
     /// <param name="body">The body id of the reply, which makes its Message-ID unique.</param>

@@ -30,7 +30,7 @@ public enum ReportedAction
 /// <param name="Notify">The NOTIFY parameter of RCPT.</param>
 public sealed record ReportedRecipient(string Address, ReportedAction Action, RemoteReply Reply, NotifyOn Notify)
 {
-    /// <summary>As in <see cref="ReportWishes"/>.</summary>
+    /// <summary>The decoded ORCPT= value, or null if it was not given (see <see cref="ReportWishes"/>).</summary>
     public string? OriginalRecipient { get; init; }
 
     /// <summary>The remote server that replied or was tried, or null if there was none.</summary>
@@ -55,7 +55,7 @@ public sealed record ReportedMessage(
 {
     public ReturnedPart Return { get; init; }
 
-    /// <summary>As in <see cref="ReportWishes"/>.</summary>
+    /// <summary>The decoded ENVID= value, or null if it was not given.</summary>
     public string? EnvelopeId { get; init; }
 
     /// <summary>True if MAIL had the SMTPUTF8 parameter.</summary>
