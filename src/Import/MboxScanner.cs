@@ -123,8 +123,9 @@ internal sealed class MboxScanner(ReadOctets read, long start)
         // Ordinary text has neither a date at its end nor a header field after it, so this line is ambiguous.
         if (isDated || isMailNext)
         {
-            _doubt ??= $"Line {line.Number} may begin another message or be text: "
-                + "if it begins one, it needs an empty line before it and a date; if it is text, put \">\" in front of it.";
+            _doubt ??= $"Line {line.Number} could be the start of a new message or part of the body. "
+                + "If it starts a message, give it a date and put an empty line before it. "
+                + "Otherwise, put \">\" in front of it.";
         }
 
         return false;

@@ -27,7 +27,7 @@ internal sealed class DeadNodes(MemberDependencies parts, Action done)
         {
             _ = _seen.TryAdd(peer, parts.Time.GetTimestamp());
 
-            // A node that only missed renewals may recover, as after a database outage, so wait for a steady lease.
+            // After a database outage the peer may still recover, so wait until our own renewals are regular again.
             if (!Volatile.Read(ref _isUnderWay) && (lease.IsSteady || IsGone(table, peer))
                 && parts.Time.GetElapsedTime(_seen[peer]) >= parts.Options.ClaimStagger * rank)
             {

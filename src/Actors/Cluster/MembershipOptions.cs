@@ -27,7 +27,7 @@ public sealed record MembershipOptions
 
     internal TimeSpan RetryAfter => LeaseDuration / 25;
 
-    /// <summary>A longer interval between two renewals means that the lease is no longer steady.</summary>
+    /// <summary>The longest interval between two lease renewals that still counts as uninterrupted.</summary>
     internal TimeSpan SteadyWithin => LeaseDuration / 2;
 
     /// <summary>Nodes claim a dead node's shards in turn, each this much later than the one before.</summary>

@@ -136,7 +136,7 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
         }
     }
 
-    /// <summary>Starts serving the tenure's shards on this node.</summary>
+    /// <summary>Starts serving a shard group that this node has taken over.</summary>
     public void Open(ShardTenure tenure) => Change(() =>
     {
         if (tenure.At != ShardTenure.Stage.Taken || _tenures[tenure.Group.Number] != tenure)
@@ -150,7 +150,8 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
     });
 
     /// <summary>
-    /// Stops new work in the tenure's shards. Returns the residents to drain, or null if there are none.
+    /// Stops new work in a shard group. Returns the components that must finish their work in it, or null if there are
+    /// none.
     /// </summary>
     public IShardResidents? Close(ShardTenure tenure)
     {
@@ -166,7 +167,7 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
         return residents;
     }
 
-    /// <summary>Forgets a tenure whose shards were released or lost.</summary>
+    /// <summary>Ends this node's ownership of a shard group after its shards were released or lost.</summary>
     public void Leave(ShardTenure tenure) => Change(() =>
     {
         if (_tenures[tenure.Group.Number] == tenure)

@@ -10,8 +10,8 @@ public sealed record SpoolOptions
     public int WaitersMax { get; init; } = 10_000;
 
     /// <summary>
-    /// The timeout for one visit to a mailbox, including its load. The default is 5 s. A mailbox that needs longer
-    /// continues to load.
+    /// The timeout for one round of deliveries to a mailbox, including loading it. The default is 5 s. A mailbox that
+    /// needs longer continues to load.
     /// </summary>
     public TimeSpan VisitDeadline { get; init; } = TimeSpan.FromSeconds(5);
 
@@ -22,13 +22,13 @@ public sealed record SpoolOptions
     public int VisitsMax { get; init; } = 256;
 
     /// <summary>
-    /// The maximum number of messages per visit. A mailbox with more is queued again after the others. The default is
-    /// 32.
+    /// The maximum number of messages delivered to a mailbox in one round. A mailbox with more is queued again after
+    /// the others. The default is 32.
     /// </summary>
     public int VisitRowsMax { get; init; } = 32;
 
     /// <summary>
-    /// The maximum number of mailboxes queued in memory for a visit. The default is 4096. The sweep finds the rest.
+    /// The maximum number of mailboxes that wait in memory for delivery. The default is 4096. The sweep finds the rest.
     /// </summary>
     public int ReadyMax { get; init; } = 4096;
 

@@ -4,7 +4,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>How a visit to a mailbox ended.</summary>
+/// <summary>The result of a visit: one round of deliveries from the spool to a mailbox.</summary>
 internal enum VisitEnd
 {
     /// <summary>No deliverable rows are left.</summary>
@@ -38,6 +38,6 @@ internal static class SpoolProtocol
     /// <param name="Oldest">When the oldest waiting row was queued.</param>
     public sealed record Swept(SpoolMailboxes? Mailboxes, DateTimeOffset? Oldest);
 
-    /// <param name="RetryAfter">The delay before the next visit, if this one failed.</param>
+    /// <param name="RetryAfter">The delay before the next round of deliveries, if this one failed.</param>
     public sealed record Visited(MailboxId Mailbox, VisitEnd End, TimeSpan RetryAfter);
 }

@@ -78,7 +78,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     }
 
     /// <summary>
-    /// Also runs before a restart. Requeues the stashed requests; if the actor stops, they are refused.
+    /// Requeues the stashed requests. A restarted actor handles them; if the actor stops, they are refused.
     /// </summary>
     protected override void PostStop()
     {

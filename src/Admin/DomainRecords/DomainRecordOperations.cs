@@ -8,7 +8,10 @@ namespace MailCluster.Frontend.Admin;
 internal sealed class DomainRecordOperations(
     CallerDirectory lookup, ISigningKeyStore store, DomainRecords records, MailHosts hosts, TimeProvider time)
 {
-    /// <summary>Also creates the domain's first keys, and activates every key whose record is published.</summary>
+    /// <summary>
+    /// Compares the domain's DNS records with the expected ones. It also creates the domain's first DKIM keys, and
+    /// activates every key whose record is published.
+    /// </summary>
     public async Task<Outcome<DomainRecordsView>> CheckAsync(
         Caller caller, string domain, CancellationToken cancellationToken)
     {

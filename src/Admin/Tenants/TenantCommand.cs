@@ -27,8 +27,9 @@ internal static class TenantCommand
     {
         var option = new Option<string?>("--dmarc")
         {
-            Description = "Sets what happens to mail that fails DMARC: none only adds a header, junk delivers it as "
-                + "junk, refuse also honours p=reject. Applies to listeners with SenderChecks \"Policy\"",
+            Description = "Sets what happens to mail that fails DMARC: \"none\" only adds a header, \"junk\" delivers "
+                + "it to Junk, and \"refuse\" is like \"junk\" but rejects it if the sender publishes p=reject. "
+                + "Applies to listeners with SenderChecks \"Policy\"",
         };
         option.AcceptOnlyFromAmong("none", "junk", "refuse");
         return option;

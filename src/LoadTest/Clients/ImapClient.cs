@@ -18,7 +18,10 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
 
     public Connection Connection { get; } = new(loop);
 
-    /// <summary>Receives each untagged response, without "* " and literals, together with its first literal.</summary>
+    /// <summary>
+    /// The callback for untagged responses. It gets the text without the leading "* " and without literals, and the
+    /// first literal as a separate argument.
+    /// </summary>
     public ResponseTaker? Untagged { get; set; }
 
     public delegate void ResponseTaker(string response, ReadOnlySpan<byte> literal);

@@ -219,7 +219,7 @@ internal sealed class SpfEvaluation(
         {
             if (++hosts > HostsMax)
             {
-                return new(OriginResult.PermError, "more than 10 hosts in mx of " + target);
+                return new(OriginResult.PermError, "more than 10 MX hosts for " + target);
             }
 
             var addresses = await dns.AddressesAsync(exchanger.Host, Family, cancellationToken).ConfigureAwait(false);

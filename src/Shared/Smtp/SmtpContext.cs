@@ -303,8 +303,8 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
     }
 
     /// <summary>
-    /// Returns the envelope, and records that the driver now holds a body for it. All chunks of a message get the same
-    /// instance.
+    /// Returns the envelope, and records that message data is now being received for it. Every BDAT chunk of a message
+    /// gets the same instance.
     /// </summary>
     public SmtpTransaction TransactionWithBody() => _body ??= Envelope();
 

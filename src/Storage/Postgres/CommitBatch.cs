@@ -286,7 +286,7 @@ internal sealed class CommitBatch
     {
         if (MarkOf(import.Mailbox.Value).IsClosedBefore(_units.Count))
         {
-            return "an import follows a removal in the same transaction";
+            return "an import cannot follow a removal in one transaction";
         }
 
         Columns.ImportMailbox.Add(import.Mailbox.Value);
@@ -331,7 +331,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(mailbox).TryClose(_units.Count))
         {
-            return "a folder change follows a removal in the same transaction";
+            return "a folder change cannot follow a removal in one transaction";
         }
 
         Columns.Others.Add(operation);
@@ -348,7 +348,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(mailbox).TryClose(_units.Count))
         {
-            return "a quota warning follows a removal in the same transaction";
+            return "a quota warning cannot follow a removal in one transaction";
         }
 
         Columns.Warned.Add(mailbox);
@@ -359,7 +359,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(rearm.Mailbox.Value).TryClose(_units.Count))
         {
-            return "a quota warning follows a removal in the same transaction";
+            return "a quota warning cannot follow a removal in one transaction";
         }
 
         Columns.RearmMailbox.Add(rearm.Mailbox.Value);
@@ -371,7 +371,7 @@ internal sealed class CommitBatch
     {
         if (!MarkOf(raise.Mailbox.Value).TryClose(_units.Count))
         {
-            return "an update of the oldest date follows a removal in the same transaction";
+            return "an update of the oldest date cannot follow a removal in one transaction";
         }
 
         Columns.RaiseMailbox.Add(raise.Mailbox.Value);
