@@ -27,7 +27,7 @@ export DOTNET_TieredPGO=0 # the compiler exits too soon to gain from profiling i
 
 projects=(Lint Tidy.Tests Shared.Tests Shared.Fuzz Actors.Tests ActorKit.Tests Simulation LoadTest.Tests Remote.Tests
   Frontend.Tests Deployment)
-integration_groups=(browsers filters tls load cluster failover upgrades packages)
+integration_groups=(crashes browsers filters tls load cluster failover upgrades packages)
 slow_groups=(seeds fuzz "${integration_groups[@]}")
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }
@@ -83,19 +83,49 @@ installing=$!
 wait "$installing"
 [ "$failed" -eq 0 ] || { echo "The build failed."; finish; }
 
-# prepare SUITE: builds the programs that only this suite needs.
-prepare() {
-  case $1 in
-    packages) ./package.sh ;;
-    upgrades) tests/Integration/build-old.sh ;;
-  esac
+# These suites depend on no timer, so they run at low priority on the CPU time that the others leave idle.
+untimed=(Lint Tidy.Tests Shared.Tests Simulation seeds)
+foreground=() background=()
+for suite in "${suites[@]}"; do
+  echo "0 1 0" >"TestResults/$suite.counts" # a suite that does not finish has failed
+  if contains "$suite" "${untimed[@]}"; then background+=("$suite"); else foreground+=("$suite"); fi
+done
+[ ${#foreground[@]} -gt 0 ] || { foreground=("${background[@]}") background=(); }
+
+run() {
+  echo "== $1, $SECONDS s after the start"
+  tests/run-suite.sh "$1"
 }
 
+# The last two groups test programs that the build of the solution does not make.
+build_programs() {
+  if contains upgrades "${suites[@]}"; then tests/Integration/build-old.sh || return; fi
+  if contains packages "${suites[@]}"; then ./package.sh; fi
+}
+
+(
+  renice -n 19 -p "$BASHPID" >/dev/null
+  for suite in "${background[@]}"; do run "$suite"; done
+  build_programs
+) >TestResults/background.log 2>&1 &
+background_job=$!
+
+wait_for_background() {
+  [ -n "$background_job" ] || return 0
+  wait "$background_job" || failed=$((failed + 1))
+  background_job=
+  cat TestResults/background.log
+}
+
+for suite in "${foreground[@]}"; do
+  if contains "$suite" upgrades packages; then wait_for_background; fi
+  run "$suite"
+done
+wait_for_background
+
 for suite in "${suites[@]}"; do
-  echo "== $suite, $SECONDS s after the start"
-  echo "0 1 0" >"TestResults/$suite.counts"
-  prepare "$suite" && tests/run-suite.sh "$suite"
   read -r p f s <"TestResults/$suite.counts"
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
 done
+echo "== finished after $SECONDS s"
 finish

@@ -10,6 +10,7 @@ postgres=('/usr/lib/postgresql/*/bin/initdb:postgresql')
 basics=(curl:curl python3:python3 openssl:openssl sqlite3:sqlite3 ps:procps runuser:util-linux ip:iproute2
   script:bsdutils strace:strace "${postgres[@]}")
 readers=(getmail:getmail6 mutt:mutt mbsync:isync offlineimap:offlineimap3)
+dovecot=(dovecot:dovecot-core /usr/lib/dovecot/pop3:dovecot-pop3d /usr/lib/dovecot/imap:dovecot-imapd)
 gssapi=('/usr/lib*/*/gssntlmssp/gssntlmssp.so:gss-ntlmssp')
 
 needs() {
@@ -22,11 +23,12 @@ needs() {
       echo promtool:prometheus haproxy:haproxy openssl:openssl go:golang-go
       echo /usr/share/gocode/src/github.com/Masterminds/sprig:golang-github-masterminds-sprig-dev ;;
     quick)
-      echo "${basics[@]}" "${readers[@]}" "${gssapi[@]}" promtool:prometheus eatmydata:eatmydata
+      echo "${basics[@]}" "${readers[@]}" "${gssapi[@]}" promtool:prometheus
       echo swaks:swaks '/usr/lib/*/perl5/*/Net/SSLeay.pm:libnet-ssleay-perl' mpop:mpop fetchmail:fetchmail msmtp:msmtp
       echo smtp-source:postfix node:nodejs /usr/share/nodejs/nodemailer:node-nodemailer
       echo krb5kdc:krb5-kdc kadmin.local:krb5-admin-server kinit:krb5-user gsasl:gsasl
-      echo dovecot:dovecot-core /usr/lib/dovecot/pop3:dovecot-pop3d /usr/lib/dovecot/imap:dovecot-imapd ;;
+      echo "${dovecot[@]}" ;;
+    crashes) echo "${basics[@]}" "${dovecot[@]}" eatmydata:eatmydata ;;
     cluster) echo "${basics[@]}" faketime:faketime ;;
     failover) echo "${basics[@]}" "${readers[@]}" smtp-source:postfix; needs browsers ;;
     browsers)

@@ -8,7 +8,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 
 suite=$1 filter=${FILTER:-} fuzz_seconds=${FUZZ_SECONDS:-1}
 results=$PWD/TestResults/$suite
-time_limit=1500 # seconds after which a suite that hangs is stopped and counted as failed
+time_limit=1800 # seconds after which a suite that hangs is stopped and counted as failed
 passed=0 failed=0 skipped=0
 
 # sum FILE ELEMENT ATTRIBUTE: adds up an attribute of all such elements in an XML result file.
@@ -87,13 +87,13 @@ case $suite in
   Simulation) DOTNET_TieredPGO=1 MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
   seeds) DOTNET_TieredPGO=1 run_xunit Simulation -method '*What_is_promised*' ;;
   [A-Z]*) run_xunit "$suite" ;;
-  quick) run_xunit Integration -trait Group=quick ;;
+  quick) run_xunit Integration -trait Group=quick -trait- Group=crashes ;; # a quick class may have slow crash tests
   *)
     # A checkout without history cannot build the released versions; build-old.sh has reported that.
     old_missing=()
     [ -x artifacts/0.3.0/mailcluster ] || old_missing+=(-class- '*.UpgradeTests')
     [ -x artifacts/0.4.0/mailcluster ] || old_missing+=(-class- '*.RollingUpgradeTests')
-    run_xunit Integration -trait "Group=$suite" -trait- Group=quick "${old_missing[@]}" ;;
+    run_xunit Integration -trait "Group=$suite" "${old_missing[@]}" ;;
 esac
 
 # Root can install every program, so a skipped test is a failure.

@@ -1,4 +1,4 @@
 using Xunit;
 
-// Two classes run at a time, because most tests wait for other programs and leave a core idle. See Alone.
-[assembly: CollectionBehavior(MaxParallelThreads = 2)]
+// Three classes run at a time, because most tests wait for other programs and leave a core idle. See Alone.
+[assembly: CollectionBehavior(MaxParallelThreads = 3)]

@@ -8,7 +8,7 @@ namespace MailCluster.Integration;
 /// Checks by hash that messages come back byte for byte below our trace fields. It covers the kinds of message that are
 /// easily damaged.
 /// </summary>
-[Trait("Group", "quick")]
+[Trait("Group", "load")]
 public sealed class BodyHashTests(ITestOutputHelper output)
 {
     private const int Messages = 1000;

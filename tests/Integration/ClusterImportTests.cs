@@ -9,9 +9,9 @@ namespace MailCluster.Integration;
 /// <summary>Mail can be imported through any node, whichever node owns the mailbox.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "cluster")]
-public sealed class ClusterImportTests : IDisposable
+public sealed class ClusterImportTests(SharedCluster shared) : IClassFixture<SharedCluster>, IDisposable
 {
-    private const int Nodes = 3;
+    private const int Nodes = SharedCluster.Nodes;
     private const int Users = 4;
 
     private readonly Workplace _workplace = new();
@@ -22,11 +22,11 @@ public sealed class ClusterImportTests : IDisposable
     public void An_import_at_any_node_keeps_ids_order_and_octets_and_brings_nothing_twice()
     {
         const int Messages = 150;
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
+        NodeCluster cluster = shared.Cluster;
         string mbox = Mbox(Messages);
 
         // With four mailboxes, at least one is owned by a node other than the one that is asked.
-        for (int user = 1; user <= Users; user++)
+        foreach (int user in shared.TakeUsers(Users))
         {
             string said = Import(cluster, 1 + (user % Nodes), user, mbox);
             Assert.Contains($"{Messages} messages", said, StringComparison.Ordinal);
@@ -53,9 +53,9 @@ public sealed class ClusterImportTests : IDisposable
     public void Folders_come_with_their_UIDs_wherever_the_home_of_the_mailbox_is()
     {
         const int Messages = 60;
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
+        NodeCluster cluster = shared.Cluster;
         string maildir = Maildir(Messages);
-        for (int user = 1; user <= Users; user++)
+        foreach (int user in shared.TakeUsers(Users))
         {
             foreach (int expected in new[] { Messages, 0 })
             {

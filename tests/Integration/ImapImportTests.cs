@@ -62,6 +62,7 @@ public sealed class ImapImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Group", "crashes")]
     public async Task Killed_in_the_middle_and_begun_again_it_brings_every_message_once()
     {
         const int Messages = 1500;

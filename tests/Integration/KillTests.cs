@@ -41,6 +41,7 @@ public sealed class KillTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Group", "crashes")]
     public void Unique_ids_go_on_rising_after_kill_9()
     {
         using Workplace workplace = new();

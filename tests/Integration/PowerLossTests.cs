@@ -5,7 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Acknowledged mail survives a power loss (invariant I1). strace shows the order of system calls.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "crashes")]
 public sealed partial class PowerLossTests
 {
     private const string EndOfMessage = "last-octets-of-this-message";

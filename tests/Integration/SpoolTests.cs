@@ -16,6 +16,7 @@ namespace MailCluster.Integration;
 public sealed class SpoolTests
 {
     [Fact]
+    [Trait("Group", "crashes")]
     public async Task What_a_broken_mailbox_cannot_take_is_acknowledged_survives_kill_9_and_arrives_once_when_mended()
     {
         Tool.Require("sqlite3");

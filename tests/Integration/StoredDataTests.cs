@@ -11,7 +11,7 @@ namespace MailCluster.Integration;
 /// Opens the stores in Stored, which make.py created with released versions. Every message, unique-id, password, alias,
 /// folder and flag must be intact, and new numbers must continue above the old ones.
 /// </summary>
-[Trait("Group", "quick")]
+[Trait("Group", "upgrades")]
 public sealed class StoredDataTests
 {
     private static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "Stored");

@@ -18,6 +18,7 @@ public sealed class PostgresServer : IDisposable
     private const int StartAttemptsMax = 5;
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60);
     private static readonly Lazy<PostgresServer> s_shared = new(() => new PostgresServer(InMemory(), []));
+    private static readonly Lazy<PostgresServer> s_prepared = new(Prepare);
     private static readonly string? s_programs = FindPrograms();
     private static int s_databases;
 
@@ -310,12 +311,20 @@ public sealed class PostgresServer : IDisposable
         }
     }
 
+    /// <summary>Runs initdb once. Copying its result is several times faster than running it for each server.</summary>
+    private static PostgresServer Prepare()
+    {
+        var prepared = new PostgresServer(InMemory());
+        var (program, arguments) = AsServer(
+            "initdb", "-D", prepared._directory, "-U", "postgres", "-E", "UTF8", "--locale=C", "--no-sync",
+            "--auth=scram-sha-256", "--pwfile", prepared.PasswordFile);
+        _ = ServerProcess.Run(program, arguments);
+        return prepared;
+    }
+
     private void Initialise()
     {
-        var (program, arguments) = AsServer(
-            "initdb", "-D", _directory, "-U", "postgres", "-E", "UTF8", "--locale=C", "--no-sync",
-            "--auth=scram-sha-256", "--pwfile", PasswordFile);
-        _ = ServerProcess.Run(program, arguments);
+        _ = ServerProcess.Run("cp", "-a", $"{s_prepared.Value._directory}/.", _directory);
         Configure(
             "listen_addresses = '127.0.0.1'",
             $"unix_socket_directories = '{_root}'",
