@@ -100,9 +100,9 @@ public sealed class ConnectionTimerTests(RunningNode node) : IClassFixture<Runni
     public async Task An_error_is_held_back_for_the_interval_and_what_is_pipelined_waits()
     {
         var client = await ConnectAsync(SmtpRole.Gateway);
-        await client.SettleAsync();
         await client.SendAsync("NOOP\r\nFOO\r\nNOOP\r\n");
-        Assert.Equal("250 2.0.0 OK\r\n", client.TakeText());
+        Assert.Equal("250 2.0.0 OK\r\n", await client.ReadAsync());
+        await client.BeHeldAsync();
 
         _scheduler.Advance(TimeSpan.FromSeconds(5) - TimeSpan.FromMilliseconds(1));
         Assert.Empty(client.TakeText());
@@ -120,6 +120,7 @@ public sealed class ConnectionTimerTests(RunningNode node) : IClassFixture<Runni
             ConnectionInactivityTimeout = TimeSpan.FromSeconds(6),
         });
         await client.SendAsync("FOO\r\n");
+        await client.BeHeldAsync();
         _scheduler.Advance(TimeSpan.FromSeconds(5) + IdleClock.Resolution);
         Assert.Equal("500 5.5.1 Command not recognized\r\n", await client.ReadAsync());
 
@@ -139,6 +140,7 @@ public sealed class ConnectionTimerTests(RunningNode node) : IClassFixture<Runni
             ConnectionInactivityTimeout = TimeSpan.FromSeconds(3),
         });
         await client.SendAsync("FOO\r\n");
+        await client.BeHeldAsync();
         _scheduler.Advance(TimeSpan.FromSeconds(3) + IdleClock.Resolution);
 
         Assert.Equal(TimedOut, await client.ReadAsync());
