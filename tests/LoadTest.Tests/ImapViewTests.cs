@@ -34,8 +34,8 @@ public sealed class ImapViewTests
     [InlineData("1 FETCH (UID 5 FLAGS ())", "its UID was 4")]
     [InlineData("1 FETCH (UID 4 FLAGS () MODSEQ (8))", "MODSEQ was 9")]
     [InlineData("1 FETCH (UID 4 FLAGS () MODSEQ (9))", "another session received the flags (\\Seen)")]
-    [InlineData("2 FETCH (UID 3 FLAGS ())", "preceding message has UID 4")]
-    [InlineData("OK [UIDVALIDITY 8] valid", "UIDVALIDITY was 7")]
+    [InlineData("2 FETCH (UID 3 FLAGS ())", "the preceding message has UID 4")]
+    [InlineData("OK [UIDVALIDITY 8] valid", "the UIDVALIDITY was 7")]
     public void What_does_not_is_told_with_the_reason(string response, string why)
     {
         var view = View(0);

@@ -93,7 +93,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     {
         _dns.AddText("example.test", "nothing else");
 
-        await RefusedAsync("example.test", "5.1.2", "neither");
+        await RefusedAsync("example.test", "5.1.2", "no MX, A or AAAA");
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
         _dns.Add("a.test", "192.0.2.1");
 
         Assert.Equal("a.test", Assert.Single(await HostsAsync("half.test")).Name);
-        await RefusedAsync("none.test", "5.4.4", "no addresses");
+        await RefusedAsync("none.test", "5.4.4", "no IP addresses");
     }
 
     [Theory]
@@ -172,7 +172,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
         var options = new RouteOptions { OwnNames = ["MX.ours.test"] };
 
         Assert.Equal(["a.test"], (await HostsAsync("example.test", options)).Select(static host => host.Name));
-        await RefusedAsync("first.test", "5.4.6", "leads back", options);
+        await RefusedAsync("first.test", "5.4.6", "loops back", options);
     }
 
     [Fact]
@@ -187,8 +187,8 @@ public sealed class RouteFinderTests : IAsyncDisposable
         var options = new RouteOptions { OwnAddresses = [IPAddress.Parse("192.0.2.9")] };
 
         Assert.Equal(["a.test"], (await HostsAsync("example.test", options)).Select(static host => host.Name));
-        await RefusedAsync("mail.customer.test", "5.4.6", "leads back", options);
-        await RefusedAsync("[192.0.2.9]", "5.4.6", "leads back", options);
+        await RefusedAsync("mail.customer.test", "5.4.6", "loops back", options);
+        await RefusedAsync("[192.0.2.9]", "5.4.6", "loops back", options);
     }
 
     [Theory]
