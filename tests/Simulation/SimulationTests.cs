@@ -33,6 +33,14 @@ public sealed class SimulationTests
         Assert.True(summary.Totals["folder reads"] > 20 * seeds && summary.Totals["flag changes"] > 2 * seeds);
     }
 
+    /// <summary>In these runs, a mailbox changes between two subscriptions.</summary>
+    [Theory]
+    [InlineData(215)]
+    [InlineData(248)]
+    [InlineData(874)]
+    public void An_idling_client_learns_of_changes_that_were_made_while_its_node_was_not_subscribed(ulong seed) =>
+        Assert.Null(SimulationRun.Of(seed).Failure);
+
     [Fact]
     public async Task One_seed_is_one_run_in_every_process()
     {

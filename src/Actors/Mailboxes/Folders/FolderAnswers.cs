@@ -16,6 +16,12 @@ internal sealed class FolderAnswers
     public static readonly TimeSpan WatchFor = TimeSpan.FromMinutes(1);
 
     /// <summary>
+    /// Is sent in place of a MODSEQ when a subscription begins. Changes before that moment were not notified, even if
+    /// the other node believes that it was subscribed, for example to the mailbox's previous owner.
+    /// </summary>
+    public static readonly ModSeq NewSubscription = new(-1);
+
+    /// <summary>
     /// The maximum number of subscriptions. Beyond it, other nodes get no notifications and query the store instead.
     /// </summary>
     private const int WatchesMost = 100_000;
@@ -91,7 +97,7 @@ internal sealed class FolderAnswers
         }
 
         // Repeat the last notification, which may have been dropped because the link's queue was full.
-        Tell(tell.From, mailbox, known?.Last ?? default);
+        Tell(tell.From, mailbox, known?.Last ?? NewSubscription);
     }
 
     private void Tell(NodePeer peer, MailboxId mailbox, ModSeq modSeq) => _asks.Tell(

@@ -235,7 +235,7 @@ public sealed class OpenFolders : IDisposable
             return;
         }
 
-        var wasHeard = HearsOf(mailbox);
+        var wasHeard = HearsOf(mailbox) && changed.Modseq != FolderAnswers.NewSubscription.Value;
         _heard[mailbox] = _asks!.Time.GetTimestamp();
         foreach (var folder in folders)
         {
