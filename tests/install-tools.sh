@@ -28,7 +28,8 @@ needs() {
       echo smtp-source:postfix node:nodejs /usr/share/nodejs/nodemailer:node-nodemailer
       echo krb5kdc:krb5-kdc kadmin.local:krb5-admin-server kinit:krb5-user gsasl:gsasl
       echo "${dovecot[@]}" ;;
-    crashes) echo "${basics[@]}" "${dovecot[@]}" eatmydata:eatmydata ;;
+    crashes) echo "${basics[@]}" eatmydata:eatmydata ;;
+    imports) echo "${basics[@]}" "${dovecot[@]}" "${readers[@]}" mpop:mpop fetchmail:fetchmail ;;
     cluster) echo "${basics[@]}" faketime:faketime ;;
     failover) echo "${basics[@]}" "${readers[@]}" smtp-source:postfix; needs browsers ;;
     browsers)

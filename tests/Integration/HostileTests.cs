@@ -9,7 +9,7 @@ namespace MailCluster.Integration;
 /// I10).
 /// </summary>
 [Collection(nameof(Alone))]
-[Trait("Group", "quick")]
+[Trait("Group", "load")]
 public sealed class HostileTests(ITestOutputHelper output)
 {
     private const int Connections = 100;

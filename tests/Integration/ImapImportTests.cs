@@ -8,7 +8,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Imports accounts from a running Dovecot. IMAP must then show the same mail, each message once.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "imports")]
 public sealed class ImapImportTests : IDisposable
 {
     private readonly Workplace _workplace = new();
@@ -62,7 +62,6 @@ public sealed class ImapImportTests : IDisposable
     }
 
     [Fact]
-    [Trait("Group", "crashes")]
     public async Task Killed_in_the_middle_and_begun_again_it_brings_every_message_once()
     {
         const int Messages = 1500;

@@ -8,7 +8,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Imported mail keeps its bytes and the ids that clients know, and no message is duplicated.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "imports")]
 public sealed class ImportTests : IDisposable
 {
     private readonly Workplace _workplace = new();
@@ -113,7 +113,6 @@ public sealed class ImportTests : IDisposable
     }
 
     [Fact]
-    [Trait("Group", "crashes")]
     public void An_importer_that_is_killed_and_begun_again_brings_every_message_once()
     {
         const int Messages = 3000;
@@ -140,7 +139,6 @@ public sealed class ImportTests : IDisposable
     }
 
     [Fact]
-    [Trait("Group", "crashes")]
     public async Task A_node_that_is_killed_and_started_again_gets_every_message_once_from_the_same_run()
     {
         const int Messages = 3000;
