@@ -28,6 +28,7 @@ needs() {
       echo smtp-source:postfix node:nodejs /usr/share/nodejs/nodemailer:node-nodemailer
       echo krb5kdc:krb5-kdc kadmin.local:krb5-admin-server kinit:krb5-user gsasl:gsasl
       echo "${dovecot[@]}" ;;
+    certificates) echo "${basics[@]}" pebble:pebble ;;
     crashes) echo "${basics[@]}" eatmydata:eatmydata ;;
     imports) echo "${basics[@]}" "${dovecot[@]}" "${readers[@]}" mpop:mpop fetchmail:fetchmail ;;
     cluster) echo "${basics[@]}" faketime:faketime ;;
@@ -35,8 +36,10 @@ needs() {
     browsers)
       echo "${basics[@]}" chromium:chromium php:php-cli
       echo /usr/share/roundcube/bin/gc.sh:roundcube-core /usr/share/doc/roundcube-sqlite3:roundcube-sqlite3 ;;
+    console) echo "${basics[@]}" chromium:chromium oathtool:oathtool ;;
     filters) echo "${basics[@]}" rspamd:rspamd clamd:clamav-daemon clamav-milter:clamav-milter ;;
     tls) echo "${basics[@]}" testssl:testssl.sh ;;
+    directories) echo "${basics[@]}" slapd:slapd ;;
     load | packages | upgrades) echo "${basics[@]}" ;;
   esac
 }

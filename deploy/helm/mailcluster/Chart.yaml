@@ -3,6 +3,6 @@ name: mailcluster
 description: "Mail front-end for hosting providers: SMTP in, POP3 and IMAP out, a cluster on PostgreSQL"
 type: application
 # Both are the version of the program (Directory.Build.props).
-version: 0.5.0
-appVersion: 0.5.0
+version: 0.6.0
+appVersion: 0.6.0
 kubeVersion: ">=1.27.0-0"

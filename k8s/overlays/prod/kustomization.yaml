@@ -8,7 +8,7 @@ resources:
 images:
   - name: mailcluster
     newName: registry.example.net/mail/mailcluster
-    newTag: 0.5.0
+    newTag: 0.6.0
 patches:
   - path: statefulset.yaml
   - path: horizontalpodautoscaler.yaml

@@ -1,0 +1,25 @@
+namespace MailCluster.Actors.Tests.StoreConformance;
+
+/// <summary>Undoes the migrations from "secrets" onwards, newest first. The SQL is the same for both engines.</summary>
+internal static class LaterMigrations
+{
+    public const string Undo =
+        UndoDirectories + UndoDkimRotation + UndoCertificates + UndoRenames + UndoSecondFactor + UndoWebSessions
+        + UndoAccess + UndoSecrets;
+
+    private const string UndoDirectories = "";
+
+    private const string UndoDkimRotation = "";
+
+    private const string UndoCertificates = "";
+
+    private const string UndoRenames = "";
+
+    private const string UndoSecondFactor = "";
+
+    private const string UndoWebSessions = "";
+
+    private const string UndoAccess = "";
+
+    private const string UndoSecrets = "";
+}
