@@ -38,10 +38,19 @@ public sealed record NodeOptions(string Name, string DataDirectory, string? Adve
 
 public sealed record StoreOptions(StoreKind Kind, string ConnectionString)
 {
+    /// <summary>Null if the store's secrets are not encrypted.</summary>
+    internal string? MasterKeyFile { get; init; }
+
     internal static StoreOptions Read(OptionReader reader) => new(
         reader.Choice("Kind", StoreKind.Sqlite,
             "Sqlite runs a single node and needs no setup. PostgreSql is required for a cluster."),
-        reader.OptionalText("ConnectionString", "The Npgsql connection string of the PostgreSQL database.", "") ?? "");
+        reader.OptionalText("ConnectionString", "The Npgsql connection string of the PostgreSQL database.", "") ?? "")
+    {
+        MasterKeyFile = reader.OptionalText("MasterKeyFile",
+            "The file with the master key, under which DKIM keys and other secrets in the store are encrypted. All "
+            + "nodes need the same key. `init` and `master-key create` write such a file. If null, secrets are stored "
+            + "unencrypted."),
+    };
 }
 
 /// <summary>One server certificate, selected by the host name that the client sends (SNI, RFC 6066 §3).</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Inspection;
 
@@ -37,6 +38,9 @@ internal abstract class StoreInspection : ISqlEngine, IAsyncDisposable
     /// <summary>Bytes inside the store's files that are reused before the files grow.</summary>
     public long ReusableBytes { get; protected set; }
 
+    /// <summary>Decrypts the DKIM keys, once it has been given the data key.</summary>
+    public SecretProtector Secrets { get; } = new();
+
     /// <summary>Returns null if a node would accept the store, otherwise why it appears to be rolled back.</summary>
     public abstract Task<string?> FindRollbackAsync(CancellationToken cancellationToken);
 
@@ -49,7 +53,7 @@ internal abstract class StoreInspection : ISqlEngine, IAsyncDisposable
             cancellationToken);
 
     public ValueTask<ImmutableArray<SigningKey>> ListKeysAsync(string domain, CancellationToken cancellationToken) =>
-        new SigningKeyStore(this).ListAsync(domain, cancellationToken);
+        new SigningKeyStore(this, Secrets).ListAsync(domain, cancellationToken);
 
     public async ValueTask<bool> HasDomainAsync(string domain, CancellationToken cancellationToken)
     {

@@ -4,6 +4,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Storage.History;
+using MailCluster.Storage.Secrets;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
@@ -79,6 +80,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     public IStsPolicyStore StsPolicies { get; private set; } = null!;
 
     public IAutoReplyStore AutoReplies { get; private set; } = null!;
+
+    internal SecretProtector Secrets { get; } = new();
 
     /// <summary>Lets a new store be registered as a service without becoming a member of this class.</summary>
     internal ISqlEngine Engine { get; private set; } = null!;
@@ -274,7 +277,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         MessageCache = new MessageCacheStore(engine);
         TextIndex = new PostgresTextIndex(engine);
         Outbound = new OutboundStore(engine);
-        SigningKeys = new SigningKeyStore(engine);
+        SigningKeys = new SigningKeyStore(engine, Secrets);
         StsPolicies = new StsPolicyStore(engine);
         Engine = engine;
         AutoReplies = new AutoReplyStore(engine);

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.History;
+using MailCluster.Storage.Secrets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using SQLitePCL;
@@ -73,7 +74,7 @@ public sealed class SqliteMailStore : IMailStore
         MessageCache = new MessageCacheStore(engine);
         TextIndex = new SqliteTextIndex(engine);
         Outbound = new OutboundStore(engine);
-        SigningKeys = new SigningKeyStore(engine);
+        SigningKeys = new SigningKeyStore(engine, Secrets);
         StsPolicies = new StsPolicyStore(engine);
         Engine = engine;
         AutoReplies = new AutoReplyStore(engine);
@@ -117,6 +118,8 @@ public sealed class SqliteMailStore : IMailStore
     public IStsPolicyStore StsPolicies { get; }
 
     public IAutoReplyStore AutoReplies { get; }
+
+    internal SecretProtector Secrets { get; } = new();
 
     /// <summary>Lets a new store be registered as a service without becoming a member of this class.</summary>
     internal ISqlEngine Engine { get; }

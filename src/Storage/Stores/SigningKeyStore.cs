@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
 /// <summary>Stores DKIM keys. A change counts as a directory change, so all nodes drop their caches.</summary>
-internal sealed class SigningKeyStore(ISqlEngine engine) : ISigningKeyStore
+internal sealed class SigningKeyStore(ISqlEngine engine, SecretProtector secrets) : ISigningKeyStore
 {
     private const int KeysPerDomain = 16;
 
@@ -17,11 +19,17 @@ internal sealed class SigningKeyStore(ISqlEngine engine) : ISigningKeyStore
         "INSERT INTO signing_key (domain, selector, algorithm, private_key, made, is_active) "
         + "VALUES ($1, $2, $3, $4, $5, $6)";
 
-    public ValueTask<ImmutableArray<SigningKey>> ListAsync(string domain, CancellationToken cancellationToken) =>
-        engine.ReadAsync(session => ListAsync(session, DomainName.ToAscii(domain)), cancellationToken);
+    public async ValueTask<ImmutableArray<SigningKey>> ListAsync(string domain, CancellationToken cancellationToken)
+    {
+        var stored = await engine.ReadAsync(
+            session => ListAsync(session, DomainName.ToAscii(domain)), cancellationToken).ConfigureAwait(false);
+        return [.. stored.Select(Decrypted)];
+    }
 
-    public Task<DirectoryChange> AddAsync(SigningKey key, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
+    public async Task<DirectoryChange> AddAsync(SigningKey key, CancellationToken cancellationToken)
+    {
+        var stored = secrets.Protect(SecretColumns.DkimKey, key.PrivateKey.Span);
+        return await engine.ChangeAsync(
             async session =>
             {
                 var domain = DomainName.ToAscii(key.Domain);
@@ -37,11 +45,12 @@ internal sealed class SigningKeyStore(ISqlEngine engine) : ISigningKeyStore
                 }
 
                 _ = await session.RunAsync(
-                    Add, domain, Selector(key.Selector), key.Algorithm, key.PrivateKey.ToArray(),
+                    Add, domain, Selector(key.Selector), key.Algorithm, stored,
                     key.Made.ToUnixTimeMilliseconds(), key.IsActive ? 1L : 0L).ConfigureAwait(false);
                 return DirectoryChange.Done;
             },
-            cancellationToken);
+            cancellationToken).ConfigureAwait(false);
+    }
 
     public Task<DirectoryChange> SetActiveAsync(
         string domain, string selector, bool isActive, CancellationToken cancellationToken) =>
@@ -64,6 +73,19 @@ internal sealed class SigningKeyStore(ISqlEngine engine) : ISigningKeyStore
 
     // A selector is part of a DNS name, and those are case-insensitive (RFC 4343 §3).
     private static string Selector(string selector) => DomainName.Fold(selector);
+
+    /// <summary>A damaged key is returned as it is stored, so that it does not hide the domain's other keys.</summary>
+    private SigningKey Decrypted(SigningKey key)
+    {
+        try
+        {
+            return key with { PrivateKey = secrets.Unprotect(SecretColumns.DkimKey, key.PrivateKey.Span) };
+        }
+        catch (CryptographicException)
+        {
+            return key;
+        }
+    }
 
     private Task<DirectoryChange> ChangeAsync(
         string sql, CancellationToken cancellationToken, params object[] values) =>

@@ -21,5 +21,6 @@ internal static class LaterMigrations
 
     private const string UndoAccess = "";
 
-    private const string UndoSecrets = "";
+    private const string UndoSecrets =
+        "DROP TABLE data_key; DROP TABLE wrapped_data_key; DROP TABLE IF EXISTS master_key_holder; ";
 }

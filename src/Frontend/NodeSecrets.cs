@@ -1,0 +1,34 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Cluster;
+using MailCluster.Frontend.Options;
+using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Sqlite;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Opens the store's secrets with the node's master key, and registers the services for them.</summary>
+internal static class NodeSecrets
+{
+    /// <exception cref="Storage.StoreOpenException">The key is missing or wrong.</exception>
+    public static async Task AddSecretsAsync(
+        this IServiceCollection services, MailClusterOptions options, IMailStore store, ClusterNode? cluster,
+        ILoggerFactory loggers, TimeProvider time)
+    {
+        var (engine, protector) = cluster is null
+            ? (((SqliteMailStore)store).Engine, ((SqliteMailStore)store).Secrets)
+            : (cluster.Mail.Engine, cluster.Mail.Secrets);
+        var encryption = new StoreEncryption(
+            engine, protector, cluster?.Name, time, loggers.CreateLogger("MailCluster.Secrets"));
+        await encryption.OpenAsync(options.Store.MasterKeyFile, CancellationToken.None);
+        services.AddSingleton(protector).AddSingleton(_ => encryption);
+        if (options.Store.MasterKeyFile is not null)
+        {
+            services.AddHostedService<EncryptionService>();
+        }
+    }
+
+    private sealed class EncryptionService(StoreEncryption encryption) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => encryption.RunAsync(stoppingToken);
+    }
+}

@@ -1,0 +1,38 @@
+namespace MailCluster.Storage.Secrets;
+
+/// <summary>A binary column whose values pass through <see cref="SecretProtector"/>. It may be NULL.</summary>
+/// <param name="Description">A plural noun for reports, such as "DKIM keys".</param>
+internal sealed record SecretColumn(string Table, string Column, string Description)
+{
+    /// <summary>The text columns of the table's primary key.</summary>
+    public string[] TextKeys { get; init; } = [];
+
+    /// <summary>The bigint columns of the table's primary key.</summary>
+    public string[] NumberKeys { get; init; } = [];
+
+    /// <summary>
+    /// The SET clause that discards an unreadable value, such as "password = NULL". If null, the row is deleted.
+    /// </summary>
+    public string? DiscardBySetting { get; init; }
+
+    /// <summary>Tells the operator what follows from discarding these secrets, in one sentence.</summary>
+    public required string AfterDiscard { get; init; }
+}
+
+/// <summary>
+/// Lists the columns that hold secrets. Encrypting existing rows and discarding unreadable ones work from this list.
+/// Never rename a listed table or column, because its name is authenticated with each value.
+/// </summary>
+internal static class SecretColumns
+{
+    public static readonly SecretColumn DkimKey = new("signing_key", "private_key", "DKIM keys")
+    {
+        TextKeys = ["domain", "selector"],
+        AfterDiscard = "Mail is sent unsigned until \"mailcluster domain dns\" has created and found new keys.",
+    };
+
+    public static readonly IReadOnlyList<SecretColumn> All =
+    [
+        DkimKey,
+    ];
+}

@@ -1,0 +1,72 @@
+using System.Security.Cryptography;
+using System.Text;
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Storage.Secrets;
+
+/// <summary>
+/// Encrypts secrets before they are stored, and decrypts them after they are read. In a store without a master key,
+/// values pass through unchanged. It is thread-safe and does no I/O.
+/// </summary>
+internal sealed class SecretProtector
+{
+    private const string NoKey =
+        "The store's secrets are encrypted, but this node has no master key. Set Store.MasterKeyFile and restart it.";
+
+    private volatile DataKey? _key;
+    private volatile bool _encrypts;
+    private int _lacksKey;
+
+    /// <summary>Raised once, when a node without the key first reads an encrypted value.</summary>
+    public event Action? KeyMissed;
+
+    /// <summary>True if new secrets are encrypted.</summary>
+    public bool Encrypts => _encrypts;
+
+    /// <summary>Not null if another node turned encryption on while this one had no key.</summary>
+    public string? Problem => Volatile.Read(ref _lacksKey) == 0 ? null : NoKey;
+
+    /// <param name="encrypts">False while another node could not read encrypted values yet.</param>
+    public void Use(DataKey key, bool encrypts)
+    {
+        _key = key;
+        _encrypts = encrypts;
+    }
+
+    /// <summary>Returns the value to store in the column.</summary>
+    /// <exception cref="StoreUnavailableException">The store is encrypted, and this node has no key.</exception>
+    public byte[] Protect(SecretColumn column, ReadOnlySpan<byte> secret) =>
+        _encrypts ? _key!.Encrypt(column, secret)
+        : Problem is { } problem ? throw new StoreUnavailableException(problem)
+        : secret.ToArray();
+
+    /// <summary>Returns the secret in a value of the column.</summary>
+    /// <exception cref="StoreUnavailableException">The value is encrypted, and this node has no key.</exception>
+    /// <exception cref="CryptographicException">The value is damaged, or comes from another store.</exception>
+    public byte[] Unprotect(SecretColumn column, ReadOnlySpan<byte> stored)
+    {
+        if (!stored.StartsWith(DataKey.Marker))
+        {
+            return stored.ToArray();
+        }
+
+        if (_key is { } key)
+        {
+            return key.Decrypt(column, stored);
+        }
+
+        if (Interlocked.Exchange(ref _lacksKey, 1) == 0)
+        {
+            KeyMissed?.Invoke();
+        }
+
+        throw new StoreUnavailableException(NoKey);
+    }
+
+    /// <inheritdoc cref="Protect"/>
+    public byte[] ProtectText(SecretColumn column, string secret) => Protect(column, Encoding.UTF8.GetBytes(secret));
+
+    /// <inheritdoc cref="Unprotect"/>
+    public string UnprotectText(SecretColumn column, ReadOnlySpan<byte> stored) =>
+        Encoding.UTF8.GetString(Unprotect(column, stored));
+}
