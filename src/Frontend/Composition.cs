@@ -20,6 +20,7 @@ using MailCluster.Frontend.Edge.Clocks;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Tls;
+using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
@@ -73,6 +74,7 @@ internal static class Composition
                 var http = new List<(string Binding, ListenOptions Options)>();
                 var tenants = await RemoteMail.TenantsAsync(options.Outbound.Routes, store.Tenants);
                 var builder = Describe(options, foundation, store, cluster, tenants, http, time);
+                await builder.Services.AddSecretsAsync(options, store, cluster, foundation.Loggers, time);
                 builder.Services.AddSingleton(await actors);
                 return new Node(options, foundation, store, cluster, Build(builder), http);
             }
@@ -141,6 +143,7 @@ internal static class Composition
         AddQuotas(services, options.Quota);
         AddTrace(services, options.Trace);
         AddEdge(services, options);
+        services.AddWebListeners();
         services.AddSingleton<IResourceShortage>(provider => provider.GetRequiredService<ResourceWatch>());
         services.AddSingleton(options.Accounts).AddAdmin(options.Http.AdminTokenFile);
         services.Configure<HostOptions>(
@@ -158,6 +161,7 @@ internal static class Composition
         var app = builder.Build();
         app.UseExceptionHandler();
         app.UseStatusCodePages();
+        app.UseWebListeners();
         AdminRoutes.AddTo(app);
         app.UseRouting();
         app.MapObservability();
@@ -311,6 +315,7 @@ internal static class Composition
     {
         kestrel.AddServerHeader = false;
         kestrel.Limits.MaxRequestBodySize = AdminRequestOctetsMax;
+        WebListeners.Listen(kestrel, options.Web, listeners);
         foreach (var endpoint in options.Http.Endpoints)
         {
             kestrel.Listen(endpoint, listen => listeners.Add(("http", listen)));

@@ -13,6 +13,7 @@ using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Clocks;
 using MailCluster.Frontend.Edge.Tls;
+using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Milter;
@@ -64,7 +65,7 @@ internal sealed class Node(
         _ = (app.Services.GetRequiredService<EdgeServices>(), app.Services.GetRequiredService<RetentionSweep>(),
             app.Services.GetRequiredService<CertificateWatch>(), app.Services.GetRequiredService<MilterMetrics>(),
             app.Services.GetRequiredService<OutboundMail>(), app.Services.GetRequiredService<IRemoteTransport>(),
-            app.Services.GetRequiredService<OriginMetrics>());
+            app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
         if (cluster is null)
         {
             // A single node never creates the cluster metrics, so create them here.

@@ -32,7 +32,7 @@ internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler
     private static ProblemHttpResult? Authenticate(HttpContext context)
     {
         var header = context.Request.Headers.Authorization.ToString();
-        if (header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+        if (WebListener.Of(context) is null && header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
             && context.RequestServices.GetRequiredService<AdminToken>().Matches(header[Scheme.Length..].Trim()))
         {
             context.RequestServices.GetRequiredService<RequestCaller>().Caller = Caller.Host;

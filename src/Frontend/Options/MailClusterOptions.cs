@@ -36,6 +36,8 @@ public sealed record MailClusterOptions
 
     public required HttpOptions Http { get; init; }
 
+    internal WebOptions Web { get; init; } = new();
+
     public required LogOptions Log { get; init; }
 
     public required TelemetryOptions Telemetry { get; init; }
@@ -60,6 +62,11 @@ public sealed record MailClusterOptions
             for (var index = 0; index < Imap.Bindings.Length; index++)
             {
                 yield return (BindingKey("Imap", index), Imap.Bindings[index].Name, Imap.Bindings[index].Endpoints);
+            }
+
+            for (var index = 0; index < Web.Bindings.Length; index++)
+            {
+                yield return (BindingKey("Web", index), Web.Bindings[index].Name, Web.Bindings[index].Endpoints);
             }
 
             yield return ("Http:Endpoint", "http", Http.Endpoints);
@@ -91,7 +98,7 @@ public sealed record MailClusterOptions
         {
             Node = node,
             Store = reader.Section("Store", "The database that stores mail and accounts.", StoreOptions.Read),
-            Tls = reader.Section("Tls", "The TLS certificates, which all mail listeners share.", TlsOptions.Read),
+            Tls = reader.Section("Tls", "The TLS certificates, which all listeners share.", TlsOptions.Read),
             Smtp = reader.Section("Smtp",
                 "Receiving mail over SMTP, from other servers and from users.", SmtpOptions.Read),
             Outbound = reader.Section("Outbound", "Delivering mail to remote servers.", RemoteMailOptions.Read),
@@ -113,6 +120,8 @@ public sealed record MailClusterOptions
             Http = reader.Section("Http",
                 "The HTTP endpoint for metrics, health checks and the admin "
                 + "API.", section => HttpOptions.Read(section, node.DataDirectory)),
+            Web = reader.Section("Web",
+                "The public web listeners for the console, the admin API and client discovery.", WebOptions.Read),
             Log = reader.Section("Log", "The log, which is written to standard output.", LogOptions.Read),
             Telemetry = reader.Section(
                 "Telemetry",

@@ -29,6 +29,14 @@ internal static class PortOffset
                 },
                 Pop3 = options.Pop3 with { Bindings = Move(options.Pop3.Bindings, offset) },
                 Imap = options.Imap with { Bindings = Move(options.Imap.Bindings, offset) },
+                Web = options.Web with
+                {
+                    Bindings =
+                    [
+                        .. options.Web.Bindings.Select(
+                            binding => binding with { Endpoints = Move(binding.Endpoints, offset) }),
+                    ],
+                },
                 Http = options.Http with { Endpoints = Move(options.Http.Endpoints, offset) },
                 Cluster = options.Cluster with { Endpoints = Move(options.Cluster.Endpoints, offset) },
             }

@@ -1,0 +1,70 @@
+using System.Net.Security;
+using MailCluster.Frontend.Edge.Tls;
+using MailCluster.Frontend.Options;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+
+namespace MailCluster.Frontend.Edge.Web;
+
+/// <summary>
+/// Adds the listeners of Web.Bindings to the node's Kestrel. Kestrel's default limits apply: 30 seconds and 32 KiB for
+/// the request headers, and at least 240 bytes a second for bodies in both directions.
+/// </summary>
+internal static class WebListeners
+{
+    public static void AddWebListeners(this IServiceCollection services) =>
+        services.AddSingleton<WebMetrics>().AddSingleton<WebConnections>().AddSingleton<WebRequests>();
+
+    /// <summary>Call before routing, so that public requests never reach metrics and health checks.</summary>
+    public static void UseWebListeners(this WebApplication app)
+    {
+        if (!app.Services.GetRequiredService<MailClusterOptions>().Web.Bindings.IsEmpty)
+        {
+            app.Use(app.Services.GetRequiredService<WebRequests>().InvokeAsync);
+        }
+    }
+
+    public static void Listen(
+        KestrelServerOptions kestrel, WebOptions options, List<(string Binding, ListenOptions Options)> listeners)
+    {
+        var services = kestrel.ApplicationServices;
+        foreach (var binding in options.Bindings)
+        {
+            foreach (var endpoint in binding.Endpoints)
+            {
+                kestrel.Listen(endpoint, listen =>
+                {
+                    // With one request per connection at a time, the connection limits also bound the requests.
+                    listen.Protocols = HttpProtocols.Http1;
+                    listen.Use(next => services.GetRequiredService<WebConnections>().Admit(binding, next));
+                    if (binding.Tls == WebTls.Implicit)
+                    {
+                        var certificates = new Lazy<CertificateCache>(services.GetRequiredService<CertificateCache>);
+                        listen.UseHttps(new TlsHandshakeCallbackOptions
+                        {
+                            OnConnection = handshake => SelectAsync(certificates.Value, handshake),
+                        });
+                    }
+
+                    listeners.Add((binding.Name, listen));
+                });
+            }
+        }
+    }
+
+    /// <summary>Copies the options, because Kestrel adds its ALPN list and the mail listeners share them.</summary>
+    private static async ValueTask<SslServerAuthenticationOptions> SelectAsync(
+        CertificateCache certificates, TlsHandshakeCallbackContext handshake)
+    {
+        var shared = await certificates.Handshake(
+            handshake.SslStream, handshake.ClientHelloInfo, null, handshake.CancellationToken).ConfigureAwait(false);
+        return new()
+        {
+            ServerCertificateContext = shared.ServerCertificateContext,
+            EnabledSslProtocols = shared.EnabledSslProtocols,
+            CipherSuitesPolicy = shared.CipherSuitesPolicy,
+            ApplicationProtocols = shared.ApplicationProtocols,
+            AllowRenegotiation = false,
+        };
+    }
+}

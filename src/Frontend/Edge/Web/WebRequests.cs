@@ -1,0 +1,102 @@
+using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Observability;
+using MailCluster.Frontend.Options;
+using Microsoft.AspNetCore.HttpOverrides;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace MailCluster.Frontend.Edge.Web;
+
+/// <summary>
+/// Hands each request of a public web listener to its <see cref="WebArea"/> or to the admin API. Any other path gets
+/// 404. Requests on Http.Endpoint pass through.
+/// </summary>
+internal sealed class WebRequests(
+    MailClusterOptions options, IEnumerable<WebArea> areas, WebMetrics metrics, IServiceProvider services)
+{
+    private readonly MountedArea[] _areas =
+        [.. areas.OrderBy(static area => area.Order).Select(area => new MountedArea(area, services))];
+
+    private readonly Dictionary<string, ForwardedHeadersMiddleware> _forwarders = options.Web.Bindings
+        .Where(static binding => !binding.ForwardedHeadersFrom.IsEmpty)
+        .ToDictionary(static binding => binding.Name, ForwardersOf);
+
+    private readonly Lazy<NodeStatus> _status = new(services.GetRequiredService<NodeStatus>);
+
+    public Task InvokeAsync(HttpContext context, RequestDelegate next) =>
+        WebListener.Of(context) is { } listener ? ServeAsync(context, listener, next) : next(context);
+
+    private static ForwardedHeadersMiddleware ForwardersOf(WebBindingOptions binding)
+    {
+        // Without a limit, the entries are read from the right up to the first address that is not trusted.
+        var trusted = new ForwardedHeadersOptions
+        {
+            ForwardedHeaders = ForwardedHeaders.XForwardedFor | ForwardedHeaders.XForwardedProto, ForwardLimit = null,
+        };
+        trusted.KnownProxies.Clear();
+        trusted.KnownIPNetworks.Clear();
+        foreach (var network in binding.ForwardedHeadersFrom)
+        {
+            trusted.KnownIPNetworks.Add(network);
+        }
+
+        return new(
+            static _ => Task.CompletedTask, NullLoggerFactory.Instance,
+            Microsoft.Extensions.Options.Options.Create(trusted));
+    }
+
+    private async Task ServeAsync(HttpContext context, WebListener listener, RequestDelegate adminApi)
+    {
+        // Leave the socket's thread, which also runs mail sessions.
+        await Task.Yield();
+        _forwarders.GetValueOrDefault(listener.Name)?.ApplyForwarders(context);
+        if (context.Connection.RemoteIpAddress is { IsIPv4MappedToIPv6: true } mapped)
+        {
+            context.Connection.RemoteIpAddress = mapped.MapToIPv4();
+        }
+
+        context.Response.Headers.XContentTypeOptions = "nosniff";
+        if (_status.Value.IsDraining)
+        {
+            // The client's next connection then reaches another node.
+            context.Response.Headers.Connection = "close";
+        }
+
+        var path = context.Request.Path;
+        var area = Array.Find(_areas, mounted => mounted.Area.Serves(context));
+        var isApi = path.StartsWithSegments(AdminEndpoints.Prefix) || path.StartsWithSegments("/openapi");
+        context.Response.OnCompleted(() =>
+        {
+            metrics.Answered(area?.Area.Name ?? (isApi ? "api" : "none"), context.Response.StatusCode);
+            return Task.CompletedTask;
+        });
+        if (area is not null)
+        {
+            await (await area.GetHandlerAsync())(context);
+        }
+        else if (isApi)
+        {
+            await adminApi(context);
+        }
+        else
+        {
+            context.Response.StatusCode = StatusCodes.Status404NotFound;
+        }
+    }
+
+    private sealed class MountedArea(WebArea area, IServiceProvider services)
+    {
+        private readonly Lock _gate = new();
+        private Task<RequestDelegate>? _handler;
+
+        public WebArea Area => area;
+
+        /// <summary>Builds the area at its first request, and again after a failure.</summary>
+        public Task<RequestDelegate> GetHandlerAsync()
+        {
+            lock (_gate)
+            {
+                return _handler is { IsFaulted: false } ? _handler : _handler = Task.Run(() => area.Build(services));
+            }
+        }
+    }
+}
