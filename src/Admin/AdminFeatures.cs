@@ -18,6 +18,8 @@ internal static class AdminFeatures
     [
         new([typeof(TenantOperations)], TenantEndpoints.Map, () => TenantJson.Default, TenantCommand.AddTo),
         new([typeof(DomainOperations)], DomainEndpoints.Map, () => DomainJson.Default, DomainCommand.AddTo),
+        new([typeof(DomainClaimOperations), typeof(Storage.Stores.DomainClaimStore)], DomainClaimEndpoints.Map,
+            () => DomainClaimJson.Default, DomainClaimCommand.AddTo),
         new([typeof(DomainRecordOperations)], DomainRecordEndpoints.Map, () => DomainRecordJson.Default,
             DomainRecordCommands.AddTo),
         new([typeof(UserOperations)], UserEndpoints.Map, () => UserJson.Default, UserCommand.AddTo),
@@ -29,8 +31,8 @@ internal static class AdminFeatures
         new([typeof(AliasOperations), typeof(AliasTargets)], AliasEndpoints.Map, () => AliasJson.Default,
             AliasCommand.AddTo),
         new([typeof(MailboxOperations)], MailboxEndpoints.Map, () => MailboxJson.Default, MailboxCommand.AddTo),
-        new([typeof(RemovedOperations), typeof(MessageRestorer)], RemovedEndpoints.Map, () => RemovedJson.Default,
-            RemovedCommands.AddTo),
+        new([typeof(RemovedOperations), typeof(MessageRestorer), typeof(RestoreRoom)], RemovedEndpoints.Map,
+            () => RemovedJson.Default, RemovedCommands.AddTo),
         new([typeof(ImportOperations)], ImportEndpoints.Map, () => UserImportJson.Default, null),
         new([typeof(UploadOperations), typeof(FolderOperations), typeof(MessageUpload)], UploadEndpoints.Map,
             () => UploadJson.Default, null),
@@ -38,6 +40,8 @@ internal static class AdminFeatures
             () => QueueJson.Default, QueueCommand.AddTo),
         new([typeof(QuotaOperations)], QuotaEndpoints.Map, () => QuotaJson.Default, QuotaCommand.AddTo),
         new([typeof(UsageOperations)], UsageEndpoints.Map, () => UsageJson.Default, UsageCommand.AddTo),
+        new([typeof(AdministratorOperations)], AdministratorEndpoints.Map, () => AdministratorJson.Default,
+            AdministratorCommand.AddTo),
         new([typeof(TraceOperations)], TraceEndpoints.Map, () => TraceJson.Default, TraceCommand.AddTo),
         new([typeof(ClusterOperations)], ClusterEndpoints.Map, () => ClusterJson.Default, ClusterCommand.AddTo),
     ];

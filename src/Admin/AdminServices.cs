@@ -1,3 +1,5 @@
+using MailCluster.Storage.Stores;
+
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>Registers the admin operations and their HTTP API.</summary>
@@ -6,7 +8,8 @@ internal static class AdminServices
     /// <summary>Creates the token file if it does not exist.</summary>
     public static void AddAdmin(this IServiceCollection services, string tokenFile)
     {
-        services.AddSingleton<CallerDirectory>();
+        services.AddSingleton<CallerDirectory>().AddSingleton<Authenticator>().AddSingleton<BearerTokens>();
+        services.AddSingleton<AuditLog>().AddSingleton<AdministratorStore>().AddSingleton<TokenStore>();
         foreach (var feature in AdminFeatures.All)
         {
             foreach (var service in feature.Services)

@@ -46,13 +46,22 @@ public sealed class PasswordVerifier : IDisposable
     /// Checks a password for PLAIN, LOGIN and USER/PASS. A full hashing queue causes a temporary failure, never a
     /// refusal.
     /// </summary>
-    public async ValueTask<SaslAnswer> CheckAsync(SaslStep.CheckPassword question, CancellationToken cancellationToken)
+    public ValueTask<SaslAnswer> CheckAsync(SaslStep.CheckPassword question, CancellationToken cancellationToken) =>
+        CheckAsync(question, isConsole: false, cancellationToken);
+
+    /// <param name="isConsole">
+    /// The console accepts only the main password, and asks for the second factor itself. Mail protocols accept only
+    /// app passwords once a second factor is set up or required.
+    /// </param>
+    internal async ValueTask<SaslAnswer> CheckAsync(
+        SaslStep.CheckPassword question, bool isConsole, CancellationToken cancellationToken)
     {
         try
         {
             var account = await FindAsync(question.User, cancellationToken);
             var mayLogIn = account is { Suspended: false, HasPassword: true } && IsOwn(question, account);
-            if (mayLogIn && _recent.Contains(account!, question.Password, out var known))
+            if (mayLogIn && _recent.Contains(account!, question.Password, out var known)
+                && Allows(account!, known, isConsole))
             {
                 _metrics.PasswordAccepted(cached: true);
                 return Accepted(account!, known);
@@ -65,7 +74,7 @@ public sealed class PasswordVerifier : IDisposable
                 return Unavailable;
             }
 
-            if (!mayLogIn || !derived.Matches)
+            if (!mayLogIn || !derived.Matches || !Allows(account!, derived.AppPassword, isConsole))
             {
                 _metrics.PasswordRefused();
                 return Refused;
@@ -97,7 +106,9 @@ public sealed class PasswordVerifier : IDisposable
         {
             var account = await FindAsync(question.User, cancellationToken);
             return new SaslAnswer.Keys(
-                OwnKeys(account, question.User),
+                account is { NeedsAppPassword: true, Keys: { } own }
+                    ? _decoys.For(question.User) with { Salt = own.Salt, Iterations = own.Iterations }
+                    : OwnKeys(account, question.User),
                 account is { Suspended: false, HasPassword: true } ? Identity(account) : null)
             {
                 AppPasswords = account?.AppPasswords ?? [],
@@ -112,7 +123,7 @@ public sealed class PasswordVerifier : IDisposable
 
     /// <summary>
     /// Finds the account of a user whom NTLM or GSSAPI has already authenticated. No local password is needed, but a
-    /// suspended user is refused.
+    /// suspended user is refused, and so is one who must use app passwords.
     /// </summary>
     public async ValueTask<SaslAnswer> FindAccountAsync(
         SaslStep.FindAccount question, CancellationToken cancellationToken)
@@ -120,7 +131,8 @@ public sealed class PasswordVerifier : IDisposable
         try
         {
             var account = await _directory.FindLoginAsync(question.Address, cancellationToken);
-            return new SaslAnswer.Account(account is { Suspended: false } ? Identity(account) : null);
+            return new SaslAnswer.Account(
+                account is { Suspended: false, NeedsAppPassword: false } ? Identity(account) : null);
         }
         catch (StoreUnavailableException)
         {
@@ -139,6 +151,7 @@ public sealed class PasswordVerifier : IDisposable
             {
                 null => "no such user",
                 { Suspended: true } => "the user or the tenant is suspended",
+                { NeedsAppPassword: true } => "not an app password, which the second factor makes necessary",
                 { HasPassword: false } => "the user has no password",
                 _ => "wrong password",
             };
@@ -148,6 +161,11 @@ public sealed class PasswordVerifier : IDisposable
             return "wrong name or password";
         }
     }
+
+    /// <summary>Checks an administrator's password in the hashing queue. Returns null if the queue is full.</summary>
+    /// <param name="keys">Null if there is no such administrator. The check takes as long then.</param>
+    internal Task<bool>? TryMatchAsync(ScramKeys? keys, string name, string password) =>
+        _lane.TryRun(() => ScramSha256.Matches(keys ?? _decoys.For(name), password));
 
     public void Dispose()
     {
@@ -163,6 +181,9 @@ public sealed class PasswordVerifier : IDisposable
         await _directory.FindLoginAsync(user, cancellationToken)
             ?? (_realms.AddressOf(user) is { } address
                 ? await _directory.FindLoginAsync(address, cancellationToken) : null);
+
+    private static bool Allows(AccountRecord account, int? appPassword, bool isConsole) =>
+        isConsole ? appPassword is null : appPassword is not null || !account.NeedsAppPassword;
 
     private static SaslAnswer.PasswordAccepted Accepted(AccountRecord account, int? appPassword) =>
         new(Identity(account) with { AppPassword = appPassword });

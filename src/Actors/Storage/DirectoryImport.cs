@@ -16,6 +16,9 @@ public sealed record DirectoryImport(
 
     /// <summary>If true, everything is validated but nothing is written.</summary>
     public bool IsDryRun { get; init; }
+
+    /// <summary>If set, every domain must already belong to this tenant. No domain is created.</summary>
+    internal Shared.TenantId? ConfinedTo { get; init; }
 }
 
 /// <param name="Line">The line number in the import file. Several users may share a line.</param>

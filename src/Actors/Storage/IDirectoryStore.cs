@@ -34,6 +34,13 @@ public sealed record AccountRecord(
 
     /// <summary>True if the account has any password, so the user can log in unless suspended.</summary>
     public bool HasPassword => Keys is not null || ForeignHash is not null || !AppPasswords.IsEmpty;
+
+    internal bool HasSecondFactor { get; init; }
+
+    internal bool TenantRequiresSecondFactor { get; init; }
+
+    /// <summary>Mail protocols cannot ask for a second factor, so they accept only app passwords then.</summary>
+    internal bool NeedsAppPassword => HasSecondFactor || TenantRequiresSecondFactor;
 }
 
 /// <param name="LocalPart">

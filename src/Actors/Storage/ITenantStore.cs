@@ -27,7 +27,10 @@ public sealed record TenantTerms(
     bool IsSuspended = false, long? TotalOctets = null, int? UsersMax = null, DmarcAction Dmarc = DmarcAction.Junk,
     bool HasSearchIndex = true);
 
-public sealed record TenantState(TenantId Id, string Name, TenantTerms Terms, long Domains);
+public sealed record TenantState(TenantId Id, string Name, TenantTerms Terms, long Domains)
+{
+    internal bool RequiresSecondFactor { get; init; }
+}
 
 /// <summary>The scope of a usage listing.</summary>
 public abstract record UsageScope

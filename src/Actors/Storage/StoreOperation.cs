@@ -197,6 +197,9 @@ public abstract record StoreOperation
     /// </summary>
     public sealed record NoteTrouble(DomainTrouble Trouble) : StoreOperation;
 
+    /// <summary>Adds an entry to the audit log, together with an administrator's change to the queue.</summary>
+    internal sealed record RecordAudit(AuditEntry Entry, DateTimeOffset Now) : StoreOperation;
+
     /// <summary>Ends a domain's backoff, if it has one, because it accepts mail again.</summary>
     public sealed record ClearTrouble(string Domain) : StoreOperation;
 

@@ -8,6 +8,11 @@ internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore di
     public async Task<Outcome<Page<AliasView>>> ListAsync(
         Caller caller, string domain, PageRequest page, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ReadTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (page.Fault is { } fault)
         {
             return fault;
@@ -24,11 +29,17 @@ internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore di
 
     public async Task<Outcome<AliasView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
-        await FindRecordAsync(caller, address, cancellationToken) is { } found
-            ? View(found) : Refusal.NotFound("alias", address);
+        caller.Require(Permission.ReadTenant) is { } denied ? denied
+        : await FindRecordAsync(caller, address, cancellationToken) is { } found ? View(found)
+        : Refusal.NotFound("alias", address);
 
     public async Task<Outcome<AliasView>> AddAsync(Caller caller, AliasView alias, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (!MailAddressText.TrySplitNew(alias.Address, true, out var localPart, out var domain, out var fault))
         {
             return Refusal.Invalid("The address", fault);
@@ -44,7 +55,7 @@ internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore di
             return invalid;
         }
 
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
         {
             return Refusal.NotFound("domain", domain);
         }
@@ -55,6 +66,7 @@ internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore di
         }
 
         ImmutableArray<string> targets = [.. alias.Targets.Distinct(StringComparer.OrdinalIgnoreCase)];
+        using var audit = caller.Audit("alias.add", owned.Tenant, alias.Address).Set("targets", null, targets);
         var change = await directory.AddAliasAsync(localPart, domain, targets, cancellationToken);
         return Refusal.From(change, "alias", alias.Address, $"{alias.Address} would point to itself.") is { } refusal
             ? refusal
@@ -62,12 +74,23 @@ internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore di
                 alias.Address, targets, await aliasTargets.WarningsAsync(caller, targets, cancellationToken));
     }
 
-    public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
-        Refusal.From(
-            await FindRecordAsync(caller, address, cancellationToken) is { } found
-                ? await directory.RemoveAliasAsync(found.LocalPart, found.DomainName, cancellationToken)
-                : DirectoryChange.NotFound,
-            "alias", address);
+    public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await FindRecordAsync(caller, address, cancellationToken) is not { } found
+            || await lookup.FindDomainAsync(caller, found.DomainName, cancellationToken) is not { } owned)
+        {
+            return Refusal.NotFound("alias", address);
+        }
+
+        using var audit = caller.Audit("alias.remove", owned.Tenant, address).Set("targets", found.Targets, null);
+        return Refusal.From(
+            await directory.RemoveAliasAsync(found.LocalPart, found.DomainName, cancellationToken), "alias", address);
+    }
 
     private static AliasView View(AliasRecord row) => new($"{row.LocalPart}@{row.DomainName}", row.Targets);
 

@@ -10,7 +10,8 @@ internal sealed class AppPasswordOperations(
 {
     public async Task<Outcome<Page<AppPasswordView>>> ListAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
-        await lookup.FindUserAsync(caller, address, cancellationToken) is { } account
+        caller.Require(Permission.ReadMailbox) is { } denied ? denied
+        : await lookup.FindUserAsync(caller, address, cancellationToken) is { } account
             ? new Page<AppPasswordView>(
                 [.. account.AppPasswords.Select(one => new AppPasswordView(one.Name, one.Created, one.LastUsed))], null)
             : Refusal.NotFound("user", address);
@@ -18,6 +19,11 @@ internal sealed class AppPasswordOperations(
     public async Task<Outcome<MadeAppPassword>> AddAsync(
         Caller caller, string address, NewAppPassword wanted, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeMailbox) is { } denied)
+        {
+            return denied;
+        }
+
         var name = wanted.Name.Trim();
         if (name.Length is 0 or > AppPassword.NameLengthMax || PasswordText.HasControl(name))
         {
@@ -41,6 +47,7 @@ internal sealed class AppPasswordOperations(
         var keys = account.Keys is { } own
             ? ScramSha256.Derive(password, own.Salt.AsSpan(), own.Iterations)
             : PasswordHasher.HashFor(account, password, options.Iterations);
+        using var audit = caller.Audit("app-password.add", account).Set("name", null, name);
         var change = await passwords.AddAppPasswordAsync(
             account, new AppPassword(0, name, keys, time.GetUtcNow(), null), cancellationToken);
         return change switch
@@ -53,9 +60,20 @@ internal sealed class AppPasswordOperations(
     }
 
     public async Task<Refusal?> RevokeAsync(
-        Caller caller, string address, string name, CancellationToken cancellationToken) =>
-        await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account
-            ? Refusal.NotFound("user", address)
-            : await passwords.RemoveAppPasswordAsync(account, name, cancellationToken) == DirectoryChange.Done
-                ? null : Refusal.NotFound("app password", name);
+        Caller caller, string address, string name, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ResetPassword) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        using var audit = caller.Audit("app-password.revoke", account).Set("name", name, null);
+        return await passwords.RemoveAppPasswordAsync(account, name, cancellationToken) == DirectoryChange.Done
+            ? null : Refusal.NotFound("app password", name);
+    }
 }

@@ -13,15 +13,23 @@ internal sealed class ClusterOperations(ClusterNode? cluster = null)
         "This is a single node (Store.Kind Sqlite). A cluster needs Store.Kind PostgreSql.");
 
     public async Task<Outcome<ClusterView>> ShowAsync(Caller caller, CancellationToken cancellationToken) =>
-        !caller.IsHost ? Refusal.HostOnly
+        caller.Require(Permission.ReadHost) is { } denied ? denied
         : cluster is null ? NoCluster
         : await DescribeAsync(cluster, cancellationToken);
 
     public async Task<Outcome<ClusterView>> DrainAsync(
-        Caller caller, string name, CancellationToken cancellationToken) =>
-        caller.IsHost && cluster is not null && !await cluster.RequestDrainAsync(name, cancellationToken)
+        Caller caller, string name, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
+        using var audit = caller.Audit("node.drain", null, name).Set("draining", false, true);
+        return cluster is not null && !await cluster.RequestDrainAsync(name, cancellationToken)
             ? Refusal.NotFound("running node", name)
             : await ShowAsync(caller, cancellationToken);
+    }
 
     private static async Task<ClusterView> DescribeAsync(ClusterNode cluster, CancellationToken cancellationToken)
     {

@@ -62,11 +62,12 @@ internal sealed class AdminClient : IDisposable
         string path, JsonTypeInfo<Page<T>> type, CancellationToken cancellationToken)
     {
         var items = new List<T>();
+        var separator = path.Contains('?') ? '&' : '?';
         string? after = null;
         do
         {
             var query = after is null ? "" : $"&after={Escape(after)}";
-            var page = await GetAsync($"{path}?limit={PageRequest.RowsMax}{query}", type, cancellationToken);
+            var page = await GetAsync($"{path}{separator}limit={PageRequest.RowsMax}{query}", type, cancellationToken);
             items.AddRange(page.Items);
             after = page.Next;
         }

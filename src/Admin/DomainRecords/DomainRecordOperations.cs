@@ -10,28 +10,36 @@ internal sealed class DomainRecordOperations(
 {
     /// <summary>
     /// Compares the domain's DNS records with the expected ones. It also creates the domain's first DKIM keys, and
-    /// activates every key whose record is published.
+    /// activates every key whose record is published, if the caller may change the domain.
     /// </summary>
     public async Task<Outcome<DomainRecordsView>> CheckAsync(
         Caller caller, string domain, CancellationToken cancellationToken)
     {
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        if (caller.Require(Permission.ReadTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
         {
             return Refusal.NotFound("domain", domain);
         }
 
         var name = DomainName.ToAscii(domain);
+        var mayChange = caller.May(Permission.ChangeTenant);
         var keys = await store.ListAsync(name, cancellationToken);
-        if (keys.IsEmpty)
+        if (keys.IsEmpty && mayChange)
         {
+            using var audit = caller.Audit("dkim.add", owned);
             await MakeKeysAsync(name, store, time, cancellationToken);
             keys = await store.ListAsync(name, cancellationToken);
         }
 
         var found = await records.CheckAsync(domain, hosts, keys, cancellationToken);
-        foreach (var key in keys.Where(key => !key.IsActive && found.Any(record =>
+        foreach (var key in keys.Where(key => mayChange && !key.IsActive && found.Any(record =>
             record.Name == SigningKeys.RecordName(key) && record.State == RecordState.Right)))
         {
+            using var audit = caller.Audit("dkim.activate", owned).Set("selector", null, key.Selector);
             await store.SetActiveAsync(name, key.Selector, isActive: true, cancellationToken);
         }
 
@@ -45,29 +53,44 @@ internal sealed class DomainRecordOperations(
 
     public async Task<Outcome<SigningKeysView>> ListKeysAsync(
         Caller caller, string domain, CancellationToken cancellationToken) =>
-        await lookup.FindDomainAsync(caller, domain, cancellationToken) is null
-            ? Refusal.NotFound("domain", domain)
-            : await ViewAsync(DomainName.ToAscii(domain), cancellationToken);
+        caller.Require(Permission.ReadTenant) is { } denied ? denied
+        : await lookup.FindDomainAsync(caller, domain, cancellationToken) is null ? Refusal.NotFound("domain", domain)
+        : await ViewAsync(DomainName.ToAscii(domain), cancellationToken);
 
     public async Task<Outcome<SigningKeysView>> AddKeysAsync(
         Caller caller, string domain, CancellationToken cancellationToken)
     {
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
         {
             return Refusal.NotFound("domain", domain);
         }
 
         var name = DomainName.ToAscii(domain);
+        using var audit = caller.Audit("dkim.add", owned);
         var change = await MakeKeysAsync(name, store, time, cancellationToken);
         return Refusal.From(change, "key", name, "The domain has too many keys; remove old ones.") is { } refusal
             ? refusal : await ViewAsync(name, cancellationToken);
     }
 
     public async Task<Refusal?> RemoveKeyAsync(
-        Caller caller, string domain, string selector, CancellationToken cancellationToken) =>
-        (caller.IsHost || await lookup.FindDomainAsync(caller, domain, cancellationToken) is not null)
-        && await store.RemoveAsync(DomainName.ToAscii(domain), selector, cancellationToken) == DirectoryChange.Done
+        Caller caller, string domain, string selector, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var owned = await lookup.FindDomainAsync(caller, domain, cancellationToken);
+        using var audit = caller.Audit("dkim.remove", owned?.Tenant, domain).Set("selector", selector, null);
+        return (caller.IsHost || owned is not null)
+            && await store.RemoveAsync(DomainName.ToAscii(domain), selector, cancellationToken) == DirectoryChange.Done
             ? null : Refusal.NotFound("key", selector);
+    }
 
     /// <summary>Creates one key of each algorithm, because not all receivers support Ed25519 (RFC 8463).</summary>
     /// <param name="domain">The name in A-labels.</param>

@@ -25,6 +25,14 @@ internal static class DomainCommand
             var wanted = new NewDomain(arguments.GetRequiredValue(name), arguments.GetValue(tenant));
             var added = await client.PostAsync(
                 "domains", wanted, DomainJson.Default.NewDomain, DomainJson.Default.DomainView, cancellationToken);
+            if (added.Pending is { } claim)
+            {
+                terminal.Line(
+                    $"Domain {wanted.Name} is pending. Publish a TXT record at {claim.RecordName} with the text "
+                    + $"\"{claim.RecordText}\", then run \"mailcluster domain verify {wanted.Name}\".");
+                return;
+            }
+
             var owner = added.CreatedTenant is null ? "the tenant" : "the new tenant";
             terminal.Line(
                 $"Domain {wanted.Name} was added to {owner} \"{added.Tenant}\"; mail for its users is now accepted.");

@@ -9,6 +9,11 @@ public sealed record DomainView(string Name, string Tenant)
     [Description("Only in the response to addDomain: the name of the tenant, if this request created it")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? CreatedTenant { get; init; }
+
+    [Description("Only while a domain that a tenant added waits for proof or approval")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [JsonInclude]
+    internal DomainClaimView? Pending { get; init; }
 }
 
 public sealed record NewDomain(

@@ -1,21 +1,27 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
 internal sealed class DomainOperations(
-    CallerDirectory lookup, IDirectoryStore directory, ITenantStore tenants, ISigningKeyStore keys)
+    CallerDirectory lookup, IDirectoryStore directory, ITenantStore tenants, ISigningKeyStore keys,
+    IQuotaStore quotas, DomainClaimOperations claims, ISqlEngine engine)
 {
     public async Task<Outcome<Page<DomainView>>> ListAsync(
         Caller caller, PageRequest page, CancellationToken cancellationToken)
     {
-        if ((caller.IsHost ? page.Fault : Refusal.HostOnly) is { } refusal)
+        if ((caller.Require(Permission.ReadTenant) ?? page.Fault) is { } refusal)
         {
             return refusal;
         }
 
-        var rows = await directory.ListDomainsAsync(page.After, page.RowsToRead, cancellationToken);
+        var rows = caller.Tenant is { } own
+            ? await engine.ReadAsync(
+                session => session.ListDomainsAsync(own, page.After ?? "", page.RowsToRead), cancellationToken)
+            : await directory.ListDomainsAsync(page.After, page.RowsToRead, cancellationToken);
         var views = new Dictionary<string, DomainView>(rows.Length);
         foreach (var row in rows)
         {
@@ -26,16 +32,28 @@ internal sealed class DomainOperations(
     }
 
     public async Task<Outcome<DomainView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
-        await lookup.FindDomainAsync(caller, name, cancellationToken) is { } found
-            ? await ViewAsync(found, cancellationToken) : Refusal.NotFound("domain", name);
+        caller.Require(Permission.ReadTenant) is { } denied ? denied
+        : await lookup.FindDomainAsync(caller, name, cancellationToken) is { } found
+            ? await ViewAsync(found, cancellationToken)
+        : caller.Tenant is not null && await claims.FindAsync(caller, name, null, cancellationToken) is { Value: { } claim }
+            ? Pending(claim)
+        : Refusal.NotFound("domain", name);
 
-    /// <summary>Creates the tenant if it does not exist, and says so in the result.</summary>
+    /// <summary>
+    /// Creates the tenant if it does not exist, and says so in the result. A tenant's own request only creates a claim.
+    /// </summary>
     public async Task<Outcome<DomainView>> AddAsync(
         Caller caller, NewDomain domain, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (!caller.IsHost)
         {
-            return Refusal.HostOnly;
+            var claim = await claims.AddAsync(caller, domain, cancellationToken);
+            return claim.IsRefused ? claim.Refusal : Pending(claim.Value);
         }
 
         if (MailAddressText.DomainFault(domain.Name) is { } fault)
@@ -50,6 +68,8 @@ internal sealed class DomainOperations(
 
         var tenant = domain.Tenant ?? domain.Name;
         var isNewTenant = await tenants.FindAsync(tenant, cancellationToken) is null;
+        using var audit = caller.Audit("domain.add", null, domain.Name).Set("tenant", null, tenant);
+        audit.NewTenant = tenant;
         var change = await directory.AddDomainAsync(tenant, domain.Name, cancellationToken);
         if (Refusal.From(change, "domain", domain.Name) is { } refusal)
         {
@@ -65,13 +85,25 @@ internal sealed class DomainOperations(
     public async Task<Refusal?> RemoveAsync(
         Caller caller, string name, bool withContents, CancellationToken cancellationToken)
     {
-        if (!caller.IsHost)
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
         {
-            return Refusal.HostOnly;
+            return denied;
         }
 
-        if (!withContents && await directory.FindDomainAsync(name, cancellationToken) is { } domain
-            && await ContentsAsync(domain, cancellationToken) is { IsEmpty: false } contents)
+        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
+        {
+            return caller.IsHost ? Refusal.NotFound("domain", name)
+                : await claims.RemoveAsync(caller, name, null, cancellationToken);
+        }
+
+        // Removing the domain and adding it again would lift its limits.
+        if (!caller.IsHost && await quotas.FindAsync(new LimitTarget.Domain(domain.Name), cancellationToken)
+            is { Domain: { StorageOctets: > MailboxLimits.None } or { RetentionDays: > MailboxLimits.None } })
+        {
+            return Refusal.Forbidden($"{domain.Name} has its own limits, so only the host can remove it.");
+        }
+
+        if (!withContents && await ContentsAsync(domain, cancellationToken) is { IsEmpty: false } contents)
         {
             return Refusal.Conflict(
                 "The domain is not empty",
@@ -79,10 +111,13 @@ internal sealed class DomainOperations(
                 + "(--with-users on the command line).");
         }
 
+        using var audit = caller.Audit("domain.remove", domain).Set("withUsers", null, withContents);
         return Refusal.From(
             await directory.RemoveDomainAsync(name, withContents, cancellationToken), "domain", name,
             $"{name} has users; withUsers=true removes them with their mail.");
     }
+
+    private static DomainView Pending(DomainClaimView claim) => new(claim.Name, claim.Tenant) { Pending = claim };
 
     /// <summary>Lists the domain's contents, reading only as many names as an error message shows.</summary>
     private async Task<DomainContents> ContentsAsync(DomainRecord domain, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -10,7 +11,7 @@ namespace MailCluster.Frontend.Admin;
 /// over the mailbox. A target equal to that address means the mailbox (see <see cref="AccountDirectory"/>).
 /// </summary>
 internal sealed class ForwardingOperations(
-    CallerDirectory lookup, IDirectoryStore directory, IPasswordStore users, AliasTargets aliasTargets)
+    CallerDirectory lookup, IDirectoryStore directory, ISqlEngine engine, AliasTargets aliasTargets)
 {
     /// <summary>Returns the alias that forwards the user's mail, or null if the mail is not forwarded.</summary>
     public static async ValueTask<AliasRecord?> FindAliasAsync(
@@ -21,6 +22,11 @@ internal sealed class ForwardingOperations(
     public async Task<Outcome<ForwardingView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ReadMailbox) is { } denied)
+        {
+            return denied;
+        }
+
         if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
         {
             return Refusal.NotFound("user", address);
@@ -33,6 +39,11 @@ internal sealed class ForwardingOperations(
     public async Task<Outcome<ForwardingView>> SetAsync(
         Caller caller, string address, NewForwarding wanted, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeMailbox) is { } denied)
+        {
+            return denied;
+        }
+
         if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
         {
             return Refusal.NotFound("user", address);
@@ -49,7 +60,7 @@ internal sealed class ForwardingOperations(
             .. keepsCopy ? (string[])[account.Address] : [],
             .. wanted.Targets.Where(target => !IsOwn(account, target)).Distinct(StringComparer.OrdinalIgnoreCase),
         ];
-        if (await StoreAsync(account, targets, wanted.Replaces, cancellationToken) is { } conflict)
+        if (await StoreAsync(caller, account, targets, wanted.Replaces, cancellationToken) is { } conflict)
         {
             return conflict;
         }
@@ -60,13 +71,19 @@ internal sealed class ForwardingOperations(
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeMailbox) is { } denied)
+        {
+            return denied;
+        }
+
         if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
         {
             return Refusal.NotFound("user", address);
         }
 
-        if (await FindAliasAsync(account, directory, cancellationToken) is not null)
+        if (await FindAliasAsync(account, directory, cancellationToken) is { } alias)
         {
+            using var audit = caller.Audit("forwarding.remove", account).Set("targets", alias.Targets, null);
             _ = await directory.RemoveAliasAsync(account.LocalPart, account.DomainName, cancellationToken);
         }
 
@@ -91,9 +108,11 @@ internal sealed class ForwardingOperations(
     }
 
     private async Task<Refusal?> StoreAsync(
-        AccountRecord account, ImmutableArray<string> targets, bool replaces, CancellationToken cancellationToken)
+        Caller caller, AccountRecord account, ImmutableArray<string> targets, bool replaces,
+        CancellationToken cancellationToken)
     {
-        if (await FindAliasAsync(account, directory, cancellationToken) is { } alias)
+        var alias = await FindAliasAsync(account, directory, cancellationToken);
+        if (alias is not null)
         {
             if (alias.Targets.ToHashSet(StringComparer.OrdinalIgnoreCase).SetEquals(targets))
             {
@@ -107,14 +126,23 @@ internal sealed class ForwardingOperations(
                     $"{account.Address} is forwarded to {string.Join(", ", alias.Targets)}. To change that, pass "
                     + "\"replaces\": true (--replace on the command line).");
             }
-
-            // Until the new alias is stored, mail goes to the user's own mailbox.
-            _ = await directory.RemoveAliasAsync(account.LocalPart, account.DomainName, cancellationToken);
         }
 
-        // An import is the only write that lets an alias have the name of a user.
-        var added = new ImportedAlias(0, account.LocalPart, account.DomainName, targets);
-        var result = await users.ImportAsync(new DirectoryImport(null, [], [added]), cancellationToken);
-        return result.Faults.IsEmpty ? null : Refusal.Conflict("Cannot set up forwarding", result.Faults[0].Reason);
+        using var audit = caller.Audit("forwarding.set", account).Set("targets", alias?.Targets, targets);
+        var change = await engine.ChangeAsync(
+            new ChangeNotice(account.DomainName),
+            async session =>
+            {
+                if (await session.FindAccountAsync(account.Id) is not { } current)
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                await session.DeleteAliasAsync(current.Domain, Folded.LocalPart(current.LocalPart));
+                await session.InsertAliasesAsync(current.Domain, [(current.LocalPart, targets)]);
+                return DirectoryChange.Done;
+            },
+            cancellationToken);
+        return Refusal.From(change, "user", account.Address);
     }
 }

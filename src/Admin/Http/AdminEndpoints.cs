@@ -1,6 +1,6 @@
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>The routes of the admin API. Every route requires the admin token.</summary>
+/// <summary>The routes of the admin API. Every route requires a token.</summary>
 internal static class AdminEndpoints
 {
     public const string Prefix = "/admin/v1";
@@ -10,6 +10,7 @@ internal static class AdminEndpoints
         var admin = routes.MapGroup(Prefix)
             .ProducesProblem(StatusCodes.Status400BadRequest)
             .ProducesProblem(StatusCodes.Status401Unauthorized)
+            .ProducesProblem(StatusCodes.Status403Forbidden)
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
         ((IEndpointConventionBuilder)admin).Finally(static endpoint => endpoint.RequestDelegate =
             new AdminRequest(((RouteEndpointBuilder)endpoint).RoutePattern, endpoint.RequestDelegate!).InvokeAsync);
@@ -20,7 +21,7 @@ internal static class AdminEndpoints
     }
 
     /// <summary>Describes a route for the OpenAPI document.</summary>
-    /// <param name="problems">The error statuses of this route, besides 400, 401 and 503.</param>
+    /// <param name="problems">The error statuses of this route, besides 400, 401, 403 and 503.</param>
     public static RouteHandlerBuilder Describe(
         this RouteHandlerBuilder route, string name, string summary, params ReadOnlySpan<int> problems)
     {

@@ -17,25 +17,41 @@ internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler
 {
     private const string Scheme = "Bearer ";
 
-    public Task InvokeAsync(HttpContext context)
+    public async Task InvokeAsync(HttpContext context)
     {
-        if ((Authenticate(context) ?? CheckQuery(context.Request) ?? CheckCharset(context.Request)) is { } problem)
+        if ((await AuthenticateAsync(context) ?? CheckQuery(context.Request) ?? CheckCharset(context.Request))
+            is { } problem)
         {
-            return problem.ExecuteAsync(context);
+            await problem.ExecuteAsync(context);
+            return;
         }
 
         DecodeSlashes(context);
-        return handler(context);
+        await handler(context);
     }
 
-    /// <summary>Answers 401 with a challenge (RFC 6750 §3) unless the request has the admin token.</summary>
-    private static ProblemHttpResult? Authenticate(HttpContext context)
+    /// <summary>
+    /// Answers 401 with a challenge (RFC 6750 §3) unless the request has a valid token or already has a caller. The
+    /// operations check what the caller may do.
+    /// </summary>
+    private static async ValueTask<ProblemHttpResult?> AuthenticateAsync(HttpContext context)
     {
+        var request = context.RequestServices.GetRequiredService<RequestCaller>();
         var header = context.Request.Headers.Authorization.ToString();
-        if (WebListener.Of(context) is null && header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
-            && context.RequestServices.GetRequiredService<AdminToken>().Matches(header[Scheme.Length..].Trim()))
+        var isPublic = WebListener.Of(context) is not null;
+        if (header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+            && await context.RequestServices.GetRequiredService<BearerTokens>()
+                .FindAsync(header[Scheme.Length..].Trim(), isPublic, context.RequestAborted) is { } caller)
         {
-            context.RequestServices.GetRequiredService<RequestCaller>().Caller = Caller.Host;
+            var source = context.Connection.RemoteIpAddress;
+            request.Caller = caller with
+            {
+                Source = (source is { IsIPv4MappedToIPv6: true } ? source.MapToIPv4() : source)?.ToString(),
+            };
+        }
+
+        if (request.Caller is not null)
+        {
             return null;
         }
 
@@ -43,7 +59,9 @@ internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler
             : "Bearer realm=\"mailcluster\", error=\"invalid_token\"";
         return AdminResults.Problem(
             StatusCodes.Status401Unauthorized, "The admin token is missing or wrong",
-            "Send \"Authorization: Bearer\" with the content of the file that Http.AdminTokenFile names.");
+            "Send \"Authorization: Bearer\" with a token from \"mailcluster token add\" that has not expired or been "
+            + "revoked. The content of Http.AdminTokenFile works "
+            + (isPublic ? "only on Http.Endpoint, not on this listener." : "too."));
     }
 
     /// <summary>PostgreSQL rejects text with a NUL character, and no name contains one.</summary>

@@ -8,6 +8,11 @@ internal sealed class MailboxOperations(CallerDirectory lookup, IDirectoryStore 
     public async Task<Outcome<MailboxView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ReadMailbox) is { } denied)
+        {
+            return denied;
+        }
+
         if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account
             || await directory.TotalsAsync(account.Id.Mailbox, cancellationToken) is not { } totals
             || await quotas.FindAsync(account.Id.Mailbox, cancellationToken) is not { } quota)

@@ -1,15 +1,84 @@
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>The administrator on whose behalf an operation runs.</summary>
-/// <param name="Tenant">The only tenant that the caller may manage, or null for the host's administrator.</param>
-internal sealed record Caller(TenantId? Tenant)
+/// <summary>
+/// The person, token or job on whose behalf an operation runs. This is the only place that says what a role may do.
+/// </summary>
+/// <param name="Tenant">The only tenant that the caller can reach, or null for staff and tokens of the host.</param>
+/// <param name="Name">Identifies the caller in the audit log.</param>
+internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
 {
-    /// <summary>The holder of the admin token, who may do everything.</summary>
-    public static Caller Host { get; } = new(Tenant: null);
+    private static readonly Refusal s_readOnly = Refusal.Forbidden("This token can only read.");
 
-    public bool IsHost => Tenant is null;
+    /// <summary>The holder of the token file, who may do everything.</summary>
+    public static Caller Host { get; } = new(Role.HostAdministrator, null, "token file");
 
-    public bool Manages(TenantId tenant) => IsHost || Tenant == tenant;
+    /// <summary>The account of a mailbox user, who can reach no other.</summary>
+    public AccountId? Account { get; init; }
+
+    /// <summary>The id of an administrator who has logged in. Null for tokens.</summary>
+    public long? Administrator { get; init; }
+
+    /// <summary>False for a token with the scope "read".</summary>
+    public bool CanWrite { get; init; } = true;
+
+    /// <summary>When the caller's token expires. It cannot create credentials that last longer.</summary>
+    public DateTimeOffset? Expires { get; init; }
+
+    /// <summary>The client's IP address, or null for a job.</summary>
+    public string? Source { get; init; }
+
+    /// <summary>True for the role, even if the token can only read. It does not replace <see cref="Require"/>.</summary>
+    public bool IsHost => Role == Role.HostAdministrator;
+
+    public AuditActor Actor => new(Name, (int)Role, Source ?? "");
+
+    /// <summary>A background job of the node, such as "directory sync".</summary>
+    public static Caller Job(string name) => Host with { Name = name };
+
+    public bool May(Permission permission) => Require(permission) is null;
+
+    /// <summary>Returns null if the caller has the permission. Every operation calls this first.</summary>
+    public Refusal? Require(Permission permission)
+    {
+        var isGranted = permission switch
+        {
+            Permission.ReadMailbox or Permission.ResetPassword => true,
+            Permission.ChangeMailbox => Role != Role.HelpDesk,
+            Permission.ReadTenant => Role >= Role.HelpDesk,
+            Permission.ChangeTenant or Permission.ReadAccess => Role >= Role.TenantAdministrator,
+            Permission.ReadHost => Role >= Role.HelpDesk && Tenant is null,
+            _ => IsHost,
+        };
+        if (!isGranted)
+        {
+            return permission is Permission.ReadHost or Permission.ChangeHost
+                ? Refusal.HostOnly : Refusal.Forbidden($"The role {Role.Name()} cannot do this.");
+        }
+
+        return CanWrite || permission
+            is Permission.ReadMailbox or Permission.ReadTenant or Permission.ReadAccess or Permission.ReadHost
+            ? null : s_readOnly;
+    }
+
+    /// <summary>Whether the caller can reach the objects of this tenant. Null means those of the host.</summary>
+    public bool Manages(TenantId? tenant) => Role != Role.User && (Tenant is null || Tenant == tenant);
+
+    public bool Manages(AccountRecord account) => Role == Role.User ? Account == account.Id : Manages(account.Tenant);
+
+    /// <summary>
+    /// Starts an audit entry. Declare it with "using" just before the call to the store; see <see cref="AuditScope"/>.
+    /// </summary>
+    /// <param name="action">The kind of object and a verb, such as "user.suspend".</param>
+    /// <param name="tenant">The tenant that the change belongs to, or null for the host.</param>
+    public AuditScope Audit(string action, TenantId? tenant, string target) => new(Actor, action, tenant, target, null);
+
+    /// <inheritdoc cref="Audit(string, TenantId?, string)"/>
+    public AuditScope Audit(string action, DomainRecord domain) => Audit(action, domain.Tenant, domain.Name);
+
+    /// <inheritdoc cref="Audit(string, TenantId?, string)"/>
+    public AuditScope Audit(string action, AccountRecord user) => new(Actor, action, user.Tenant, user.Address, user.Id);
 }

@@ -4,7 +4,7 @@ namespace MailCluster.Frontend.Admin;
 
 /// <summary>
 /// Looks up tenants, domains and users for a caller. An object of another tenant is reported as missing (null), so that
-/// the caller cannot learn that it exists.
+/// the caller cannot learn that it exists. A mailbox user finds only that user's own account.
 /// </summary>
 internal sealed class CallerDirectory(IDirectoryStore directory, ITenantStore tenants)
 {
@@ -21,5 +21,23 @@ internal sealed class CallerDirectory(IDirectoryStore directory, ITenantStore te
         Caller caller, string address, CancellationToken cancellationToken) =>
         MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
         && await directory.FindAccountAsync(localPart, domain, cancellationToken) is { } found
-        && caller.Manages(found.Tenant) ? found : null;
+        && caller.Manages(found) ? found : null;
+
+    /// <summary>Resolves the optional tenant of a request. Without a name, it is the caller's own, if any.</summary>
+    public async ValueTask<Outcome<TenantScope>> FindScopeAsync(
+        Caller caller, string? name, CancellationToken cancellationToken)
+    {
+        if (name is not null)
+        {
+            return await FindTenantAsync(caller, name, cancellationToken) is { } found
+                ? new TenantScope(found.Id, found.Name) : Refusal.NotFound("tenant", name);
+        }
+
+        return caller.Tenant is not { } own ? new TenantScope(null, null)
+            : await directory.FindTenantAsync(own, cancellationToken) is { } tenant ? new TenantScope(own, tenant.Name)
+            : Refusal.Forbidden("Your tenant was removed.");
+    }
 }
+
+/// <summary>One tenant or, if both values are null, the whole host.</summary>
+internal sealed record TenantScope(Shared.TenantId? Id, string? Name);

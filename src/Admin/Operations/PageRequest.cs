@@ -32,6 +32,15 @@ internal readonly record struct PageRequest(
     public bool TryAfterNumber(out long after) =>
         long.TryParse(After ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out after);
 
+    /// <summary>Reads <see cref="After"/> for a list ordered by tenant id and name, where it is "id/name".</summary>
+    public bool TryAfterTenantAndName(out (long Tenant, string Name) after)
+    {
+        var parts = (After ?? "0/").Split('/', 2);
+        after.Name = parts[^1];
+        return long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out after.Tenant)
+            && parts.Length == 2;
+    }
+
     public Page<TView> Of<TRow, TView>(ImmutableArray<TRow> rows, Func<TRow, TView> view, Func<TRow, string> key)
     {
         var count = Math.Min(rows.Length, Rows);

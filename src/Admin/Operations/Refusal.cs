@@ -24,6 +24,8 @@ internal sealed record Refusal(RefusalKind Kind, string Title, string Detail)
     public static Refusal HostOnly { get; } =
         new(RefusalKind.Forbidden, "Permission denied", "Only the administrator of the host can do this.");
 
+    public static Refusal Forbidden(string detail) => new(RefusalKind.Forbidden, "Permission denied", detail);
+
     public static Refusal Invalid(string what, string detail) =>
         new(RefusalKind.Invalid, $"{what} is not valid", detail);
 

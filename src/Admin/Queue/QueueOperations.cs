@@ -20,7 +20,7 @@ internal sealed class QueueOperations(
     public async Task<Outcome<Page<QueuedView>>> ListAsync(
         Caller caller, QueueRequest request, PageRequest page, CancellationToken cancellationToken)
     {
-        if ((caller.IsHost ? page.Fault : Refusal.HostOnly) is { } refusal)
+        if ((caller.Require(Permission.ReadHost) ?? page.Fault) is { } refusal)
         {
             return refusal;
         }
@@ -49,30 +49,31 @@ internal sealed class QueueOperations(
 
     public Task<Outcome<QueuedView>> FindAsync(Caller caller, string id, CancellationToken cancellationToken) =>
         WithRowAsync<QueuedView>(
-            caller, id, async row => View(row, await TroubleAsync(row, cancellationToken)), cancellationToken);
+            caller, Permission.ReadHost, id, async row => View(row, await TroubleAsync(row, cancellationToken)),
+            cancellationToken);
 
     public Task<Outcome<QueueReasonView>> ExplainAsync(Caller caller, string id, CancellationToken cancellationToken) =>
         WithRowAsync<QueueReasonView>(
-            caller, id,
+            caller, Permission.ReadHost, id,
             async row => new QueueReasonView(
                 QueueReason.Of(row, await TroubleAsync(row, cancellationToken), options.IsOn, time.GetUtcNow())),
             cancellationToken);
 
     public Task<Outcome<RetriedView>> RetryAsync(Caller caller, string id, CancellationToken cancellationToken) =>
-        WithRowAsync<RetriedView>(caller, id, async row =>
+        WithRowAsync<RetriedView>(caller, Permission.ChangeHost, id, async row =>
         {
             if (row.Remote is { IsHeld: true })
             {
                 return Refusal.Invalid("\"id\"", "The message is held; release it instead.");
             }
 
-            await writes.MakeDueAsync([row]);
+            await writes.MakeDueAsync(caller, [row]);
             return new RetriedView(1);
         }, cancellationToken);
 
     public Task<Outcome<QueueChangeView>> SetHeldAsync(
         Caller caller, string id, bool isHeld, CancellationToken cancellationToken) =>
-        WithRowAsync<QueueChangeView>(caller, id, async row =>
+        WithRowAsync<QueueChangeView>(caller, Permission.ChangeHost, id, async row =>
         {
             if (row.Remote is not { } remote)
             {
@@ -84,32 +85,32 @@ internal sealed class QueueOperations(
                 return new QueueChangeView(0);
             }
 
-            await (isHeld ? writes.HoldAsync([row]) : writes.ReleaseAsync([row]));
+            await (isHeld ? writes.HoldAsync(caller, [row]) : writes.ReleaseAsync(caller, [row]));
             return new QueueChangeView(1);
         }, cancellationToken);
 
     public Task<Outcome<QueueChangeView>> RemoveAsync(
         Caller caller, string id, bool sendsBounce, CancellationToken cancellationToken) =>
-        WithRowAsync<QueueChangeView>(caller, id, async row =>
+        WithRowAsync<QueueChangeView>(caller, Permission.ChangeHost, id, async row =>
         {
-            await writes.RemoveAsync([row], sendsBounce);
+            await writes.RemoveAsync(caller, [row], sendsBounce);
             return new QueueChangeView(1);
         }, cancellationToken);
 
     public async Task<Outcome<RetriedView>> RetryAllAsync(Caller caller, CancellationToken cancellationToken) =>
-        !caller.IsHost ? Refusal.HostOnly : new RetriedView(await ChangeAllAsync(
+        caller.Require(Permission.ChangeHost) is { } denied ? denied : new RetriedView(await ChangeAllAsync(
             after => spool.ListAsync(new SpoolFilter(), after, RowsPerCommit, cancellationToken),
-            static row => row.Remote is not { IsHeld: true }, writes.MakeDueAsync));
+            static row => row.Remote is not { IsHeld: true }, rows => writes.MakeDueAsync(caller, rows)));
 
     /// <param name="user">The sender whose held messages are released, or null for all senders.</param>
     public Task<Outcome<QueueChangeView>> ReleaseAllAsync(
         Caller caller, string? user, CancellationToken cancellationToken) =>
-        ChangeHeldAsync(caller, user, writes.ReleaseAsync, cancellationToken);
+        ChangeHeldAsync(caller, user, rows => writes.ReleaseAsync(caller, rows), cancellationToken);
 
     /// <param name="user">The sender whose held messages are removed, or null for all senders.</param>
     public Task<Outcome<QueueChangeView>> RemoveAllAsync(
         Caller caller, string? user, bool sendsBounce, CancellationToken cancellationToken) =>
-        ChangeHeldAsync(caller, user, rows => writes.RemoveAsync(rows, sendsBounce), cancellationToken);
+        ChangeHeldAsync(caller, user, rows => writes.RemoveAsync(caller, rows, sendsBounce), cancellationToken);
 
     /// <summary>Reads the queue page by page, changes the selected rows, and returns how many there were.</summary>
     private static async Task<long> ChangeAllAsync(
@@ -155,7 +156,7 @@ internal sealed class QueueOperations(
     private async Task<Outcome<QueueChangeView>> ChangeHeldAsync(
         Caller caller, string? user, Func<ImmutableArray<SpoolRow>, Task> change,
         CancellationToken cancellationToken) =>
-        !caller.IsHost ? Refusal.HostOnly : new QueueChangeView(await ChangeAllAsync(
+        caller.Require(Permission.ChangeHost) is { } denied ? denied : new QueueChangeView(await ChangeAllAsync(
             after => outbound.ListMarkedAsync(Held, user, after, RowsPerCommit, cancellationToken),
             static _ => true, change));
 
@@ -163,9 +164,10 @@ internal sealed class QueueOperations(
         (await troubles.FindAsync([row], cancellationToken)).GetValueOrDefault(row.Id.Value);
 
     private async Task<Outcome<T>> WithRowAsync<T>(
-        Caller caller, string id, Func<SpoolRow, Task<Outcome<T>>> action, CancellationToken cancellationToken)
+        Caller caller, Permission permission, string id, Func<SpoolRow, Task<Outcome<T>>> action,
+        CancellationToken cancellationToken)
         where T : class =>
-        !caller.IsHost ? Refusal.HostOnly
+        caller.Require(permission) is { } denied ? denied
         : long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             && await spool.FindAsync(new SpoolId(number), cancellationToken) is { } row ? await action(row)
         : Refusal.NotFound("queued message", id);

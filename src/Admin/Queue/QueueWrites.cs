@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
@@ -14,17 +15,17 @@ internal sealed class QueueWrites(
     private static readonly RemoteReply Removed = new(0, "5.7.1", "An operator has removed the message from the queue");
 
     /// <exception cref="StoreUnavailableException">The change could not be committed.</exception>
-    public async Task MakeDueAsync(ImmutableArray<SpoolRow> rows)
+    public async Task MakeDueAsync(Caller caller, ImmutableArray<SpoolRow> rows)
     {
         var now = time.GetUtcNow();
-        await CommitAsync([.. rows.Select(row => Due(row, now))]);
+        await CommitAsync(Entry(caller, "queue.retry", rows), [.. rows.Select(row => Due(row, now))]);
         Wake(rows);
     }
 
     /// <inheritdoc cref="MakeDueAsync"/>
-    public async Task HoldAsync(ImmutableArray<SpoolRow> rows)
+    public async Task HoldAsync(Caller caller, ImmutableArray<SpoolRow> rows)
     {
-        await CommitAsync(
+        await CommitAsync(Entry(caller, "queue.hold", rows).Set("held", false, true),
         [
             .. rows.Select(static row => new StoreOperation.DeferSpooled(row.Id, row.Attempts, null, row.LastError)),
             .. rows.Select(static row => new StoreOperation.MarkSpooled(row.Id, SpoolMarks.HeldByOperator)),
@@ -33,10 +34,10 @@ internal sealed class QueueWrites(
     }
 
     /// <inheritdoc cref="MakeDueAsync"/>
-    public async Task ReleaseAsync(ImmutableArray<SpoolRow> rows)
+    public async Task ReleaseAsync(Caller caller, ImmutableArray<SpoolRow> rows)
     {
         var now = time.GetUtcNow();
-        await CommitAsync(
+        await CommitAsync(Entry(caller, "queue.release", rows).Set("held", true, false),
         [
             .. rows.Select(row => Due(row, now) with
             {
@@ -51,7 +52,7 @@ internal sealed class QueueWrites(
 
     /// <param name="isReturned">Sends a bounce to each sender.</param>
     /// <inheritdoc cref="MakeDueAsync"/>
-    public async Task RemoveAsync(ImmutableArray<SpoolRow> rows, bool isReturned)
+    public async Task RemoveAsync(Caller caller, ImmutableArray<SpoolRow> rows, bool isReturned)
     {
         foreach (var message in rows.GroupBy(static row => (row.Body, row.Envelope.Sender)))
         {
@@ -60,11 +61,18 @@ internal sealed class QueueWrites(
                     ReportedAction.Failed, [.. message.Select(static row => new ReportedCopy(row, "", Removed))])
                 : ReportMail.None;
             await CommitAsync(
+                Entry(caller, "queue.remove", [.. message]).Set("bounced", null, isReturned),
                 [.. report.Operations, .. message.Select(static row => new StoreOperation.TakeSpooled(row.Id))]);
             Withdraw(message);
             delivery.Committed(report.Rows);
         }
     }
+
+    private static AuditEntry Entry(Caller caller, string action, ImmutableArray<SpoolRow> rows) =>
+        new AuditEntry(
+            caller.Actor, action, null,
+            NameList.Write([.. rows.Select(static row => row.Id.Value.ToString(CultureInfo.InvariantCulture))]), null)
+        .Set("count", null, rows.Length).Set("recipients", null, rows.Select(static row => row.Envelope.Recipient));
 
     private static StoreOperation.DeferSpooled Due(SpoolRow row, DateTimeOffset now) =>
         new(row.Id, row.Attempts, now, row.LastError);
@@ -90,7 +98,7 @@ internal sealed class QueueWrites(
         }
     }
 
-    private async Task CommitAsync(StoreOperation[] operations)
+    private async Task CommitAsync(AuditEntry entry, StoreOperation[] operations)
     {
         if (operations.Length == 0)
         {
@@ -98,7 +106,7 @@ internal sealed class QueueWrites(
         }
 
         var unit = new CommitUnit(1);
-        unit.Contribute(committer, null, operations);
+        unit.Contribute(committer, null, [.. operations, new StoreOperation.RecordAudit(entry, time.GetUtcNow())]);
         var outcome = await unit.Completion;
         if (outcome != CommitOutcome.Committed)
         {

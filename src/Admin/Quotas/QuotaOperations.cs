@@ -1,6 +1,8 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -23,8 +25,13 @@ internal sealed class QuotaOperations(CallerDirectory lookup, IQuotaStore store,
     public async Task<Outcome<QuotaView>> FindAsync(
         Caller caller, QuotaLevel level, string name, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ReadMailbox) is { } denied)
+        {
+            return denied;
+        }
+
         if (await TargetAsync(caller, level, name, cancellationToken) is not { } target
-            || await store.FindAsync(target, cancellationToken) is not { } levels)
+            || await store.FindAsync(target.Limits, cancellationToken) is not { } levels)
         {
             return Refusal.NotFound(NameOf(level), name);
         }
@@ -42,9 +49,9 @@ internal sealed class QuotaOperations(CallerDirectory lookup, IQuotaStore store,
         long? storage = null;
         long? warning = null;
         long? retention = null;
-        if (!caller.IsHost)
+        if (caller.Require(level == QuotaLevel.Tenant ? Permission.ChangeHost : Permission.ChangeTenant) is { } denied)
         {
-            return Refusal.HostOnly;
+            return denied;
         }
 
         if (asked.Storage is { } storageText && !LimitText.TryStorage(storageText, out storage))
@@ -65,17 +72,47 @@ internal sealed class QuotaOperations(CallerDirectory lookup, IQuotaStore store,
                 $"Use 1 to {MailboxLimits.RetentionDaysMax} whole days (30, 30d, 4w, 1y), none or inherit.");
         }
 
-        var change = await TargetAsync(caller, level, name, cancellationToken) is not { } target
-            ? DirectoryChange.NotFound
-            : await store.ChangeAsync(
-                target,
-                limits => new(
-                    asked.Storage is null ? limits.StorageOctets : storage,
-                    asked.Warning is null ? limits.WarningPercent : (int?)warning,
-                    asked.Retention is null ? limits.RetentionDays : (int?)retention),
-                cancellationToken);
-        return Refusal.From(change, NameOf(level), name);
+        if (await TargetAsync(caller, level, name, cancellationToken) is not { } target
+            || await store.FindAsync(target.Limits, cancellationToken) is not { } levels)
+        {
+            return Refusal.NotFound(NameOf(level), name);
+        }
+
+        if (!caller.IsHost && !MayLower(quotas.Of(levels), quotas.Of(level == QuotaLevel.Domain
+            ? levels with { Domain = Apply(levels.Domain) } : levels with { Mailbox = Apply(levels.Mailbox) })))
+        {
+            return Refusal.Forbidden("Only the host can raise a storage quota or a retention time.");
+        }
+
+        using var audit = new AuditScope(caller.Actor, "quota.set", target.Tenant, levels.Name, target.Account);
+        return Refusal.From(await store.ChangeAsync(target.Limits, Change, cancellationToken), NameOf(level), name);
+
+        MailboxLimits Apply(MailboxLimits old) => new(
+            asked.Storage is null ? old.StorageOctets : storage,
+            asked.Warning is null ? old.WarningPercent : (int?)warning,
+            asked.Retention is null ? old.RetentionDays : (int?)retention);
+
+        MailboxLimits Change(MailboxLimits old)
+        {
+            var now = Apply(old);
+            audit.Set("storage", Text(old.StorageOctets), Text(now.StorageOctets))
+                .Set("warning", Text(old.WarningPercent), Text(now.WarningPercent))
+                .Set("retention", Text(old.RetentionDays), Text(now.RetentionDays));
+            return now;
+        }
     }
+
+    /// <summary>Whether a tenant may make this change: neither the quota nor the retention time may grow.</summary>
+    public static bool MayLower(EffectiveLimits old, EffectiveLimits now) =>
+        (now.Storage.Value ?? long.MaxValue) <= (old.Storage.Value ?? long.MaxValue)
+        && (now.Retention.Value ?? long.MaxValue) <= (old.Retention.Value ?? long.MaxValue);
+
+    private static object Text(long? limit) => limit switch
+    {
+        null => "inherit",
+        MailboxLimits.None => "none",
+        _ => limit,
+    };
 
     private static LimitView View(EffectiveLimit limit) => new(limit.Value, limit.From switch
     {
@@ -86,15 +123,17 @@ internal sealed class QuotaOperations(CallerDirectory lookup, IQuotaStore store,
     });
 
     /// <summary>Uses the stored name, because the caller may have written a domain in its other IDN form.</summary>
-    private async ValueTask<LimitTarget?> TargetAsync(
+    private async ValueTask<Target?> TargetAsync(
         Caller caller, QuotaLevel level, string name, CancellationToken cancellationToken) => level switch
         {
             QuotaLevel.Tenant when await lookup.FindTenantAsync(caller, name, cancellationToken) is { } tenant =>
-                new LimitTarget.Tenant(tenant.Name),
+                new(new LimitTarget.Tenant(tenant.Name), tenant.Id, null),
             QuotaLevel.Domain when await lookup.FindDomainAsync(caller, name, cancellationToken) is { } domain =>
-                new LimitTarget.Domain(domain.Name),
+                new(new LimitTarget.Domain(domain.Name), domain.Tenant, null),
             QuotaLevel.Mailbox when await lookup.FindUserAsync(caller, name, cancellationToken) is { } user =>
-                new LimitTarget.Account(user.LocalPart, user.DomainName),
+                new(new LimitTarget.Account(user.LocalPart, user.DomainName), user.Tenant, user.Id),
             _ => null,
         };
+
+    private sealed record Target(LimitTarget Limits, TenantId Tenant, AccountId? Account);
 }

@@ -2,15 +2,22 @@ using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>Lists and restores removed messages and users (Quota.KeepRemovedMessages, KeepRemovedUsers).</summary>
-internal sealed class RemovedOperations(CallerDirectory lookup, IRemovedStore removed, MessageRestorer restorer)
+internal sealed class RemovedOperations(
+    CallerDirectory lookup, IRemovedStore removed, MessageRestorer restorer, RestoreRoom room, AuditLog auditLog)
 {
     public async Task<Outcome<Page<RemovedMessageView>>> ListMessagesAsync(
         Caller caller, string address, PageRequest page, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ReadMailbox) is { } denied)
+        {
+            return denied;
+        }
+
         if (page.Fault is { } fault)
         {
             return fault;
@@ -40,6 +47,11 @@ internal sealed class RemovedOperations(CallerDirectory lookup, IRemovedStore re
     public async Task<Outcome<RestoredView>> RestoreMessagesAsync(
         Caller caller, string address, WantedMessages wanted, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
         {
             return Refusal.NotFound("mailbox", address);
@@ -47,9 +59,17 @@ internal sealed class RemovedOperations(CallerDirectory lookup, IRemovedStore re
 
         HashSet<string>? ids = wanted.Messages is null ? null : new(wanted.Messages, StringComparer.OrdinalIgnoreCase);
         var since = wanted.Since ?? DateTimeOffset.MinValue;
-        var restored = await restorer.RestoreAsync(
-            account.Id.Mailbox, row => row.Removed >= since && ids?.Contains(Text(row.Body)) != false,
-            cancellationToken);
+        bool IsWanted(RemovedMessage row) => row.Removed >= since && ids?.Contains(Text(row.Body)) != false;
+        if (!caller.IsHost && await room.CheckMessagesAsync(account, IsWanted, cancellationToken) is { } full)
+        {
+            return full;
+        }
+
+        // The mailbox's owner commits the messages in several batches, so the entry is committed first.
+        using var audit = caller.Audit("mailbox.restore", account).Set("since", null, wanted.Since)
+            .Set("messages", null, wanted.Messages);
+        await auditLog.RecordAsync(audit, cancellationToken);
+        var restored = await restorer.RestoreAsync(account.Id.Mailbox, IsWanted, cancellationToken);
         return restored == 0 && ids is not null
             ? Refusal.NotFound("removed message", string.Join(", ", ids))
             : new RestoredView(restored);
@@ -58,6 +78,11 @@ internal sealed class RemovedOperations(CallerDirectory lookup, IRemovedStore re
     public async Task<Outcome<Page<RemovedUserView>>> ListUsersAsync(
         Caller caller, string domain, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ReadTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
         {
             return Refusal.NotFound("domain", domain);
@@ -70,12 +95,23 @@ internal sealed class RemovedOperations(CallerDirectory lookup, IRemovedStore re
 
     public async Task<Refusal?> RestoreUserAsync(Caller caller, string address, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
             || await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
         {
             return Refusal.NotFound("removed user", address);
         }
 
+        if (!caller.IsHost && await room.CheckUserAsync(localPart, found, cancellationToken) is { } full)
+        {
+            return full;
+        }
+
+        using var audit = caller.Audit("user.restore", found.Tenant, address).Set("address", null, address);
         return await removed.RestoreAccountAsync(localPart, found.Name, cancellationToken) switch
         {
             DirectoryChange.Done => null,

@@ -16,6 +16,11 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
 
     public async Task<Outcome<ReplyView>> FindAsync(Caller caller, string address, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ReadMailbox) is { } denied)
+        {
+            return denied;
+        }
+
         if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
         {
             return Refusal.NotFound("user", address);
@@ -28,12 +33,12 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
 
     public async Task<Refusal?> SetAsync(
         Caller caller, string address, ReplyView reply, CancellationToken cancellationToken) =>
-        Check(reply) ?? await ChangeAsync(
+        caller.Require(Permission.ChangeMailbox) ?? Check(reply) ?? await ChangeAsync(
             caller, address, new AutoReply(reply.Subject?.Trim() ?? "", reply.Text, reply.From, reply.Until),
             cancellationToken);
 
-    public Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
-        ChangeAsync(caller, address, null, cancellationToken);
+    public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ChangeMailbox) ?? await ChangeAsync(caller, address, null, cancellationToken);
 
     private static Refusal? Check(ReplyView reply)
     {
@@ -64,8 +69,16 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
     private async Task<Refusal?> ChangeAsync(
         Caller caller, string address, AutoReply? reply, CancellationToken cancellationToken)
     {
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account
-            || !await replies.SetAsync(account.Id.Mailbox, reply, cancellationToken))
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        var old = await replies.FindAsync(account.Id.Mailbox, cancellationToken);
+        using var audit = caller.Audit(reply is null ? "reply.remove" : "reply.set", account)
+            .Set("subject", old?.Subject, reply?.Subject).Set("text", old?.Text, reply?.Text)
+            .Set("from", old?.From, reply?.From).Set("until", old?.Until, reply?.Until);
+        if (!await replies.SetAsync(account.Id.Mailbox, reply, cancellationToken))
         {
             return Refusal.NotFound("user", address);
         }

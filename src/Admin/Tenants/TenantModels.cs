@@ -14,6 +14,9 @@ public sealed record TenantView(
     [property: Description(TenantView.DmarcDescription)] string Dmarc = "junk",
     [property: Description(TenantView.SearchIndexDescription)] bool SearchIndex = true)
 {
+    [Description("Whether its users and administrators need a second factor, and mail clients an app password")]
+    public bool RequiresSecondFactor { get; init; }
+
     internal const string SearchIndexDescription = "Whether a full-text index is kept to speed up IMAP searches";
 
     internal const string DmarcDescription =

@@ -13,19 +13,32 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
             : null;
 
     public async Task<Outcome<Page<TenantView>>> ListAsync(
-        Caller caller, PageRequest page, CancellationToken cancellationToken) =>
-        !caller.IsHost ? Refusal.HostOnly
-        : page.Fault is { } fault ? fault
-        : page.Of(await tenants.ListAsync(page.After, page.RowsToRead, cancellationToken), View, row => row.Name);
+        Caller caller, PageRequest page, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(Permission.ReadTenant) ?? page.Fault) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (caller.Tenant is null)
+        {
+            return page.Of(await tenants.ListAsync(page.After, page.RowsToRead, cancellationToken), View, row => row.Name);
+        }
+
+        return await lookup.FindScopeAsync(caller, null, cancellationToken) is { Value.Name: { } name }
+            && await lookup.FindTenantAsync(caller, name, cancellationToken) is { } own
+            ? new Page<TenantView>([View(own)], null) : new Page<TenantView>([], null);
+    }
 
     public async Task<Outcome<TenantView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
-        await lookup.FindTenantAsync(caller, name, cancellationToken) is { } found
-            ? View(found) : Refusal.NotFound("tenant", name);
+        caller.Require(Permission.ReadTenant) is { } denied ? denied
+        : await lookup.FindTenantAsync(caller, name, cancellationToken) is { } found ? View(found)
+        : Refusal.NotFound("tenant", name);
 
     public async Task<Outcome<TenantView>> AddAsync(
         Caller caller, NewTenant tenant, CancellationToken cancellationToken)
     {
-        if ((caller.IsHost ? CheckName(tenant.Name) : Refusal.HostOnly) is { } refusal)
+        if ((caller.Require(Permission.ChangeHost) ?? CheckName(tenant.Name)) is { } refusal)
         {
             return refusal;
         }
@@ -37,6 +50,8 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
             return terms.Refusal;
         }
 
+        using var audit = caller.Audit("tenant.add", null, tenant.Name);
+        Record(audit, null, terms.Value).NewTenant = tenant.Name;
         var change = await tenants.AddAsync(tenant.Name, terms.Value, cancellationToken);
         return Refusal.From(change, "tenant", tenant.Name) is { } failure
             ? failure : View(new TenantState(default, tenant.Name, terms.Value, 0));
@@ -45,14 +60,27 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
     public async Task<Refusal?> ChangeAsync(
         Caller caller, string name, TenantChange change, CancellationToken cancellationToken)
     {
-        if ((caller.IsHost ? Apply(new TenantTerms(), change).Refusal : Refusal.HostOnly) is { } refusal)
+        if ((caller.Require(Permission.ChangeHost) ?? Apply(new TenantTerms(), change).Refusal) is { } refusal)
         {
             return refusal;
         }
 
-        var done = await tenants.ChangeAsync(name, terms => Apply(terms, change).Value!, cancellationToken);
-        if (done == DirectoryChange.Done && change.SearchIndex == false
-            && await tenants.FindAsync(name, cancellationToken) is { } found)
+        if (await tenants.FindAsync(name, cancellationToken) is not { } found)
+        {
+            return Refusal.NotFound("tenant", name);
+        }
+
+        using var audit = caller.Audit("tenant.change", found.Id, found.Name);
+        var done = await tenants.ChangeAsync(
+            name,
+            old =>
+            {
+                var terms = Apply(old, change).Value!;
+                Record(audit, old, terms);
+                return terms;
+            },
+            cancellationToken);
+        if (done == DirectoryChange.Done && change.SearchIndex == false)
         {
             await tenants.ForgetWordsAsync(found.Id, cancellationToken);
         }
@@ -62,13 +90,20 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string name, CancellationToken cancellationToken)
     {
-        if (!caller.IsHost)
+        if (caller.Require(Permission.ChangeHost) is { } denied)
         {
-            return Refusal.HostOnly;
+            return denied;
         }
 
+        if (await tenants.FindAsync(name, cancellationToken) is not { } found)
+        {
+            return Refusal.NotFound("tenant", name);
+        }
+
+        using var audit = caller.Audit("tenant.remove", found.Id, found.Name);
+        Record(audit, found.Terms, null);
         var change = await tenants.RemoveAsync(name, cancellationToken);
-        if (change != DirectoryChange.Conflict || await tenants.FindAsync(name, cancellationToken) is not { } found)
+        if (change != DirectoryChange.Conflict)
         {
             return Refusal.From(change, "tenant", name);
         }
@@ -77,6 +112,11 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
         return Refusal.Conflict(
             "The tenant is not empty", $"{name} has domains; remove them first: {NameList.Write(domains)}.");
     }
+
+    private static AuditEntry Record(AuditEntry audit, TenantTerms? old, TenantTerms? now) => audit
+        .Set("suspended", old?.IsSuspended, now?.IsSuspended).Set("totalOctets", old?.TotalOctets, now?.TotalOctets)
+        .Set("maxUsers", old?.UsersMax, now?.UsersMax).Set("searchIndex", old?.HasSearchIndex, now?.HasSearchIndex)
+        .Set("dmarc", old is null ? null : TextOf(old.Dmarc), now is null ? null : TextOf(now.Dmarc));
 
     private static Outcome<TenantTerms> Apply(TenantTerms terms, TenantChange change)
     {
@@ -118,7 +158,10 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
 
     private static TenantView View(TenantState row) => new(
         row.Name, row.Terms.IsSuspended, row.Domains, row.Terms.TotalOctets, row.Terms.UsersMax,
-        TextOf(row.Terms.Dmarc), row.Terms.HasSearchIndex);
+        TextOf(row.Terms.Dmarc), row.Terms.HasSearchIndex)
+    {
+        RequiresSecondFactor = row.RequiresSecondFactor,
+    };
 
     private static string TextOf(DmarcAction action) => action.ToString().ToLowerInvariant();
 }

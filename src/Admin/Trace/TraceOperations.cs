@@ -4,6 +4,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
+using MailCluster.Shared.Text;
 using MailCluster.Shared.Tracing;
 
 namespace MailCluster.Frontend.Admin;
@@ -25,7 +26,7 @@ internal sealed class TraceOperations(
     public async Task<Outcome<Page<TraceView>>> ListAsync(
         Caller caller, TraceRequest request, PageRequest page, CancellationToken cancellationToken)
     {
-        if ((caller.IsHost ? page.Fault : Refusal.HostOnly) is { } refusal)
+        if ((caller.Require(Permission.ReadTenant) ?? page.Fault) is { } refusal)
         {
             return refusal;
         }
@@ -46,10 +47,19 @@ internal sealed class TraceOperations(
         var found = await trace.FindAsync(
             filter.Value, page.After is null ? null : before, page.Rows, cancellationToken);
         var views = new List<TraceView>(found.Events.Length);
+        HashSet<string> own = [.. (filter.Value.Domains ?? []).Select(static name => DomainName.ToAscii(name))];
         foreach (var what in found.Events)
         {
             var mailbox = what.Mailbox == default ? null : await mailboxes.FindAsync(what.Mailbox, cancellationToken);
-            views.Add(View(what, mailbox?.Address));
+            if (caller.Tenant is null)
+            {
+                views.Add(View(what, mailbox?.Address));
+            }
+            else if (ForTenant(View(what, mailbox?.Address), own) is { } visible
+                && (request.Reason is null || visible.Reason is not null))
+            {
+                views.Add(visible);
+            }
         }
 
         return new Page<TraceView>(views, found.Next?.ToString());
@@ -59,9 +69,9 @@ internal sealed class TraceOperations(
     public async Task<Outcome<ReportView>> ReportAsync(
         Caller caller, DateOnly? day, CancellationToken cancellationToken)
     {
-        if (!caller.IsHost)
+        if (caller.Require(Permission.ReadHost) is { } denied)
         {
-            return Refusal.HostOnly;
+            return denied;
         }
 
         if (day == DateOnly.MinValue || day == DateOnly.MaxValue)
@@ -143,6 +153,26 @@ internal sealed class TraceOperations(
             Given(what.Reason));
     }
 
+    /// <summary>
+    /// Hides what belongs to other tenants (invariant I9). The envelope sender alone proves nothing, because anybody can
+    /// forge it. For mail to another tenant, the sender's tenant sees the recipient but not the mailbox behind it.
+    /// </summary>
+    private static TraceView? ForTenant(TraceView view, HashSet<string> domains)
+    {
+        var (isOwnUser, isOwnRecipient) = (IsOwn(view.User), IsOwn(view.Recipient));
+        if (view.Mailbox is not null && !IsOwn(view.Mailbox))
+        {
+            return view.Event is "delivered" or "waiting" && (isOwnUser || isOwnRecipient)
+                ? view with { Mailbox = null, Reason = null, User = isOwnUser ? view.User : null } : null;
+        }
+
+        return view.Mailbox is not null || isOwnUser || isOwnRecipient
+            ? view with { User = isOwnUser ? view.User : null } : null;
+
+        bool IsOwn(string? address) =>
+            address is not null && domains.Contains(DomainName.ToAscii(address[(address.LastIndexOf('@') + 1)..]));
+    }
+
     private static string? Given(string text) => text.Length == 0 ? null : text;
 
     /// <summary>Adds the mailbox of the requested address and the domains of the requested tenant.</summary>
@@ -155,17 +185,13 @@ internal sealed class TraceOperations(
             filter = filter with { Mailbox = account.Id.Mailbox };
         }
 
-        if (request.Tenant is not { } tenant)
+        var scope = await lookup.FindScopeAsync(caller, request.Tenant, cancellationToken);
+        if (scope.Value is not { Id: { } tenant } found)
         {
-            return filter;
+            return scope.IsRefused ? scope.Refusal : filter;
         }
 
-        if (await lookup.FindTenantAsync(caller, tenant, cancellationToken) is not { } found)
-        {
-            return Refusal.NotFound("tenant", tenant);
-        }
-
-        var domains = await tenants.ListDomainsAsync(found.Id, DomainsMax + 1, cancellationToken);
+        var domains = await tenants.ListDomainsAsync(tenant, DomainsMax + 1, cancellationToken);
         return domains.Length > DomainsMax
             ? Refusal.Invalid(
                 "\"tenant\"", $"{found.Name} has more than {DomainsMax} domains. Pass one of them as \"address\".")

@@ -3,11 +3,12 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>Prepares the folders that receive the messages of another server.</summary>
-internal sealed class FolderOperations(CallerDirectory lookup, OpenFolders folders)
+internal sealed class FolderOperations(CallerDirectory lookup, OpenFolders folders, AuditLog auditLog)
 {
     private const int FoldersMax = FolderBook.FoldersMost;
 
@@ -17,6 +18,11 @@ internal sealed class FolderOperations(CallerDirectory lookup, OpenFolders folde
     public async Task<Outcome<FolderViews>> PrepareAsync(
         Caller caller, string address, WantedFolders wanted, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
         if (wanted.Folders.Count > FoldersMax)
         {
             return Refusal.Invalid("The list of folders", $"Send at most {FoldersMax} folders.");
@@ -29,11 +35,14 @@ internal sealed class FolderOperations(CallerDirectory lookup, OpenFolders folde
                 $"\"{invalid.Name}\" is too long, has an empty level, or has a character that IMAP does not allow.");
         }
 
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { Id.Mailbox: var mailbox })
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { Id.Mailbox: var mailbox } user)
         {
             return Refusal.NotFound("mailbox", address);
         }
 
+        using var audit = caller.Audit("mailbox.folders", user)
+            .Set("folders", null, wanted.Folders.Select(static folder => folder.Name));
+        await auditLog.RecordAsync(audit, cancellationToken);
         var requested = wanted.Folders.Select(
             static folder => new RequestedFolder(folder.Name, folder.SpecialUse, folder.IsSubscribed));
         var (outcome, prepared) = await new FolderSetup(folders).ApplyAsync(
@@ -53,11 +62,18 @@ internal sealed class FolderOperations(CallerDirectory lookup, OpenFolders folde
     public async Task<Refusal?> EndAsync(
         Caller caller, string address, EndedFolders ended, CancellationToken cancellationToken)
     {
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { Id.Mailbox: var mailbox })
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { Id.Mailbox: var mailbox } user)
         {
             return Refusal.NotFound("mailbox", address);
         }
 
+        using var audit = caller.Audit("mailbox.upload-end", user);
+        await auditLog.RecordAsync(audit, cancellationToken);
         try
         {
             foreach (var folder in ended.Folders.Take(FoldersMax))

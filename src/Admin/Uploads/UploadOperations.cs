@@ -1,14 +1,24 @@
+using MailCluster.Storage.Stores;
 using Microsoft.AspNetCore.WebUtilities;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>Stores messages from another server in a mailbox, in order and each exactly once.</summary>
-internal sealed class UploadOperations(CallerDirectory lookup, MessageUpload upload, IResourceShortage resources)
+/// <summary>
+/// Stores messages from another server in a mailbox, in order and each exactly once. Uploads ignore quotas, so only the
+/// host may make them.
+/// </summary>
+internal sealed class UploadOperations(
+    CallerDirectory lookup, MessageUpload upload, IResourceShortage resources, AuditLog auditLog)
 {
     /// <exception cref="InvalidDataException">The content is not multipart.</exception>
     public async Task<Outcome<UploadAnswer>> UploadAsync(
         Caller caller, string address, MultipartReader parts, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
         if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
         {
             return Refusal.NotFound("mailbox", address);
@@ -20,14 +30,26 @@ internal sealed class UploadOperations(CallerDirectory lookup, MessageUpload upl
         }
 
         using var slot = upload.TryEnter();
-        return slot is null
-            ? new Refusal(RefusalKind.Busy, "Too many uploads", $"{MessageUpload.UploadsMax} are running; try again.")
-            : new UploadAnswer(await upload.RunAsync(account.Id.Mailbox, parts, cancellationToken));
+        if (slot is null)
+        {
+            return new Refusal(
+                RefusalKind.Busy, "Too many uploads", $"{MessageUpload.UploadsMax} are running; try again.");
+        }
+
+        // Each message has a commit of its own, so the entry is committed first.
+        using var audit = caller.Audit("mailbox.upload", account);
+        await auditLog.RecordAsync(audit, cancellationToken);
+        return new UploadAnswer(await upload.RunAsync(account.Id.Mailbox, parts, cancellationToken));
     }
 
     public async Task<Outcome<MessageKeys>> FindKnownAsync(
         Caller caller, string address, MessageKeys asked, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
         if (asked.Keys.Count > MessageUpload.MessagesMax)
         {
             return Refusal.Invalid("The list of keys", $"Send at most {MessageUpload.MessagesMax} keys.");

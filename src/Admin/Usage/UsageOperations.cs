@@ -9,6 +9,11 @@ internal sealed class UsageOperations(CallerDirectory lookup, ITenantStore tenan
     public async Task<Outcome<Page<UsageView>>> ListAsync(
         Caller caller, UsageRequest request, PageRequest page, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ReadTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (page.Fault is { } fault)
         {
             return fault;
@@ -47,12 +52,9 @@ internal sealed class UsageOperations(CallerDirectory lookup, ITenantStore tenan
                 ? new UsageScope.UsersOf(found.Name) : Refusal.NotFound("domain", domain);
         }
 
-        if (request.Tenant is { } tenant)
-        {
-            return await lookup.FindTenantAsync(caller, tenant, cancellationToken) is not null
-                ? new UsageScope.DomainsOf(tenant) : Refusal.NotFound("tenant", tenant);
-        }
-
-        return caller.IsHost ? new UsageScope.Tenants() : Refusal.HostOnly;
+        var scope = await lookup.FindScopeAsync(caller, request.Tenant, cancellationToken);
+        return scope.IsRefused ? scope.Refusal
+            : scope.Value.Name is { } tenant ? new UsageScope.DomainsOf(tenant)
+            : new UsageScope.Tenants();
     }
 }

@@ -8,7 +8,8 @@ namespace MailCluster.Frontend.Admin;
 
 /// <summary>Adds the users and aliases of another server in one commit.</summary>
 internal sealed class ImportOperations(
-    IPasswordStore store, ITenantStore tenants, AliasTargets aliasTargets, AccountOptions options)
+    CallerDirectory lookup, IPasswordStore store, ITenantStore tenants, AliasTargets aliasTargets,
+    AccountOptions options)
 {
     /// <summary>A commit of this many rows delays other writes by less than a second.</summary>
     public const int RowsMax = 20_000;
@@ -19,9 +20,20 @@ internal sealed class ImportOperations(
     public async Task<Outcome<ImportView>> ImportAsync(
         Caller caller, NewImport import, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (!caller.IsHost)
         {
-            return Refusal.HostOnly;
+            var own = await lookup.FindScopeAsync(caller, import.Tenant, cancellationToken);
+            if (own.IsRefused)
+            {
+                return own.Refusal;
+            }
+
+            import = import with { Tenant = own.Value.Name };
         }
 
         if (import.Users.Count + import.Aliases.Count > RowsMax)
@@ -38,9 +50,15 @@ internal sealed class ImportOperations(
         var faults = new List<ImportNote>();
         var users = Users(import.Users, options.Iterations, faults);
         var aliases = Aliases(import.Aliases, faults);
+        var owner = import.Tenant ?? await DefaultTenantAsync(caller, users, aliases, cancellationToken);
+        using var audit = caller.Audit("user.import", null, owner ?? "").Set("rows", null, users.Length + aliases.Length)
+            .Set("users", null, users.Select(static user => $"{user.LocalPart}@{user.Domain}"))
+            .Set("aliases", null, aliases.Select(static alias => $"{alias.LocalPart}@{alias.Domain}"));
+        audit.NewTenant = owner;
         var result = await store.ImportAsync(
             new DirectoryImport(import.Tenant, users, aliases)
             {
+                ConfinedTo = caller.Tenant,
                 KeepsExisting = import.KeepsExisting,
                 IsDryRun = import.DryRun || faults.Count > 0,
             },
@@ -130,6 +148,18 @@ internal sealed class ImportOperations(
 
         return targets.FirstOrDefault(target => !MailAddressText.TrySplitNew(target, true, out _, out _, out fault))
             is { } wrong ? $"the target {wrong} of {address}: {fault}" : null;
+    }
+
+    /// <summary>Returns the tenant of the first domain in the file, or the name that the import will give it.</summary>
+    private async Task<string?> DefaultTenantAsync(
+        Caller caller, ImmutableArray<ImportedUser> users, ImmutableArray<ImportedAlias> aliases,
+        CancellationToken cancellationToken)
+    {
+        var first = users.Select(user => (user.Line, user.Domain))
+            .Concat(aliases.Select(alias => (alias.Line, alias.Domain))).OrderBy(row => row.Line).FirstOrDefault().Domain;
+        return first is not null && await lookup.FindDomainAsync(caller, first, cancellationToken) is { } domain
+            ? (await lookup.FindScopeAsync(caller with { Tenant = domain.Tenant }, null, cancellationToken)).Value?.Name
+            : first;
     }
 
     /// <summary>Finds alias targets that neither exist nor are part of the import.</summary>

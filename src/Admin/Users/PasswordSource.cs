@@ -22,10 +22,15 @@ internal sealed class PasswordSource
             + "The first login replaces it with SCRAM credentials.",
     };
 
-    public void AddTo(Command command)
+    public void AddWithoutHashTo(Command command)
     {
         command.Add(_password);
         command.Add(_standardInput);
+    }
+
+    public void AddTo(Command command)
+    {
+        AddWithoutHashTo(command);
         command.Add(_hash);
         command.Validators.Add(result =>
         {

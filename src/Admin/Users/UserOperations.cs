@@ -12,6 +12,11 @@ internal sealed class UserOperations(
     public async Task<Outcome<Page<UserView>>> ListAsync(
         Caller caller, string domain, PageRequest page, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ReadTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (page.Fault is { } fault)
         {
             return fault;
@@ -28,11 +33,17 @@ internal sealed class UserOperations(
 
     public async Task<Outcome<UserView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
-        await lookup.FindUserAsync(caller, address, cancellationToken) is { } found
-            ? View(found) : Refusal.NotFound("user", address);
+        caller.Require(Permission.ReadMailbox) is { } denied ? denied
+        : await lookup.FindUserAsync(caller, address, cancellationToken) is { } found ? View(found)
+        : Refusal.NotFound("user", address);
 
     public async Task<Outcome<UserView>> AddAsync(Caller caller, NewUser user, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (!MailAddressText.TrySplitNew(user.Address, false, out var localPart, out var domain, out var fault))
         {
             return Refusal.Invalid("The address", fault);
@@ -44,7 +55,7 @@ internal sealed class UserOperations(
             return password.Refusal;
         }
 
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
         {
             return Refusal.NotFound("domain", domain);
         }
@@ -54,7 +65,8 @@ internal sealed class UserOperations(
             return Refusal.Conflict("The address is an alias", $"Remove the alias {user.Address} first.");
         }
 
-        if (await TryCreateAsync(localPart, domain, password.Value, cancellationToken))
+        using var audit = caller.Audit("user.add", owned.Tenant, user.Address).Set("address", null, user.Address);
+        if (await TryCreateAsync(localPart, owned, password.Value, cancellationToken))
         {
             return await FindAsync(caller, user.Address, cancellationToken);
         }
@@ -67,6 +79,11 @@ internal sealed class UserOperations(
     public async Task<Refusal?> SetPasswordAsync(
         Caller caller, string address, NewPassword given, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ResetPassword) is { } denied)
+        {
+            return denied;
+        }
+
         var password = Read(given.Password, given.Hash);
         if (password.IsRefused)
         {
@@ -78,6 +95,7 @@ internal sealed class UserOperations(
             return Refusal.NotFound("user", address);
         }
 
+        using var audit = caller.Audit("user.password", account);
         var change = password.Value is ForeignPassword.Hash hash
             ? await passwords.SetForeignHashAsync(account, hash.Value.Text, cancellationToken)
             : await directory.SetKeysAsync(
@@ -89,23 +107,43 @@ internal sealed class UserOperations(
     }
 
     public async Task<Refusal?> SuspendAsync(
-        Caller caller, string address, bool isSuspended, CancellationToken cancellationToken) =>
-        Refusal.From(
-            await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
-                ? await directory.SetSuspendedAsync(user.LocalPart, user.DomainName, isSuspended, cancellationToken)
-                : DirectoryChange.NotFound,
+        Caller caller, string address, bool isSuspended, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        using var audit = caller.Audit(isSuspended ? "user.suspend" : "user.resume", user)
+            .Set("suspended", user.Suspended, isSuspended);
+        return Refusal.From(
+            await directory.SetSuspendedAsync(user.LocalPart, user.DomainName, isSuspended, cancellationToken),
             "user", address);
+    }
 
     /// <param name="forGood">Also erases users of this name that were removed earlier. Nothing can be restored.</param>
     public async Task<Refusal?> RemoveAsync(
         Caller caller, string address, bool forGood, CancellationToken cancellationToken)
     {
+        // Users who were removed earlier may have belonged to another tenant that had the domain then.
+        if (caller.Require(forGood ? Permission.ChangeHost : Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
         if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
             || await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
         {
             return Refusal.NotFound("user", address);
         }
 
+        using var audit = caller.Audit(forGood ? "user.erase" : "user.remove", found.Tenant, address)
+            .Set("address", address, null);
         var change = await directory.RemoveAccountAsync(localPart, domain, cancellationToken);
         if (forGood && change is DirectoryChange.Done or DirectoryChange.NotFound
             && await removed.EraseAccountsAsync(localPart, found.Name, cancellationToken) > 0)
@@ -142,15 +180,19 @@ internal sealed class UserOperations(
 
     /// <summary>Creates the user in one commit. Returns false if the user exists or the tenant is full.</summary>
     private async Task<bool> TryCreateAsync(
-        string localPart, string domain, ForeignPassword password, CancellationToken cancellationToken)
+        string localPart, DomainRecord owned, ForeignPassword password, CancellationToken cancellationToken)
     {
+        var domain = owned.Name;
         if (password is not ForeignPassword.Hash hash)
         {
             var keys = KeysOf(password, null);
             return await directory.AddAccountsAsync(domain, [(localPart, keys)], cancellationToken) > 0;
         }
 
-        var import = new DirectoryImport(null, [new ImportedUser(0, localPart, domain, null, hash.Value.Text)], []);
+        var import = new DirectoryImport(null, [new ImportedUser(0, localPart, domain, null, hash.Value.Text)], [])
+        {
+            ConfinedTo = owned.Tenant,
+        };
         return (await passwords.ImportAsync(import, cancellationToken)).Faults.IsEmpty;
     }
 

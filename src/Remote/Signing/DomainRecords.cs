@@ -300,6 +300,16 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         return found.Addresses.Any(ours.Contains) ? true : found.AreKnown ? false : null;
     }
 
+    /// <summary>Whether the name has a TXT record with this text. Returns null if the lookup fails.</summary>
+    internal async ValueTask<bool?> HasTextAsync(string name, string text, CancellationToken cancellationToken)
+    {
+        // Some DNS panels store the quotes or spaces that were pasted with the value.
+        var (record, found) = await TextAsync(
+            name, text, one => one.Trim(' ', '"').Equals(text, StringComparison.OrdinalIgnoreCase), cancellationToken)
+            .ConfigureAwait(false);
+        return record.State == RecordState.Unknown ? null : found.Length > 0;
+    }
+
     /// <summary>Looks up a TXT record. The state is Right if one exists; the caller checks its content.</summary>
     private async ValueTask<(PublishedRecord Record, string[] Found)> TextAsync(
         string name, string wanted, Func<string, bool> isMeant, CancellationToken cancellationToken)

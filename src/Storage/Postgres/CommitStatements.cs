@@ -136,7 +136,9 @@ internal sealed class CommitStatements : IDisposable
         }
 
         foreach (var (sql, values) in FolderSql.Of(_columns.Others, _isKept, () => now)
-            .Concat(_columns.Others.SelectMany(BackoffSql.Of)))
+            .Concat(_columns.Others.SelectMany(BackoffSql.Of))
+            .Concat(_columns.Others.OfType<Actors.Storage.StoreOperation.RecordAudit>()
+                .Select(static audit => (AuditSql.Insert, AuditSql.Values(audit.Entry, audit.Now)))))
         {
             commands.Add(Command(sql, [.. values.Select(static value => new NpgsqlParameter { Value = value })]));
         }

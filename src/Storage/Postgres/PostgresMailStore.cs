@@ -264,7 +264,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             .ConfigureAwait(false);
         Mailboxes = new PostgresMailboxStore(pool);
         Bodies = new PostgresBodyStore(pool, new PostgresIds(IdBlocks.Bodies, bodies, pool));
-        var engine = new PostgresSqlEngine(pool, feed);
+        var engine = new PostgresSqlEngine(pool, feed, _time);
         var removed = new RemovedStore(engine, options.Removed, _time);
         Directory = new TwoFormDirectory(new DirectoryStore(engine, removed, _time));
         Removed = removed;

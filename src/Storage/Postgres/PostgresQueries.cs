@@ -34,7 +34,7 @@ internal sealed class PostgresRow(NpgsqlDataReader row) : ISqlRow
     public byte[] Octets(int column) => row.GetFieldValue<byte[]>(column);
 }
 
-internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed) : ISqlEngine
+internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, TimeProvider time) : ISqlEngine
 {
     private const string LockDirectory = "SELECT pg_advisory_xact_lock(1296651592, 2)";
 
@@ -54,12 +54,16 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed) : ISqlEn
         pool.ReadAsync(
             static (connection, read, stop) => read(new PostgresQueries(connection, stop)), read, cancellationToken);
 
-    public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken) =>
-        pool.WriteAsync((connection, stop) => write(new PostgresQueries(connection, stop)), cancellationToken);
+    public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)
+    {
+        write = AuditScope.Join(write, time);
+        return pool.WriteAsync((connection, stop) => write(new PostgresQueries(connection, stop)), cancellationToken);
+    }
 
     public async Task<T> ChangeAsync<T>(
         Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken)
     {
+        change = AuditScope.Join(change, time);
         var (result, sent) = await pool.WriteAsync(
             async (connection, stop) =>
             {

@@ -48,7 +48,7 @@ public sealed class SqliteMailStore : IMailStore
         _readers = new Readers(
             () => StoreFile.Open(directory.DatabasePath, options, options.ReaderCacheKibibytes), options, log,
             _metrics);
-        var engine = new SqliteSqlEngine(_readers, _lane);
+        var engine = new SqliteSqlEngine(_readers, _lane, time);
         var removed = new RemovedStore(engine, options.Removed, time);
         var folders = new FolderCache(new FolderStore(engine));
         var context = new WriterContext(

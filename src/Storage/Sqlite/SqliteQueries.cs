@@ -112,7 +112,7 @@ internal sealed class SqliteRow(Statement statement) : ISqlRow
     public byte[] Octets(int column) => statement.Blob(column).ToArray();
 }
 
-internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane) : ISqlEngine
+internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, TimeProvider time) : ISqlEngine
 {
     public event Action<string>? DirectoryChanged;
 
@@ -163,6 +163,7 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane) : ISqlEn
         Func<ISqlSession, ValueTask<T>> write, bool touchesMailboxes, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        write = AuditScope.Join(write, time);
         var work = new WriterWork<T>(database => Completed(write(new SqliteQueries(database))), touchesMailboxes);
         if (!lane.TryEnqueue(work))
         {

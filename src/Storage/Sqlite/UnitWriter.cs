@@ -102,6 +102,7 @@ internal sealed class UnitWriter(
                 StoreOperation.NoteTrouble noted => _outbound.Note(noted.Trouble),
                 StoreOperation.ClearTrouble cleared => _outbound.Clear(cleared.Domain),
                 StoreOperation.CountSent sent => _outbound.Count(sent),
+                StoreOperation.RecordAudit audit => Record(audit),
                 _ => throw new UnreachableException(),
             };
             if (refusal is not null)
@@ -119,6 +120,13 @@ internal sealed class UnitWriter(
         var there = statement.Step();
         statement.Reset();
         return there;
+    }
+
+    private string? Record(StoreOperation.RecordAudit audit)
+    {
+        _ = SqliteSqlEngine.Completed(
+            new SqliteQueries(database).RunAsync(AuditSql.Insert, AuditSql.Values(audit.Entry, audit.Now)));
+        return null;
     }
 
     private string? Insert(StoreOperation.InsertBody body)

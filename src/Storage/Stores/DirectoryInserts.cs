@@ -32,6 +32,7 @@ internal static class DirectoryInserts
             "INSERT INTO domain (id, tenant, name, folded) VALUES ($1, $2, $3, $4)", id, tenantId, domain,
             Folded.Domain(domain)).ConfigureAwait(false);
         var added = new DomainRecord(new DomainId(id), new TenantId(tenantId), domain);
+        _ = await DomainClaimStore.DeleteAsync(session, added.Tenant, domain).ConfigureAwait(false);
         await session.InsertAccountsAsync(added, [new(ImportPlan.Postmaster)], now).ConfigureAwait(false);
         return added;
     }

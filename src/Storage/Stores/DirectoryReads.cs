@@ -15,7 +15,8 @@ internal static class DirectoryReads
     // An account counts as suspended while its tenant is.
     private const string Accounts =
         "SELECT a.id, a.tenant, a.domain, a.local_part, d.name, a.salt, a.iterations, a.stored_key, a.server_key, "
-        + "CAST(a.suspended OR t.is_suspended <> 0 AS integer), a.credential_version, a.foreign_hash, a.app_passwords "
+        + "CAST(a.suspended OR t.is_suspended <> 0 AS integer), a.credential_version, a.foreign_hash, a.app_passwords, "
+        + "a.has_second_factor, t.requires_second_factor "
         + "FROM domain d JOIN account a ON a.domain = d.id JOIN tenant t ON t.id = a.tenant WHERE d.folded = $1 ";
 
     // A query of aliases is AliasesStart, a condition on the alias l, and AliasesEnd. It gives one row per target.
@@ -36,6 +37,21 @@ internal static class DirectoryReads
     public static ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
         this ISqlSession session, string after, int limit) =>
         session.ListAsync(Domains + "WHERE folded > $1 ORDER BY folded LIMIT $2", Domain, Folded.Domain(after), limit);
+
+    /// <summary>Lists the domains of one tenant.</summary>
+    public static ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
+        this ISqlSession session, TenantId tenant, string after, int limit) =>
+        session.ListAsync(
+            Domains + "WHERE tenant = $1 AND folded > $2 ORDER BY folded LIMIT $3", Domain, tenant.Value,
+            Folded.Domain(after), limit);
+
+    /// <summary>Returns null if the account does not exist or was removed.</summary>
+    public static async ValueTask<AccountRecord?> FindAccountAsync(this ISqlSession session, AccountId id) =>
+        await session.FindAsync(
+            "SELECT d.folded FROM account a JOIN domain d ON d.id = a.domain WHERE a.id = $1",
+            static row => row.Text(0), id.Value).ConfigureAwait(false) is { } domain
+            ? await session.FindAsync(Accounts + "AND a.id = $2", Account, domain, id.Value).ConfigureAwait(false)
+            : null;
 
     public static ValueTask<AccountRecord?> FindAccountAsync(
         this ISqlSession session, string localPart, string domain) =>
@@ -99,6 +115,8 @@ internal static class DirectoryReads
             row.Number(9) != 0,
             row.Number(10))
         {
+            HasSecondFactor = row.Number(13) != 0,
+            TenantRequiresSecondFactor = row.Number(14) != 0,
             ForeignHash = row.IsNull(11) ? null : row.Text(11),
             AppPasswords = row.IsNull(12)
                 ? [] : SavedAppPasswords.Read(row.Text(12), Bytes(row, 5), (int)row.Number(6)),

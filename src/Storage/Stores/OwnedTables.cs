@@ -49,6 +49,7 @@ internal static class OwnedTables
         new("auto_replied", "sender"),
         new("auto_reply", "mailbox"),
         new("sent_recipients", "hour", Owner: "account"),
+        new("second_factor", "id", Owner: "owner"),
         new("unfinished_copy", "mailbox"),
         new("folder", "id"),
         new("removed_folder", "id"),
@@ -63,6 +64,9 @@ internal static class OwnedTables
         new("signing_key", "selector", IsByName: true),
     ];
 
+    /// <summary>These rows are deleted with the tenant that their column "tenant" names.</summary>
+    public static readonly IReadOnlyList<string> OfTenant = ["administrator", "api_token", "domain_claim"];
+
     /// <summary>Tables that have a mailbox or domain column, but whose rows are not deleted with their owner.</summary>
     public static readonly IReadOnlyList<string> Independent =
     [
@@ -74,6 +78,9 @@ internal static class OwnedTables
 
         // Past traffic still counts in the totals of its tenant.
         "traffic",
+
+        // Entries outlive what they describe, until Audit.KeepFor has passed.
+        "audit",
 
         // These describe remote domains.
         "domain_trouble",

@@ -19,6 +19,9 @@ internal static class TenantSql
 
     public const string Remove = "DELETE FROM tenant WHERE id = $1";
 
+    public const string RemoveSecondFactors =
+        "DELETE FROM second_factor WHERE owner IN (SELECT -id FROM administrator WHERE tenant = $1)";
+
     public const string ListDomains = "SELECT name FROM domain WHERE tenant = $1 ORDER BY folded LIMIT $2";
 
     /// <summary>The size of all messages of a tenant; NULL if it never had any.</summary>
@@ -38,7 +41,7 @@ internal static class TenantSql
     private const string Columns =
         "SELECT t.id, t.name, CAST(t.is_suspended AS bigint), coalesce(t.total_octets, -1), "
         + "CAST(coalesce(t.users_max, -1) AS bigint), CAST(t.dmarc AS bigint), CAST(t.search_index AS bigint), "
-        + "(SELECT count(*) FROM domain d WHERE d.tenant = t.id) "
+        + "(SELECT count(*) FROM domain d WHERE d.tenant = t.id), t.requires_second_factor "
         + "FROM tenant t ";
 
     // Each usage query takes the month ($1), a limit ($2) and the last name of the previous page ($3).

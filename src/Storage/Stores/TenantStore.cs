@@ -86,6 +86,13 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
                     return DirectoryChange.Conflict;
                 }
 
+                _ = await session.RunAsync(TenantSql.RemoveSecondFactors, found.Id.Value).ConfigureAwait(false);
+                foreach (var table in OwnedTables.OfTenant)
+                {
+                    _ = await session.RunAsync($"DELETE FROM {table} WHERE tenant = $1", found.Id.Value)
+                        .ConfigureAwait(false);
+                }
+
                 _ = await session.RunAsync(TenantSql.Remove, found.Id.Value).ConfigureAwait(false);
                 return DirectoryChange.Done;
             },
@@ -134,7 +141,10 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
             row.Number(4) is >= 0 and var users ? (int)users : null,
             (DmarcAction)row.Number(5),
             row.Number(6) != 0),
-        row.Number(7));
+        row.Number(7))
+    {
+        RequiresSecondFactor = row.Number(8) != 0,
+    };
 
     private static UsageRow Usage(ISqlRow row) => new(
         row.Text(0), row.Number(1), row.Number(2), row.Number(3),

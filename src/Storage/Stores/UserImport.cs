@@ -22,6 +22,14 @@ internal static class UserImport
             await ReadExistingAsync(session, domain).ConfigureAwait(false);
         }
 
+        // A domain of another tenant gets the same error as one that does not exist (invariant I9).
+        if (import.ConfinedTo is { } own
+            && plan.Domains.Where(domain => domain.Record?.Tenant != own).ToArray() is [_, ..] foreign)
+        {
+            return new ImportResult(0, 0, 0, 0, [.. foreign.Select(static domain => new ImportFault(
+                domain.Line, $"{domain.Name} is not one of your active domains; add and verify it first"))]);
+        }
+
         plan.UsersLeft = await session.NumberAsync(TenantSql.UsersLeftOfName, Folded.Tenant(plan.Tenant))
             .ConfigureAwait(false) ?? long.MaxValue;
         var result = plan.Judge();

@@ -15,11 +15,14 @@ internal static class LaterMigrations
 
     private const string UndoRenames = "";
 
-    private const string UndoSecondFactor = "";
+    private const string UndoSecondFactor =
+        "DROP TABLE second_factor; ALTER TABLE account DROP COLUMN has_second_factor; "
+        + "ALTER TABLE tenant DROP COLUMN requires_second_factor; ";
 
     private const string UndoWebSessions = "";
 
-    private const string UndoAccess = "";
+    private const string UndoAccess =
+        "DROP TABLE administrator; DROP TABLE api_token; DROP TABLE audit; DROP TABLE domain_claim; ";
 
     private const string UndoSecrets =
         "DROP TABLE data_key; DROP TABLE wrapped_data_key; DROP TABLE IF EXISTS master_key_holder; ";

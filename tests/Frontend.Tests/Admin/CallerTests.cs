@@ -96,6 +96,7 @@ public sealed class CallerTests(RunningNode node) : IClassFixture<RunningNode>
     private async Task<Caller> CallerOfAsync(string domain)
     {
         await Get<DomainOperations>().AddAsync(Caller.Host, new(domain), Cancelled);
-        return new Caller((await node.Node.Store.Directory.FindDomainAsync(domain, Cancelled))!.Tenant);
+        return new Caller(
+            Role.TenantAdministrator, (await node.Node.Store.Directory.FindDomainAsync(domain, Cancelled))!.Tenant, "t");
     }
 }

@@ -26,6 +26,11 @@ internal readonly struct ClusterChange(NpgsqlConnection connection, Cancellation
     public ValueTask<int> RunAsync(string sql, params object[] values) =>
         Sql.RunAsync(connection, sql, cancellationToken, values);
 
+    /// <summary>Like <see cref="RunAsync"/>, and writes the pending audit entries if a row was changed.</summary>
+    public ValueTask<int> RunAuditedAsync(string sql, object[] values) =>
+        AuditScope.Join(session => session.RunAsync(sql, values), TimeProvider.System)(
+            new PostgresQueries(connection, cancellationToken));
+
     public ValueTask<bool> AskAsync(string sql, params object[] values) =>
         Sql.ScalarAsync<bool>(connection, sql, cancellationToken, values);
 

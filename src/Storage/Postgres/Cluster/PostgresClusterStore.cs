@@ -318,7 +318,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         return ChangeAsync(
             async transaction =>
             {
-                isChanged = await transaction.RunAsync(change, values).ConfigureAwait(false) > 0;
+                isChanged = await transaction.RunAuditedAsync(change, values).ConfigureAwait(false) > 0;
                 return isChanged || await transaction.AskAsync(ask, values).ConfigureAwait(false);
             },
             _ => isChanged,

@@ -1,0 +1,113 @@
+using System.CommandLine;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Frontend.Commands;
+
+/// <summary>The "admin" commands.</summary>
+internal static class AdministratorCommand
+{
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "admin", "Manages the administrators who log in to the console", Add, List, Password, Remove);
+
+    private static Argument<string> Name() => new("name") { Description = "The administrator's login name" };
+
+    private static string PathOf(string name) => $"administrators/{AdminClient.Escape(name)}";
+
+    private static Command Add(Terminal terminal, AdminTarget target)
+    {
+        var name = Name();
+        var tenant = new Option<string?>("--tenant") { Description = "Limits the administrator to this tenant" };
+        var role = new Option<string?>("--role")
+        {
+            Description = $"{RoleText.Forms}. Default: tenant-admin with --tenant, else host-admin",
+        };
+        var command = new Command("add", "Adds an administrator") { name, tenant, role };
+        var source = new PasswordSource();
+        source.AddWithoutHashTo(command);
+        command.SetExamples("admin add root", "admin add desk@example.test --tenant example.test --role help-desk");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var (password, isGenerated) = source.Read(arguments, terminal);
+            var added = await client.PostAsync(
+                "administrators",
+                new NewAdministrator(
+                    arguments.GetRequiredValue(name), password, arguments.GetValue(role), arguments.GetValue(tenant)),
+                AdministratorJson.Default.NewAdministrator, AdministratorJson.Default.AdministratorView,
+                cancellationToken);
+            terminal.Line(
+                $"The administrator {added.Name} ({added.Role}{(added.Tenant is { } of ? $" of {of}" : "")}) was added"
+                + (isGenerated ? $" with the password {password}" : "."));
+        });
+        return command;
+    }
+
+    private static Command List(Terminal terminal, AdminTarget target)
+    {
+        var tenant = new Option<string?>("--tenant") { Description = "Lists only the administrators of this tenant" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var command = new Command("list", "Lists the administrators") { tenant, json };
+        command.SetExamples("admin list");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var rows = await client.ListAsync(
+                new UrlQuery("administrators").Add("tenant", arguments.GetValue(tenant)).ToString(),
+                AdministratorJson.Default.PageAdministratorView, cancellationToken);
+            if (arguments.GetValue(json))
+            {
+                terminal.JsonList(rows, AdministratorJson.Default.AdministratorView);
+                return;
+            }
+
+            terminal.Table(
+                ["Name", "Role", "Tenant", "Second factor", "Added"],
+                [.. rows.Select(row => new[]
+                {
+                    row.Name, row.Role, row.Tenant ?? "-", row.HasSecondFactor ? "yes" : "no",
+                    TimeText.Write(row.Created),
+                })],
+                "There are no administrators. Add one with \"mailcluster admin add NAME\".", "Added");
+        });
+        return command;
+    }
+
+    private static Command Password(Terminal terminal, AdminTarget target)
+    {
+        var name = Name();
+        var command = new Command("passwd", "Sets an administrator's password and ends their sessions") { name };
+        command.Aliases.Add("password");
+        var source = new PasswordSource();
+        source.AddWithoutHashTo(command);
+        command.SetExamples("admin passwd root");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var (password, isGenerated) = source.Read(arguments, terminal);
+            var who = arguments.GetRequiredValue(name);
+            await client.SendAsync(
+                HttpMethod.Put, $"{PathOf(who)}/password", new AdministratorPassword(password),
+                AdministratorJson.Default.AdministratorPassword, cancellationToken);
+            terminal.Line($"The password of {who} {(isGenerated ? $"is now {password}" : "was set.")}");
+        });
+        return command;
+    }
+
+    private static Command Remove(Terminal terminal, AdminTarget target)
+    {
+        var name = Name();
+        var command = new Command("remove", "Removes an administrator") { name };
+        var confirmation = new Confirmation();
+        confirmation.AddTo(command);
+        command.SetExamples("admin remove desk@example.test");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var who = arguments.GetRequiredValue(name);
+            confirmation.Require(arguments, terminal, $"Remove the administrator {who}?");
+            await client.DeleteAsync(PathOf(who), cancellationToken);
+            terminal.Line($"The administrator {who} was removed.");
+        });
+        return command;
+    }
+}

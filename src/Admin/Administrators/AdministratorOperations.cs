@@ -1,0 +1,111 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Manages the people who log in to the console as host administrator, tenant administrator or help desk.</summary>
+internal sealed class AdministratorOperations(
+    CallerDirectory lookup, AdministratorStore store, AccountOptions options, TimeProvider time)
+{
+    /// <summary>NIST SP 800-63B §5.1.1.2 (2017) asks for at least this many characters.</summary>
+    public const int PasswordLengthMin = 8;
+
+    /// <summary>
+    /// Finds an administrator whom the caller may change. The caller's role is never the weaker one, because only tenant
+    /// and host administrators pass, and a tenant cannot reach the staff of the host.
+    /// </summary>
+    public static async Task<Outcome<AdministratorRow>> FindToChangeAsync(
+        Caller caller, string name, AdministratorStore store, CancellationToken cancellationToken) =>
+        RequireLasting(caller) is { } denied ? denied
+        : await store.FindAsync(name, cancellationToken) is { } row && caller.Manages(row.Tenant) ? row
+        : Refusal.NotFound("administrator", name);
+
+    public async Task<Outcome<Page<AdministratorView>>> ListAsync(
+        Caller caller, string? tenant, PageRequest page, CancellationToken cancellationToken)
+    {
+        var scope = caller.Require(Permission.ReadAccess) ?? page.Fault
+            ?? await lookup.FindScopeAsync(caller, tenant, cancellationToken);
+        return scope.IsRefused ? scope.Refusal : page.Of(
+            await store.ListAsync(scope.Value.Id, page.After ?? "", page.RowsToRead, cancellationToken), View,
+            static row => row.Name);
+    }
+
+    public async Task<Outcome<AdministratorView>> FindAsync(
+        Caller caller, string name, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadAccess) is { } denied ? denied
+        : await store.FindAsync(name, cancellationToken) is { } row && caller.Manages(row.Tenant) ? View(row)
+        : Refusal.NotFound("administrator", name);
+
+    public async Task<Outcome<AdministratorView>> AddAsync(
+        Caller caller, NewAdministrator wanted, CancellationToken cancellationToken)
+    {
+        var grant = RequireLasting(caller) ?? Grant.CheckName(wanted.Name) ?? Check(wanted.Password)
+            ?? await Grant.ResolveAsync(caller, wanted.Role, wanted.Tenant, lookup, cancellationToken);
+        if (grant.IsRefused)
+        {
+            return grant.Refusal;
+        }
+
+        // All tenants share the login names. A free choice would let one tenant probe or occupy the names of another.
+        if (!caller.IsHost && (!MailAddressText.TrySplit(wanted.Name, out _, out var domain, out _)
+            || await lookup.FindDomainAsync(caller, domain, cancellationToken) is null))
+        {
+            return Refusal.Invalid("The name", "Use an address in one of your domains. It does not need a mailbox.");
+        }
+
+        var (role, tenant) = grant.Value;
+        var row = new AdministratorRow(
+            AdministratorStore.NewId(), wanted.Name, tenant.Id, (int)role,
+            PasswordHasher.Hash(wanted.Password, options.Iterations), time.GetUtcNow()) { TenantName = tenant.Name };
+        using var audit = caller.Audit("admin.add", tenant.Id, row.Name).Set("role", null, role.Name());
+        return Refusal.From(
+            await store.AddAsync(row, cancellationToken), "administrator", row.Name,
+            $"There are already {AdministratorStore.PerTenantMax} administrators. Remove one first.") is { } refusal
+            ? refusal : View(row);
+    }
+
+    /// <summary>Also ends the administrator's web sessions. The help desk may set only its own password.</summary>
+    public async Task<Refusal?> SetPasswordAsync(
+        Caller caller, string name, AdministratorPassword given, CancellationToken cancellationToken)
+    {
+        var found = caller.Administrator is { } id && await store.FindAsync(name, cancellationToken) is { } self
+            && self.Id == id ? self : await FindToChangeAsync(caller, name, store, cancellationToken);
+        if ((found.Refusal ?? Check(given.Password)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        using var audit = caller.Audit("admin.password", found.Value!.Tenant, found.Value.Name);
+        var keys = PasswordHasher.Hash(given.Password, options.Iterations);
+        return Refusal.From(await store.SetKeysAsync(found.Value.Id, keys, cancellationToken), "administrator", name);
+    }
+
+    public async Task<Refusal?> RemoveAsync(Caller caller, string name, CancellationToken cancellationToken)
+    {
+        var found = await FindToChangeAsync(caller, name, store, cancellationToken);
+        if (found.Value is not { } row)
+        {
+            return found.Refusal;
+        }
+
+        if (row.Id == caller.Administrator)
+        {
+            return Refusal.Conflict("You cannot remove yourself", "Ask another administrator.");
+        }
+
+        using var audit = caller.Audit("admin.remove", row.Tenant, row.Name).Set("role", ((Role)row.Role).Name(), null);
+        return Refusal.From(await store.RemoveAsync(row.Id, cancellationToken), "administrator", name);
+    }
+
+    /// <summary>A token that expires must not obtain a login that does not.</summary>
+    private static Refusal? RequireLasting(Caller caller) => caller.Require(Permission.ChangeTenant)
+        ?? (caller.Expires is null ? null : Refusal.Forbidden("A token that expires cannot manage administrators."));
+
+    private static Refusal? Check(string password) =>
+        password.Length >= PasswordLengthMin && PasswordText.TryPrepare(password, out _) ? null : Refusal.Invalid(
+            "The password", $"Use {PasswordLengthMin} to {PasswordText.LengthMax} characters and no control characters.");
+
+    private static AdministratorView View(AdministratorRow row) =>
+        new(row.Name, ((Role)row.Role).Name(), row.TenantName, row.HasSecondFactor, row.Created);
+}

@@ -1,0 +1,131 @@
+using System.Security.Cryptography;
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.Signing;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>
+/// Manages the domains that tenants ask for. A claim becomes a domain after proof by DNS or the host's approval. Until
+/// then it has no effect on mail or on other tenants, and it does not show whether the name is hosted here.
+/// </summary>
+internal sealed class DomainClaimOperations(
+    CallerDirectory lookup, DomainClaimStore claims, DomainRecords records, TimeProvider time)
+{
+    public async Task<Outcome<Page<DomainClaimView>>> ListAsync(
+        Caller caller, PageRequest page, CancellationToken cancellationToken) =>
+        (caller.Require(Permission.ReadTenant) ?? page.Fault) is { } refusal ? refusal
+        : !page.TryAfterTenantAndName(out var after) ? PageRequest.InvalidAfter
+        : page.Of(
+            await claims.ListAsync(caller.Tenant, after, page.RowsToRead, cancellationToken), View,
+            static row => $"{row.Tenant.Value}/{row.AsciiName}");
+
+    public Task<Outcome<DomainClaimView>> FindAsync(
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken) =>
+        WithClaimAsync(
+            caller, Permission.ReadTenant, name, tenant, static _ => Task.FromResult<Refusal?>(null), cancellationToken);
+
+    /// <summary>Repeating a claim returns the same record.</summary>
+    public async Task<Outcome<DomainClaimView>> AddAsync(
+        Caller caller, NewDomain domain, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (MailAddressText.DomainFault(domain.Name) is { } fault)
+        {
+            return Refusal.Invalid("The domain's name", fault);
+        }
+
+        var scope = await lookup.FindScopeAsync(caller, domain.Tenant, cancellationToken);
+        if (scope.Value is not { Id: { } tenant, Name: { } tenantName })
+        {
+            return scope.Refusal ?? Refusal.Invalid("The tenant", "Name the tenant that claims the domain.");
+        }
+
+        if ((await lookup.FindDomainAsync(caller, domain.Name, cancellationToken))?.Tenant == tenant)
+        {
+            return Refusal.From(DirectoryChange.AlreadyExists, "domain", domain.Name)!;
+        }
+
+        var proof = RandomNumberGenerator.GetHexString(32, lowercase: true);
+        using var audit = caller.Audit("domain.claim", tenant, domain.Name).Set("state", null, "pending");
+        return await claims.AddAsync(new(tenant, tenantName, domain.Name, proof, time.GetUtcNow()), cancellationToken)
+            == DirectoryChange.Conflict
+            ? Refusal.Conflict(
+                "Too many pending domains", $"{DomainClaimStore.PerTenantMax} are pending. Verify or remove some first.")
+            : await FindAsync(caller, domain.Name, tenantName, cancellationToken);
+    }
+
+    /// <summary>Activates the domain if DNS has the claim's record.</summary>
+    public async Task<Refusal?> VerifyAsync(
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken) =>
+        (await WithClaimAsync(
+            caller, Permission.ChangeTenant, name, tenant,
+            async claim => await CheckProofAsync(View(claim), cancellationToken)
+                ?? await ActivateAsync(caller, "domain.verify", claim, cancellationToken),
+            cancellationToken)).Refusal;
+
+    public async Task<Refusal?> ApproveAsync(
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken) =>
+        (await WithClaimAsync(
+            caller, Permission.ChangeHost, name, tenant,
+            claim => ActivateAsync(caller, "domain.approve", claim, cancellationToken), cancellationToken)).Refusal;
+
+    public async Task<Refusal?> RemoveAsync(
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken) =>
+        (await WithClaimAsync(
+            caller, Permission.ChangeTenant, name, tenant,
+            async claim =>
+            {
+                using var audit = caller.Audit("domain.reject", claim.Tenant, claim.Name).Set("state", "pending", null);
+                return Refusal.From(await claims.RemoveAsync(claim, cancellationToken), "pending domain", name);
+            },
+            cancellationToken)).Refusal;
+
+    private static DomainClaimView View(DomainClaim claim) => new(
+        claim.Name, claim.TenantName, claim.Created, $"_mailcluster-challenge.{claim.AsciiName}",
+        $"mailcluster-verification={claim.Proof}");
+
+    private async Task<Refusal?> CheckProofAsync(DomainClaimView claim, CancellationToken cancellationToken) =>
+        await records.HasTextAsync(claim.RecordName, claim.RecordText, cancellationToken) switch
+        {
+            true => null,
+            false => Refusal.Conflict(
+                "The proof was not found",
+                $"Publish a TXT record at {claim.RecordName} with the text \"{claim.RecordText}\". A new record can "
+                + "take some time to appear."),
+            null => new Refusal(
+                RefusalKind.Unavailable, "DNS did not answer", $"{claim.RecordName} could not be looked up. Try again."),
+        };
+
+    private async Task<Refusal?> ActivateAsync(
+        Caller caller, string action, DomainClaim claim, CancellationToken cancellationToken)
+    {
+        using var audit = caller.Audit(action, claim.Tenant, claim.Name).Set("state", "pending", "active");
+        var change = await claims.ActivateAsync(claim, cancellationToken);
+        return change == DirectoryChange.AlreadyExists
+            ? Refusal.Conflict("The domain is in use", $"{claim.Name} is already hosted here. The host can move it.")
+            : Refusal.From(change, "pending domain", claim.Name);
+    }
+
+    private async Task<Outcome<DomainClaimView>> WithClaimAsync(
+        Caller caller, Permission permission, string name, string? tenant, Func<DomainClaim, Task<Refusal?>> action,
+        CancellationToken cancellationToken)
+    {
+        var scope = caller.Require(permission) ?? await lookup.FindScopeAsync(caller, tenant, cancellationToken);
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        return await claims.FindAsync(scope.Value.Id, name, cancellationToken) switch
+        {
+            [] => Refusal.NotFound("pending domain", name),
+            [var claim] => await action(claim) is { } refusal ? refusal : View(claim),
+            _ => Refusal.Conflict("Several tenants claim the domain", "Name the tenant (--tenant on the command line)."),
+        };
+    }
+}

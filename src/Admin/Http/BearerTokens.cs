@@ -1,0 +1,59 @@
+using System.Security.Cryptography;
+using System.Text;
+using MailCluster.Actors.Storage;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Creates API tokens, and finds the caller of a bearer token.</summary>
+internal sealed class BearerTokens(AdminToken file, TokenStore store, TimeProvider time)
+{
+    /// <summary>Lets people and secret scanners recognize a token.</summary>
+    private const string Prefix = "mct_";
+
+    private const int Digits = 64;
+
+    /// <summary>The time of the last use is stored at most this often.</summary>
+    private static readonly TimeSpan s_useAccuracy = TimeSpan.FromHours(1);
+
+    public static string Make() => Prefix + RandomNumberGenerator.GetHexString(Digits, lowercase: true);
+
+    /// <summary>A token has 256 random bits, so a fast hash protects it.</summary>
+    public static byte[] Digest(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
+
+    /// <summary>Returns null if the token is unknown, revoked or expired, or if its tenant is suspended.</summary>
+    /// <param name="isPublic">Refuses the token file, which never expires and names nobody.</param>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<Caller?> FindAsync(string token, bool isPublic, CancellationToken cancellationToken)
+    {
+        if (!isPublic && file.Matches(token))
+        {
+            return Caller.Host;
+        }
+
+        var (digest, now) = (Digest(token), time.GetUtcNow());
+        if (token.Length != Prefix.Length + Digits || !token.StartsWith(Prefix, StringComparison.Ordinal)
+            || await store.FindAsync(digest, cancellationToken) is not { IsTenantSuspended: false } row
+            || row.Expires <= now)
+        {
+            return null;
+        }
+
+        if (row.LastUsed is not { } used || now - used >= s_useAccuracy)
+        {
+            try
+            {
+                await store.NoteUseAsync(digest, now, cancellationToken);
+            }
+            catch (StoreUnavailableException)
+            {
+                // Reading must still work while the store accepts no writes.
+            }
+        }
+
+        return new Caller((Role)row.Role, row.Tenant, $"token {row.Name}")
+        {
+            CanWrite = row.CanWrite, Expires = row.Expires,
+        };
+    }
+}

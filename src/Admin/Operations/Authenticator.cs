@@ -1,0 +1,96 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Sasl;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>What a console login needs after the password.</summary>
+internal enum SecondStep
+{
+    None,
+
+    /// <summary>A code, a passkey or a recovery code.</summary>
+    Verify,
+
+    /// <summary>The tenant requires a second factor, and none is set up yet.</summary>
+    Enrol,
+}
+
+/// <summary>An administrator or a mailbox user who can log in to the console.</summary>
+/// <param name="Id">The id of the account, or the negated id of the administrator. It is never reused.</param>
+/// <param name="Stamp">Changes with the password. A web session that has another stamp must end.</param>
+internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step);
+
+/// <summary>Checks the passwords of console logins. The caller applies the limits on failed logins.</summary>
+internal sealed class Authenticator(AdministratorStore administrators, PasswordVerifier verifier, ISqlEngine engine)
+{
+    /// <summary>The refusal for a wrong password, an unknown name and a suspended user alike.</summary>
+    public static readonly Refusal Wrong =
+        new(RefusalKind.Forbidden, "Login failed", "The name or the password is wrong.");
+
+    private static readonly Refusal s_unavailable =
+        new(RefusalKind.Unavailable, "The password cannot be checked now", "Try again in a moment.");
+
+    /// <summary>
+    /// Tries the administrator of this name first, and then the mailbox user. App passwords are not accepted.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async Task<Outcome<Login>> VerifyAsync(string name, string password, CancellationToken cancellationToken)
+    {
+        name = name.Trim();
+        if (name.Length is 0 or > 320 || PasswordText.HasControl(name)
+            || password.Length is 0 or > PasswordText.LengthMax)
+        {
+            return Wrong;
+        }
+
+        var administrator = await administrators.FindAsync(name, cancellationToken);
+        if (verifier.TryMatchAsync(administrator?.Keys, name, password) is not { } matches)
+        {
+            return s_unavailable;
+        }
+
+        if (await matches.WaitAsync(cancellationToken) && Of(administrator) is { } login)
+        {
+            return login;
+        }
+
+        return await verifier.CheckAsync(
+            new SaslStep.CheckPassword("", name, password), isConsole: true, cancellationToken) switch
+        {
+            SaslAnswer.PasswordAccepted accepted
+                when await FindAsync(accepted.Identity.Account.Value, cancellationToken) is { } user => user,
+            SaslAnswer.Unavailable => s_unavailable,
+            _ => Wrong,
+        };
+    }
+
+    /// <summary>Reads the current state. Returns null if the person was removed or is suspended.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async Task<Login?> FindAsync(long id, CancellationToken cancellationToken) => id < 0
+        ? Of(await administrators.FindAsync(-id, cancellationToken))
+        : Of(await engine.ReadAsync(session => session.FindAccountAsync(new AccountId(id)), cancellationToken));
+
+    private static Login? Of(AdministratorRow? row) => row is null or { IsTenantSuspended: true } ? null : new(
+        -row.Id, Stamp(row.Keys.StoredKey.AsSpan()),
+        new Caller((Role)row.Role, row.Tenant, row.Name) { Administrator = row.Id },
+        Step(row.HasSecondFactor, row.TenantRequiresSecondFactor));
+
+    private static Login? Of(AccountRecord? user) => user is null or { Suspended: true } ? null : new(
+        user.Id.Value,
+        Stamp(user.Keys is { } keys ? keys.StoredKey.AsSpan() : Encoding.UTF8.GetBytes(user.ForeignHash ?? "")),
+        new Caller(Role.User, user.Tenant, user.Address) { Account = user.Id },
+        Step(user.HasSecondFactor, user.TenantRequiresSecondFactor));
+
+    private static long Stamp(ReadOnlySpan<byte> credential) =>
+        BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(credential));
+
+    private static SecondStep Step(bool hasFactor, bool isRequired) =>
+        hasFactor ? SecondStep.Verify : isRequired ? SecondStep.Enrol : SecondStep.None;
+}

@@ -1,0 +1,97 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+
+namespace MailCluster.Storage.Stores;
+
+/// <param name="Tenant">Null for staff of the host.</param>
+/// <param name="Role">The stored number of the role.</param>
+internal sealed record AdministratorRow(
+    long Id, string Name, TenantId? Tenant, int Role, ScramKeys Keys, DateTimeOffset Created)
+{
+    public string? TenantName { get; init; }
+
+    public bool IsTenantSuspended { get; init; }
+
+    public bool TenantRequiresSecondFactor { get; init; }
+
+    public bool HasSecondFactor { get; init; }
+}
+
+/// <summary>Stores the people who log in to the console without a mailbox. Nothing is cached.</summary>
+internal sealed class AdministratorStore(ISqlEngine engine)
+{
+    public const int PerTenantMax = 1000;
+
+    // The row of a removed tenant's administrator remains if a node of an older version removed the tenant.
+    private const string Rows =
+        "SELECT a.id, a.name, a.tenant, a.role, a.salt, a.iterations, a.stored_key, a.server_key, a.created, t.name, "
+        + "CAST(coalesce(t.is_suspended, a.tenant) AS bigint), coalesce(t.requires_second_factor, 0), "
+        + "(SELECT count(*) FROM second_factor f WHERE f.owner = -a.id) "
+        + "FROM administrator a LEFT JOIN tenant t ON t.id = a.tenant WHERE ";
+
+    public static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) >>> 2) + 1;
+
+    public ValueTask<AdministratorRow?> FindAsync(string name, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.FindAsync(Rows + "a.folded = $1", Read, Folded.Tenant(name)), cancellationToken);
+
+    public ValueTask<AdministratorRow?> FindAsync(long id, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.FindAsync(Rows + "a.id = $1", Read, id), cancellationToken);
+
+    /// <param name="tenant">Null lists the administrators of the host and of all tenants.</param>
+    public ValueTask<ImmutableArray<AdministratorRow>> ListAsync(
+        TenantId? tenant, string after, int limit, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.ListAsync(
+            Rows + $"a.tenant {(tenant is null ? ">=" : "=")} $1 AND a.folded > $2 ORDER BY a.folded LIMIT $3", Read,
+            tenant?.Value ?? 0, Folded.Tenant(after), limit),
+        cancellationToken);
+
+    /// <returns>Conflict if the tenant has too many administrators.</returns>
+    public Task<DirectoryChange> AddAsync(AdministratorRow row, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            default(ChangeNotice),
+            async session =>
+                await session.NumberAsync(
+                    "SELECT count(*) FROM administrator WHERE tenant = $1", row.Tenant?.Value ?? 0)
+                    .ConfigureAwait(false) >= PerTenantMax ? DirectoryChange.Conflict
+                : await session.RunAsync(
+                    "INSERT INTO administrator (salt, iterations, stored_key, server_key, id, tenant, name, folded, "
+                    + "role, created) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING",
+                    [
+                        .. Values(row.Keys), row.Id, row.Tenant?.Value ?? 0, row.Name, Folded.Tenant(row.Name),
+                        row.Role, row.Created.ToUnixTimeMilliseconds(),
+                    ]).ConfigureAwait(false) == 0 ? DirectoryChange.AlreadyExists
+                : DirectoryChange.Done,
+            cancellationToken);
+
+    public Task<DirectoryChange> SetKeysAsync(long id, ScramKeys keys, CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            session => session.ChangeRowAsync(
+                "UPDATE administrator SET salt = $1, iterations = $2, stored_key = $3, server_key = $4 WHERE id = $5",
+                [.. Values(keys), id]),
+            cancellationToken);
+
+    public Task<DirectoryChange> RemoveAsync(long id, CancellationToken cancellationToken) => engine.ChangeAsync(
+        default(ChangeNotice),
+        async session =>
+        {
+            _ = await session.RunAsync("DELETE FROM second_factor WHERE owner = $1", -id).ConfigureAwait(false);
+            return await session.ChangeRowAsync("DELETE FROM administrator WHERE id = $1", id).ConfigureAwait(false);
+        },
+        cancellationToken);
+
+    private static object[] Values(ScramKeys keys) =>
+        [keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray()];
+
+    private static AdministratorRow Read(ISqlRow row) => new(
+        row.Number(0), row.Text(1), row.Number(2) == 0 ? null : new TenantId(row.Number(2)), (int)row.Number(3),
+        new ScramKeys([.. row.Octets(4)], (int)row.Number(5), [.. row.Octets(6)], [.. row.Octets(7)]), row.Time(8))
+    {
+        TenantName = row.IsNull(9) ? null : row.Text(9),
+        IsTenantSuspended = row.Number(10) != 0,
+        TenantRequiresSecondFactor = row.Number(11) != 0,
+        HasSecondFactor = row.Number(12) != 0,
+    };
+}

@@ -1,0 +1,108 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>
+/// An audit entry that waits for its change. Until the scope is disposed, the first transaction that the same async
+/// flow starts and that changes a row also inserts the entry. So the entry commits with the change, and a change that
+/// is refused leaves no entry (decision 48).
+/// </summary>
+internal sealed class AuditScope : AuditEntry, IDisposable
+{
+    private static readonly AsyncLocal<AuditScope?> s_current = new();
+
+    private readonly AuditScope? _outer = s_current.Value;
+    private readonly List<AuditEntry> _entries;
+    private volatile bool _isOver;
+
+    public AuditScope(AuditActor actor, string action, TenantId? tenant, string target, AccountId? account)
+        : base(actor, action, tenant, target, account)
+    {
+        _entries = [this];
+        s_current.Value = this;
+    }
+
+    /// <summary>Makes a transaction write the pending entries. Without a scope, it is returned unchanged.</summary>
+    public static Func<ISqlSession, ValueTask<T>> Join<T>(Func<ISqlSession, ValueTask<T>> write, TimeProvider time) =>
+        s_current.Value is { _isOver: false } scope ? session => scope.RunAsync(session, write, time) : write;
+
+    /// <inheritdoc/>
+    public override AuditScope Set(string field, object? old, object? now)
+    {
+        base.Set(field, old, now);
+        return this;
+    }
+
+    /// <summary>Adds another entry to the same commit. It may be called inside the transaction.</summary>
+    public AuditEntry Add(string action, TenantId? tenant, string target, AccountId? account = null)
+    {
+        _entries.Add(new AuditEntry(Actor, action, tenant, target, account));
+        return _entries[^1];
+    }
+
+    /// <summary>Inserts the entries, if that has not happened yet.</summary>
+    public async ValueTask<bool> WriteAsync(ISqlSession session, DateTimeOffset now)
+    {
+        if (_isOver)
+        {
+            return false;
+        }
+
+        _isOver = true;
+        foreach (var entry in _entries)
+        {
+            _ = await session.RunAsync(AuditSql.Insert, AuditSql.Values(entry, now)).ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
+    public void Dispose()
+    {
+        _isOver = true;
+        s_current.Value = _outer;
+    }
+
+    private async ValueTask<T> RunAsync<T>(
+        ISqlSession session, Func<ISqlSession, ValueTask<T>> write, TimeProvider time)
+    {
+        var watched = new WatchedSession(session);
+        var result = await write(watched).ConfigureAwait(false);
+        if (watched.HasChanged)
+        {
+            _ = await WriteAsync(session, time.GetUtcNow()).ConfigureAwait(false);
+        }
+
+        return result;
+    }
+
+    private sealed class WatchedSession(ISqlSession session) : ISqlSession
+    {
+        public bool HasChanged { get; private set; }
+
+        public async ValueTask<int> RunAsync(string sql, params object?[] values)
+        {
+            var rows = await session.RunAsync(sql, values).ConfigureAwait(false);
+            HasChanged |= rows > 0 && IsChange(sql);
+            return rows;
+        }
+
+        public async ValueTask<ImmutableArray<T>> ListAsync<T>(
+            string sql, Func<ISqlRow, T> read, params object?[] values)
+        {
+            var rows = await session.ListAsync(sql, read, values).ConfigureAwait(false);
+            HasChanged |= !rows.IsEmpty && IsChange(sql);
+            return rows;
+        }
+
+        public ValueTask InsertAsync(string table, SqlColumn[] columns, string onConflict = "")
+        {
+            HasChanged |= columns[0].Values.Length > 0;
+            return session.InsertAsync(table, columns, onConflict);
+        }
+
+        private static bool IsChange(string sql) => !sql.StartsWith("SELECT", StringComparison.Ordinal);
+    }
+}

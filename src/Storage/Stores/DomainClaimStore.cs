@@ -1,0 +1,91 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Storage.Stores;
+
+/// <param name="Proof">The random value that the tenant must publish in DNS.</param>
+internal sealed record DomainClaim(
+    TenantId Tenant, string TenantName, string Name, string Proof, DateTimeOffset Created)
+{
+    public string AsciiName => DomainName.ToAscii(Folded.Domain(Name));
+}
+
+/// <summary>Stores the domains that tenants have asked for. A claim is not part of the directory.</summary>
+internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
+{
+    public const int PerTenantMax = 1000;
+
+    private const string Rows =
+        "SELECT c.tenant, t.name, c.name, c.proof, c.created FROM domain_claim c JOIN tenant t ON t.id = c.tenant WHERE ";
+
+    /// <summary>Deletes the tenant's claim to a domain that is being added.</summary>
+    public static ValueTask<DirectoryChange> DeleteAsync(ISqlSession session, TenantId tenant, string domain) =>
+        session.ChangeRowAsync(
+            "DELETE FROM domain_claim WHERE tenant = $1 AND ascii_name = $2", tenant.Value, Key(domain));
+
+    /// <summary>Returns up to two claims to this name.</summary>
+    /// <param name="tenant">Null searches all tenants.</param>
+    public ValueTask<ImmutableArray<DomainClaim>> FindAsync(
+        TenantId? tenant, string domain, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.ListAsync(
+            Rows + $"{Of(tenant)} AND c.ascii_name = $2 LIMIT 2", Read, tenant?.Value ?? 0, Key(domain)),
+        cancellationToken);
+
+    /// <param name="tenant">Null lists the claims of all tenants.</param>
+    public ValueTask<ImmutableArray<DomainClaim>> ListAsync(
+        TenantId? tenant, (long Tenant, string Name) after, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(
+                Rows + $"{Of(tenant)} AND (c.tenant, c.ascii_name) > ($2, $3) ORDER BY c.tenant, c.ascii_name LIMIT $4",
+                Read, tenant?.Value ?? 0, after.Tenant, after.Name, limit),
+            cancellationToken);
+
+    /// <returns>Conflict if the tenant has too many claims.</returns>
+    public Task<DirectoryChange> AddAsync(DomainClaim claim, CancellationToken cancellationToken) => engine.ChangeAsync(
+        default(ChangeNotice),
+        async session =>
+            await session.NumberAsync("SELECT count(*) FROM domain_claim WHERE tenant = $1", claim.Tenant.Value)
+                .ConfigureAwait(false) >= PerTenantMax ? DirectoryChange.Conflict
+            : await session.RunAsync(
+                "INSERT INTO domain_claim (tenant, ascii_name, name, proof, created) VALUES ($1, $2, $3, $4, $5) "
+                + "ON CONFLICT DO NOTHING",
+                claim.Tenant.Value, claim.AsciiName, claim.Name, claim.Proof, claim.Created.ToUnixTimeMilliseconds())
+                .ConfigureAwait(false) == 0 ? DirectoryChange.AlreadyExists
+            : DirectoryChange.Done,
+        cancellationToken);
+
+    public Task<DirectoryChange> RemoveAsync(DomainClaim claim, CancellationToken cancellationToken) =>
+        engine.WriteAsync(session => DeleteAsync(session, claim.Tenant, claim.Name), cancellationToken);
+
+    /// <summary>Replaces the claim with the domain. Returns AlreadyExists if either form of the name is hosted.</summary>
+    public Task<DirectoryChange> ActivateAsync(DomainClaim claim, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(claim.Name),
+            async session =>
+            {
+                if ((await session.FindDomainAsync(claim.Name).ConfigureAwait(false)
+                    ?? await session.FindDomainAsync(ImportPlan.OtherForm(claim.Name)).ConfigureAwait(false)) is not null)
+                {
+                    return DirectoryChange.AlreadyExists;
+                }
+
+                if (await session.FindTenantAsync(claim.Tenant).ConfigureAwait(false) is not { } tenant
+                    || await DeleteAsync(session, claim.Tenant, claim.Name).ConfigureAwait(false) != DirectoryChange.Done)
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                _ = await session.InsertDomainAsync(tenant.Name, claim.Name, time.GetUtcNow()).ConfigureAwait(false);
+                return DirectoryChange.Done;
+            },
+            cancellationToken);
+
+    private static string Key(string domain) => DomainName.ToAscii(Folded.Domain(domain));
+
+    private static string Of(TenantId? tenant) => tenant is null ? "c.tenant >= $1" : "c.tenant = $1";
+
+    private static DomainClaim Read(ISqlRow row) =>
+        new(new TenantId(row.Number(0)), row.Text(1), row.Text(2), row.Text(3), row.Time(4));
+}

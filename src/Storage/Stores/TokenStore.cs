@@ -1,0 +1,88 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <param name="Tenant">Null for a token of the host.</param>
+/// <param name="Role">The stored number of the role.</param>
+internal sealed record TokenRow(
+    string Name, TenantId? Tenant, int Role, bool CanWrite, DateTimeOffset Created, string CreatedBy,
+    DateTimeOffset? Expires)
+{
+    public DateTimeOffset? LastUsed { get; init; }
+
+    public string? TenantName { get; init; }
+
+    public bool IsTenantSuspended { get; init; }
+}
+
+/// <summary>Stores the hashes of API tokens. Nothing is cached, so a revocation holds on all nodes at once.</summary>
+internal sealed class TokenStore(ISqlEngine engine)
+{
+    public const int PerTenantMax = 1000;
+
+    private const string Rows =
+        "SELECT k.name, k.tenant, k.role, k.can_write, k.created, k.created_by, k.expires, k.last_used, t.name, "
+        + "CAST(coalesce(t.is_suspended, k.tenant) AS bigint) "
+        + "FROM api_token k LEFT JOIN tenant t ON t.id = k.tenant WHERE ";
+
+    public ValueTask<TokenRow?> FindAsync(byte[] digest, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.FindAsync(Rows + "k.digest = $1", Read, digest), cancellationToken);
+
+    /// <summary>Returns the tokens of this name, of up to two owners.</summary>
+    /// <param name="tenant">Null searches the host, whose token comes first, and all tenants.</param>
+    public ValueTask<ImmutableArray<TokenRow>> FindAsync(
+        TenantId? tenant, string name, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.ListAsync(
+            Rows + $"{Of(tenant)} AND k.folded = $2 ORDER BY k.tenant LIMIT 2", Read, tenant?.Value ?? 0,
+            Folded.Tenant(name)),
+        cancellationToken);
+
+    /// <param name="tenant">Null lists the tokens of the host and of all tenants.</param>
+    public ValueTask<ImmutableArray<TokenRow>> ListAsync(
+        TenantId? tenant, (long Tenant, string Name) after, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(
+                Rows + $"{Of(tenant)} AND (k.tenant, k.folded) > ($2, $3) ORDER BY k.tenant, k.folded LIMIT $4", Read,
+                tenant?.Value ?? 0, after.Tenant, Folded.Tenant(after.Name), limit),
+            cancellationToken);
+
+    /// <returns>Conflict if the tenant has too many tokens.</returns>
+    public Task<DirectoryChange> AddAsync(TokenRow row, byte[] digest, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            default(ChangeNotice),
+            async session =>
+                await session.NumberAsync("SELECT count(*) FROM api_token WHERE tenant = $1", row.Tenant?.Value ?? 0)
+                    .ConfigureAwait(false) >= PerTenantMax ? DirectoryChange.Conflict
+                : await session.RunAsync(
+                    "INSERT INTO api_token (digest, tenant, name, folded, role, can_write, created, created_by, "
+                    + "expires) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING",
+                    digest, row.Tenant?.Value ?? 0, row.Name, Folded.Tenant(row.Name), row.Role, row.CanWrite ? 1L : 0L,
+                    row.Created.ToUnixTimeMilliseconds(), row.CreatedBy, row.Expires?.ToUnixTimeMilliseconds())
+                    .ConfigureAwait(false) == 0 ? DirectoryChange.AlreadyExists
+                : DirectoryChange.Done,
+            cancellationToken);
+
+    public Task<DirectoryChange> RemoveAsync(TokenRow row, CancellationToken cancellationToken) => engine.WriteAsync(
+        session => session.ChangeRowAsync(
+            "DELETE FROM api_token WHERE tenant = $1 AND folded = $2", row.Tenant?.Value ?? 0, Folded.Tenant(row.Name)),
+        cancellationToken);
+
+    public Task NoteUseAsync(byte[] digest, DateTimeOffset now, CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            session => session.RunAsync(
+                "UPDATE api_token SET last_used = $2 WHERE digest = $1", digest, now.ToUnixTimeMilliseconds()),
+            cancellationToken);
+
+    private static string Of(TenantId? tenant) => tenant is null ? "k.tenant >= $1" : "k.tenant = $1";
+
+    private static TokenRow Read(ISqlRow row) => new(
+        row.Text(0), row.Number(1) == 0 ? null : new TenantId(row.Number(1)), (int)row.Number(2), row.Number(3) != 0,
+        row.Time(4), row.Text(5), row.IsNull(6) ? null : row.Time(6))
+    {
+        LastUsed = row.IsNull(7) ? null : row.Time(7),
+        TenantName = row.IsNull(8) ? null : row.Text(8),
+        IsTenantSuspended = row.Number(9) != 0,
+    };
+}
