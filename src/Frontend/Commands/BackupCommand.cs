@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
+using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage;
 using MailCluster.Storage.Sqlite;
@@ -40,7 +41,7 @@ internal static class BackupCommand
             var octets = Run(terminal, "Copying", copied => SqliteBackup.Write(
                 directory, target, arguments.GetValue(replace), copied, cancellationToken));
             terminal.Line($"Backed up the store to {Path.GetFullPath(target)} ({Number(octets)} bytes).");
-            return Task.CompletedTask;
+            return BackupKeyNotice.AfterBackupAsync(terminal, directory);
         });
         return command;
     }
@@ -56,7 +57,7 @@ internal static class BackupCommand
             file, config, data,
         };
         command.SetExamples("restore /backup/mail.db --config /etc/mailcluster/mailcluster.json");
-        command.SetAction((arguments, cancellationToken) =>
+        command.SetAction(async (arguments, cancellationToken) =>
         {
             var source = arguments.GetRequiredValue(file);
             if (!File.Exists(source))
@@ -67,11 +68,10 @@ internal static class BackupCommand
             var directory = DirectoryOf(arguments.GetValue(config), arguments.GetValue(data));
             var mailboxes = Run(terminal, "Restoring", copied => SqliteBackup.Restore(
                 source, directory, TimeProvider.System, copied, cancellationToken));
+            var options = ConfigurationLoader.Load(AdminTarget.ConfigurationOf(arguments.GetValue(config))).Options;
+            var next = await BackupKeyNotice.AfterRestoreAsync(directory, options.Store.MasterKeyFile);
             FollowOwner(directory);
-            terminal.Line(
-                $"Restored {Number(mailboxes)} mailboxes to {Path.GetFullPath(directory)}. You can now start the "
-                + "node.");
-            return Task.CompletedTask;
+            terminal.Line($"Restored {Number(mailboxes)} mailboxes to {Path.GetFullPath(directory)}. {next}");
         });
         return command;
     }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using MailCluster.Frontend.Commands.Doctor;
 using MailCluster.Frontend.Commands.Init;
+using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Actors;
 using MailCluster.Frontend.Options;
 
@@ -86,6 +87,7 @@ internal static class CommandLine
             BackupCommand.MakeBackup(terminal),
             BackupCommand.MakeRestore(terminal),
             StoreCommand.Make(terminal),
+            MasterKeyCommand.Make(terminal, TimeProvider.System),
             CheckConfigCommand.Make(terminal),
             ConformanceCommand.Make(terminal, TimeProvider.System),
             LoadCommand.Make(terminal, TimeProvider.System),

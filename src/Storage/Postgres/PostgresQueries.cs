@@ -36,7 +36,7 @@ internal sealed class PostgresRow(NpgsqlDataReader row) : ISqlRow
 
 internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, TimeProvider time) : ISqlEngine
 {
-    private const string LockDirectory = "SELECT pg_advisory_xact_lock(1296651592, 2)";
+    public const string LockDirectory = "SELECT pg_advisory_xact_lock(1296651592, 2)";
 
     public event Action<string> DirectoryChanged
     {

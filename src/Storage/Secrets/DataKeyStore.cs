@@ -34,6 +34,9 @@ internal sealed record DataKeyState(bool IsActive, ImmutableArray<WrappedDataKey
 /// <summary>Stores the wrapped data key. Changes take the directory lock, so they run one at a time.</summary>
 internal sealed class DataKeyStore(ISqlEngine engine, TimeProvider time)
 {
+    /// <summary>The SQLite migration that creates these tables.</summary>
+    public const int FirstSqliteVersion = 23;
+
     private const string LiveNodes = "SELECT name FROM node WHERE state <> 3 AND lease_until > clock_timestamp()";
 
     private const string RegisterHolder =
@@ -61,7 +64,7 @@ internal sealed class DataKeyStore(ISqlEngine engine, TimeProvider time)
                 if (await session.RunAsync("INSERT INTO data_key (id, is_active) VALUES (1, 0) ON CONFLICT DO NOTHING")
                     .ConfigureAwait(false) == 1)
                 {
-                    await AddCopyAsync(session, DataKey.Generate(), master).ConfigureAwait(false);
+                    _ = await AddCopyAsync(session, DataKey.Generate(), master, time.GetUtcNow()).ConfigureAwait(false);
                 }
 
                 return await ReadAsync(session).ConfigureAwait(false);
@@ -99,25 +102,16 @@ internal sealed class DataKeyStore(ISqlEngine engine, TimeProvider time)
             static result => result.IsChanged ? new ChangeNotice("") : default, cancellationToken)
             .ConfigureAwait(false)).Waiting;
 
-    /// <summary>Lets another master key open the store too.</summary>
-    public Task<DataKeyState> AddAsync(DataKey key, MasterKey master, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
-            async session =>
-            {
-                await AddCopyAsync(session, key, master).ConfigureAwait(false);
-                return await ReadAsync(session).ConfigureAwait(false);
-            },
-            static _ => default, cancellationToken);
+    /// <summary>Lets a master key open the store.</summary>
+    public static ValueTask<int> AddCopyAsync(ISqlSession session, DataKey key, MasterKey master, DateTimeOffset now) =>
+        session.RunAsync(AddCopy, master.Id, key.Wrap(master), now.ToUnixTimeMilliseconds());
 
     /// <summary>Makes this the only master key that opens the store. It changes nothing if the key does not.</summary>
     /// <returns>The number of keys that were retired.</returns>
-    public Task<int> RetireOthersAsync(MasterKey master, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
-            session => session.RunAsync(
-                "DELETE FROM wrapped_data_key WHERE master_key <> $1 "
-                + "AND EXISTS (SELECT 1 FROM wrapped_data_key WHERE master_key = $1)",
-                master.Id),
-            static _ => default, cancellationToken);
+    public static ValueTask<int> RetireOthersAsync(ISqlSession session, MasterKey master) => session.RunAsync(
+        "DELETE FROM wrapped_data_key WHERE master_key <> $1 "
+        + "AND EXISTS (SELECT 1 FROM wrapped_data_key WHERE master_key = $1)",
+        master.Id);
 
     /// <summary>Lists the running nodes. Only PostgreSQL has this table.</summary>
     public static ValueTask<ImmutableArray<string>> ListLiveNodesAsync(ISqlSession session) =>
@@ -137,8 +131,4 @@ internal sealed class DataKeyStore(ISqlEngine engine, TimeProvider time)
             .ConfigureAwait(false);
         return new(rows.Any(static row => row.IsActive), [.. rows.Select(static row => row.Copy)]);
     }
-
-    private async ValueTask AddCopyAsync(ISqlSession session, DataKey key, MasterKey master) =>
-        _ = await session.RunAsync(AddCopy, master.Id, key.Wrap(master), time.GetUtcNow().ToUnixTimeMilliseconds())
-            .ConfigureAwait(false);
 }

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using MailCluster.Frontend.Commands;
 using MailCluster.Frontend.Commands.Doctor;
+using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Remote.Signing;
@@ -33,6 +34,8 @@ public sealed class DoctorTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         var key = SigningKeys.Make("example.org", SigningKeys.Ed25519, DateTimeOffset.UnixEpoch);
+        MasterKeyFiles.Create(_host.MasterKeyFile);
+        Set("Store:MasterKeyFile", _host.MasterKeyFile);
         await using (var store = await _host.OpenStoreAsync())
         {
             await store.Directory.AddDomainAsync("example.org", "example.org", Cancelled);
@@ -75,7 +78,10 @@ public sealed class DoctorTests : IAsyncLifetime
         Assert.Equal((0, "warning", 1), (run.Code, run.Status, run.Warnings));
         run.AssertProblem("ports", "warning", "not running");
         Assert.Equal(
-            ["configuration", "database", "disk", "ports", "certificates", "reverse-dns", "domains", "outbound"],
+            [
+                "configuration", "database", "master-key", "disk", "ports", "certificates", "reverse-dns", "domains",
+                "outbound",
+            ],
             run.Findings.Select(one => one.Check).Distinct());
         Assert.Equal(before, await File.ReadAllBytesAsync(DatabaseFile, Cancelled));
     }

@@ -33,17 +33,19 @@ public sealed class InitTests : IDisposable
         var options = loaded.Options;
         Assert.Equal(("mx.example.org", data), (options.Node.Name, options.Node.DataDirectory));
         Assert.Equal(
-            [25, 110, 143, 465, 587, 993, 995, 8080],
+            [25, 110, 143, 443, 465, 587, 993, 995, 8080],
             options.Listeners.SelectMany(listener => listener.Endpoints).Select(endpoint => endpoint.Port).Order());
         Assert.True(options.Outbound.IsOn);
         Assert.Equal(SenderChecks.Policy, options.Smtp.Bindings.Single(one => one.Name == "gateway").SenderChecks);
         Assert.Empty(loaded.Advice);
-        Assert.Equal([data, _host.Config], Directory.GetFileSystemEntries(_host.Root).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            [data, _host.Config, _host.MasterKeyFile],
+            Directory.GetFileSystemEntries(_host.Root).Order(StringComparer.Ordinal));
     }
 
     [Fact]
     public void Without_ipv6_the_listeners_use_ipv4() => Assert.DoesNotContain(
-        "\"[::", ConfigurationTemplate.Write("mx.example.org", "/data", null, hasIPv6: false),
+        "\"[::", ConfigurationTemplate.Write("mx.example.org", "/data", "/master.key", null, hasIPv6: false),
         StringComparison.Ordinal);
 
     [Theory]

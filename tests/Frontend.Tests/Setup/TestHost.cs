@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Frontend.Tests.Cli;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -17,6 +18,8 @@ internal sealed class TestHost : IDisposable
 
     public string DataDirectory => Path.Combine(Root, "data");
 
+    public string MasterKeyFile => Path.Combine(Root, "master.key");
+
     /// <summary>Runs init for mx.example.org and example.org, unless the arguments name others.</summary>
     public Task<CommandRun> InitAsync(params string[] arguments)
     {
@@ -30,9 +33,21 @@ internal sealed class TestHost : IDisposable
         ]);
     }
 
-    public Task<SqliteMailStore> OpenStoreAsync() => SqliteMailStore.OpenAsync(
-        new SqliteStoreOptions { DataDirectory = DataDirectory }, TimeProvider.System, NullLoggerFactory.Instance,
-        _services.GetRequiredService<IMeterFactory>());
+    /// <summary>Opens the store as a node does, with the master key if there is one.</summary>
+    public async Task<SqliteMailStore> OpenStoreAsync()
+    {
+        var store = await SqliteMailStore.OpenAsync(
+            new SqliteStoreOptions { DataDirectory = DataDirectory }, TimeProvider.System, NullLoggerFactory.Instance,
+            _services.GetRequiredService<IMeterFactory>());
+        if (File.Exists(MasterKeyFile))
+        {
+            using var encryption = new StoreEncryption(
+                store.Engine, store.Secrets, null, TimeProvider.System, NullLogger.Instance);
+            await encryption.OpenAsync(MasterKeyFile, CancellationToken.None);
+        }
+
+        return store;
+    }
 
     public void Dispose()
     {

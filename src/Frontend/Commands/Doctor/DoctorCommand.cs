@@ -90,6 +90,8 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
     {
         await using var database = new DatabaseCheck(context);
         report.Add(DatabaseCheck.Name, await database.RunAsync(cancellationToken));
+        var masterKey = new MasterKeyCheck(context);
+        report.Add(MasterKeyCheck.Name, await masterKey.RunAsync(database.Store, cancellationToken));
         report.Add(DiskCheck.Name, await DiskCheck.RunAsync(context, database.Store?.ReusableBytes ?? 0));
         report.Add(PortCheck.Name, await PortCheck.RunAsync(context, cancellationToken));
         report.Add(CertificateCheck.Name, await CertificateCheck.RunAsync(context));
@@ -103,7 +105,8 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
             },
             new DnsMetrics(services.GetRequiredService<IMeterFactory>()), time);
         report.Add(ReverseDnsCheck.Name, await ReverseDnsCheck.RunAsync(context, dns, cancellationToken));
-        await new DomainCheck(context, dns, report).RunAsync(database.Store, domains, cancellationToken);
+        await new DomainCheck(context, dns, report).RunAsync(
+            masterKey.CanReadSecrets ? database.Store : null, domains, cancellationToken);
         report.Add(OutboundCheck.Name, OutboundCheck.CheckSetting(context, database.HasOutboundMail));
         report.Add(OutboundCheck.Name, await OutboundCheck.ProbeAsync(context, dns, probe, cancellationToken));
     }

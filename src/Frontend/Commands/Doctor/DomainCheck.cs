@@ -37,7 +37,7 @@ internal sealed class DomainCheck(DoctorContext context, IDnsLookup dns, DoctorR
         if (store is null)
         {
             report.Add(Name, Finding.Skipped(
-                "domains", "The domains could not be read.", "Fix the problem with the database first."));
+                "domains", "The domains could not be read.", "Fix the problem with the database or its key first."));
             return;
         }
 

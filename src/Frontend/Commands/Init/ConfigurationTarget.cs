@@ -38,6 +38,9 @@ internal sealed class ConfigurationTarget : IDisposable
     public string DefaultDataDirectory => FullPath.StartsWith("/etc/", StringComparison.Ordinal)
         ? CommandHints.ServiceDirectory : Path.Combine(Path.GetDirectoryName(FullPath)!, "data");
 
+    /// <summary>Outside the data directory, so that a copy of that directory does not contain the key.</summary>
+    public string MasterKeyFile => Path.Combine(Path.GetDirectoryName(FullPath)!, "master.key");
+
     /// <returns>The staged file, which can be loaded like the final one.</returns>
     public string Stage(string text)
     {

@@ -11,7 +11,8 @@ internal static class ConfigurationTemplate
         """// { "CertificateFile": "/etc/mailcluster/fullchain.pem", "KeyFile": "/etc/mailcluster/privkey.pem" }""";
 
     /// <param name="hasIPv6">Without IPv6 a node cannot listen on [::].</param>
-    public static string Write(string host, string dataDirectory, CertificateFiles? certificate, bool hasIPv6)
+    public static string Write(
+        string host, string dataDirectory, string masterKeyFile, CertificateFiles? certificate, bool hasIPv6)
     {
         var any = hasIPv6 ? "[::]" : "0.0.0.0";
         var certificates = certificate is null ? CertificateExample
@@ -27,6 +28,8 @@ internal static class ConfigurationTemplate
                   "Name": {{Json(host)}},
                   "DataDirectory": {{Json(dataDirectory)}}
                 },
+                // This key encrypts the secrets in the store. Keep a copy of it apart from your backups.
+                "Store": { "MasterKeyFile": {{Json(masterKeyFile)}} },
                 // Without a certificate the node creates a self-signed one, which mail clients warn about.
                 "Tls": {
                   "Certificates": [
@@ -58,6 +61,12 @@ internal static class ConfigurationTemplate
                   "Bindings": [
                     { "Name": "pop3", "Endpoint": "{{any}}:110", "Tls": "StartTls" },
                     { "Name": "pop3s", "Endpoint": "{{any}}:995", "Tls": "Implicit" }
+                  ]
+                },
+                // The console, the admin API for tokens, and the settings that mail clients look up.
+                "Web": {
+                  "Bindings": [
+                    { "Name": "web", "Endpoint": "{{any}}:443", "Tls": "Implicit" }
                   ]
                 },
                 // The admin API, health checks and metrics. Keep them on loopback: they do not use TLS.

@@ -3,10 +3,12 @@ using System.Diagnostics.Metrics;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared.Text;
 using MailCluster.Storage;
 using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -36,6 +38,7 @@ internal sealed class FirstAccount(MailClusterOptions options, ServiceAccount? o
                 new SqliteStoreOptions { DataDirectory = _directory, Removed = options.Quota.Removed }, time,
                 NullLoggerFactory.Instance, services.GetRequiredService<IMeterFactory>());
             await DiscardUnfinishedAsync(store);
+            await EncryptAsync(store);
 
             // The database holds the DKIM keys, and a directory that the operator created may be open to all users.
             File.SetUnixFileMode(
@@ -78,6 +81,25 @@ internal sealed class FirstAccount(MailClusterOptions options, ServiceAccount? o
         {
             // A process that is killed while it creates the file leaves a journal, which only a writer can roll back.
             // Any other failure is reported when the store is opened for writing.
+        }
+    }
+
+    /// <summary>A key file that exists is used, because the package or an unfinished run has created it.</summary>
+    private async Task EncryptAsync(SqliteMailStore store)
+    {
+        var file = options.Store.MasterKeyFile;
+        if (file is not null && !Path.Exists(file)
+            && (await store.Engine.ReadAsync(DataKeyStore.ReadAsync, CancellationToken.None)).Copies.IsEmpty)
+        {
+            _ = MasterKeyFiles.Create(file);
+        }
+
+        using var encryption = new StoreEncryption(store.Engine, store.Secrets, null, time, NullLogger.Instance);
+        await encryption.OpenAsync(file, CancellationToken.None);
+        if (file is not null && owner is not null && !await owner.CanReadAsync(file)
+            && !await owner.TakeOwnershipAsync([file]))
+        {
+            throw new CommandException(ExitCode.System, $"Could not make {owner.Name} the owner of {file}.");
         }
     }
 

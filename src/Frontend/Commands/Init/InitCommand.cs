@@ -40,8 +40,8 @@ internal sealed class InitCommand
         var init = new InitCommand(terminal, time);
         var command = new Command(
             "init",
-            "Sets up a new host: writes its configuration, creates the first domain, user and DKIM keys, and prints "
-                + "the DNS records and client settings");
+            "Sets up a new host: writes its configuration and master key, creates the first domain, user and DKIM "
+                + "keys, and prints the DNS records and client settings");
         command.SetExamples(
             "init --host mx.example.org --domain example.org",
             "init --host mx.example.org --domain example.org --user ann --config mailcluster.json --data /srv/mail");
@@ -86,8 +86,8 @@ internal sealed class InitCommand
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, static got => got.Cancel = true);
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, static got => got.Cancel = true);
         var data = Path.GetFullPath(arguments.GetValue(_data) ?? target.DefaultDataDirectory);
-        var options = ConfigurationLoader.Load(
-            target.Stage(ConfigurationTemplate.Write(request.Host, data, certificate, Socket.OSSupportsIPv6))).Options;
+        var options = ConfigurationLoader.Load(target.Stage(ConfigurationTemplate.Write(
+            request.Host, data, target.MasterKeyFile, certificate, Socket.OSSupportsIPv6))).Options;
         RefuseOverrides(options, request, data);
         var owner = await ServiceAccount.OfAsync(data);
         await RequireReadableAsync(certificate, owner);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Signing;
 
@@ -38,6 +39,12 @@ internal static class InitSummary
         yield return $"  Data directory  {options.Node.DataDirectory}";
         yield return $"  Tenant          {request.Tenant}";
         yield return $"  Domain          {request.Domain}";
+        if (options.Store.MasterKeyFile is { } key)
+        {
+            yield return $"  Master key      {key}";
+            yield return "";
+            yield return MasterKeyFiles.KeepACopy;
+        }
     }
 
     private static IEnumerable<string> Records(InitRequest request, ImmutableArray<PublishedRecord> records)

@@ -1,0 +1,75 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Storage;
+using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Secrets;
+
+namespace MailCluster.Frontend.Commands.Doctor;
+
+/// <summary>Checks that the master key opens the store, and that the secrets are encrypted.</summary>
+internal sealed class MasterKeyCheck(DoctorContext context)
+{
+    public const string Name = "master-key";
+
+    private const string Setting = "Store.MasterKeyFile";
+
+    /// <summary>False if other checks cannot read the DKIM keys.</summary>
+    public bool CanReadSecrets { get; private set; } = true;
+
+    /// <param name="store">Is given the data key. Null if there is no usable store.</param>
+    public async Task<List<Finding>> RunAsync(StoreInspection? store, CancellationToken cancellationToken)
+    {
+        var file = context.Options.Store.MasterKeyFile;
+        try
+        {
+            var state = store is null
+                ? DataKeyState.None : await store.ReadAsync(DataKeyStore.ReadAsync, cancellationToken);
+            var (master, key) = StoreEncryption.Check(state, file);
+            if (master is null)
+            {
+                return
+                [
+                    Finding.Warning(
+                        Setting, "There is no master key, so DKIM keys and other secrets are stored unencrypted.",
+                        $"Run \"mailcluster master-key create FILE\", name the file in {Setting} on every node, and "
+                        + "restart the nodes."),
+                ];
+            }
+
+            IReadOnlyList<SecretCount> counts = [];
+            if (key is not null)
+            {
+                store!.Secrets.Use(key, encrypts: false);
+                counts = await store.ReadAsync(session => SecretRows.CountAsync(session, key), cancellationToken);
+            }
+
+            return [await CheckFileAsync(file!) ?? (store is null
+                ? Finding.Ok(file!, $"The file contains the master key {master.Id}.")
+                : Judge(file!, master, state, counts))];
+        }
+        catch (Exception e) when (e is StoreOpenException or StoreUnavailableException)
+        {
+            CanReadSecrets = false;
+            return [Finding.Error(file ?? Setting, e.Message, "Correct this, or the node will not start.")];
+        }
+    }
+
+    private async Task<Finding?> CheckFileAsync(string file) =>
+        await context.CheckReadableAsync(file, Setting)
+        ?? (File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead)
+            ? Finding.Warning(
+                file, "Every user of this machine can read the master key.", $"chmod o-r {CommandHints.Quote(file)}")
+            : null);
+
+    private Finding Judge(string file, MasterKey master, DataKeyState state, IReadOnlyList<SecretCount> counts) =>
+        !state.IsActive ? Finding.Warning(
+            file, "The secrets are not encrypted yet.", $"Start or restart every node with this key in {Setting}.")
+        : counts.Any(static count => count.Unreadable > 0) ? Finding.Error(
+            file, "Some secrets were encrypted by another store and cannot be read.",
+            $"Delete them: {context.Hints.Command("master-key discard")}")
+        : counts.Any(static count => count.Plain > 0) ? Finding.Warning(
+            file, "Some secrets are not encrypted.", "Restart a node, which encrypts them.")
+        : state.Copies.Length > 1 ? Finding.Warning(
+            file, $"A rotation is unfinished: the master key {state.MasterKeyIds} opens the store.",
+            $"When every node has the new key, run: {context.Hints.Command("master-key retire")}")
+        : Finding.Ok(file, $"The store's secrets are encrypted with the master key {master.Id}.");
+}
