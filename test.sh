@@ -29,7 +29,7 @@ projects=(Lint Tidy.Tests Shared.Tests Shared.Fuzz Actors.Tests ActorKit.Tests S
   Frontend.Tests Deployment)
 integration_groups=(crashes imports browsers console certificates directories filters tls load cluster failover
   upgrades packages)
-slow_groups=(seeds fuzz "${integration_groups[@]}")
+slow_groups=(seeds fuzz kubernetes "${integration_groups[@]}")
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }
 refuse() { echo "$1" >&2; exit 2; }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that the named test suites need and that are missing. Called by ./test.sh.
 # When not run as root, it prints the command to install them instead.
+# Debian has no Helm or Kubernetes servers, so the group "kubernetes" gets them from conda-forge.
 #
 #   tests/install-tools.sh SUITE...
 set -euo pipefail
@@ -19,9 +20,7 @@ needs() {
     Actors.Tests) echo "${postgres[@]}" pgbouncer:pgbouncer ;;
     Remote.Tests) echo /usr/sbin/opendkim:opendkim openssl:openssl ;;
     Frontend.Tests) echo promtool:prometheus "${gssapi[@]}" "${postgres[@]}" ;;
-    Deployment)
-      echo promtool:prometheus haproxy:haproxy openssl:openssl go:golang-go
-      echo /usr/share/gocode/src/github.com/Masterminds/sprig:golang-github-masterminds-sprig-dev ;;
+    Deployment) echo promtool:prometheus haproxy:haproxy openssl:openssl ;;
     quick)
       echo "${basics[@]}" "${readers[@]}" "${gssapi[@]}" promtool:prometheus
       echo swaks:swaks '/usr/lib/*/perl5/*/Net/SSLeay.pm:libnet-ssleay-perl' mpop:mpop fetchmail:fetchmail msmtp:msmtp
@@ -50,6 +49,29 @@ is_installed() {
     *) PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null ;;
   esac
 }
+
+# tests/Deployment looks for the tools in this directory, and then on PATH.
+install_kubernetes_tools() {
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster/kubernetes program missing=() output
+  local packages=(kubernetes-helm kubernetes-client kubernetes-server etcd)
+  for program in helm kubectl kube-apiserver kube-controller-manager kube-scheduler etcd; do
+    [ -x "$prefix/bin/$program" ] || is_installed "$program" || missing+=("$program")
+  done
+  [ ${#missing[@]} -gt 0 ] || return 0
+  if ! command -v micromamba >/dev/null; then
+    echo "The Kubernetes tests are skipped because these programs are missing: ${missing[*]}"
+    echo "Put them on PATH, or install micromamba and run the tests again. With conda, run:"
+    echo "  conda create -p $prefix -c conda-forge ${packages[*]}"
+    return
+  fi
+  echo "Installing in $prefix: ${packages[*]}"
+  if ! output=$(micromamba create -y -q -p "$prefix" -c conda-forge "${packages[@]}" 2>&1); then
+    tail -n 20 <<<"$output"
+    echo "The Kubernetes tools could not be installed. The tests that need them will fail."
+  fi
+}
+
+if [[ " $* " == *" kubernetes "* ]]; then install_kubernetes_tools; fi
 
 mapfile -t packages < <(
   for suite in "$@"; do needs "$suite"; done | tr ' ' '\n' | while IFS=: read -r program package; do

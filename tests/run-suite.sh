@@ -86,6 +86,8 @@ case $suite in
   ActorKit.Tests) run_xunit2 ;;
   Simulation) DOTNET_TieredPGO=1 MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
   seeds) DOTNET_TieredPGO=1 run_xunit Simulation -method '*What_is_promised*' ;;
+  Deployment) run_xunit Deployment -trait- Group=kubernetes ;;
+  kubernetes) run_xunit Deployment -trait Group=kubernetes ;;
   [A-Z]*) run_xunit "$suite" ;;
   quick) run_xunit Integration -trait Group=quick -trait- Group=crashes ;; # a quick class may have slow crash tests
   *)
@@ -96,7 +98,9 @@ case $suite in
     run_xunit Integration -trait "Group=$suite" "${old_missing[@]}" ;;
 esac
 
-# Root can install every program, so a skipped test is a failure.
-if [ "$(id -u)" = 0 ]; then failed=$((failed + skipped)) skipped=0; fi
+# A skipped test is a failure if its programs could have been installed. Root can install Debian's packages, and
+# micromamba the Kubernetes tools.
+can_install() { if [ "$suite" = kubernetes ]; then command -v micromamba >/dev/null; else [ "$(id -u)" = 0 ]; fi; }
+if can_install; then failed=$((failed + skipped)) skipped=0; fi
 echo "$passed $failed $skipped" >"$results.counts"
 echo "$suite: $passed passed, $failed failed, in $SECONDS s"

@@ -1,4 +1,5 @@
 # All traffic that is not listed here is denied, in both directions. The policy does not affect the kubelet's probes.
+# To close a port, remove its whole rule: an empty "from" or "to" allows everybody.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -61,7 +62,8 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
-    # Outbound mail (465 and 587 are for smart hosts) and MTA-STS policies. Private networks are excluded.
+    # Outbound mail (465 and 587 are for smart hosts), MTA-STS policies and ACME (443), and tenants' LDAP servers (389
+    # and 636). Private networks are excluded.
     - to:
         - ipBlock:
             cidr: 0.0.0.0/0
@@ -74,3 +76,5 @@ spec:
         - port: 465
         - port: 587
         - port: 443
+        - port: 389
+        - port: 636

@@ -105,8 +105,8 @@ spec:
               port: http
             periodSeconds: 2
             timeoutSeconds: 2
-            # One hour. The port opens after the migration of the database, and a restart would begin that again.
-            failureThreshold: 1800
+            # Three minutes. The node answers while it migrates the database, however long that takes.
+            failureThreshold: 90
           livenessProbe:
             httpGet:
               path: /health/live

@@ -32,5 +32,5 @@ public sealed class OutboundSettingTests
 
     [Fact]
     public void The_values_of_the_chart_have_the_setting() => Assert.False(
-        Helm.ChartRenderer.Values("")["configuration"]!["Outbound"]!["Enabled"]!.GetValue<bool>());
+        Helm.Chart.Defaults["configuration"]!["Outbound"]!["Enabled"]!.GetValue<bool>());
 }

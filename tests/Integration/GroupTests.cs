@@ -15,7 +15,7 @@ public sealed class GroupTests
         [
             "quick",
             .. Tool.Run(Path.Combine(Programs.Root, "test.sh"), "--list-groups")
-                .Split('\n', StringSplitOptions.RemoveEmptyEntries).Except(["seeds", "fuzz"]),
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries).Except(["seeds", "fuzz", "kubernetes"]),
         ];
         Type[] classes = [.. typeof(GroupTests).Assembly.GetTypes()
             .Where(type => type.GetMethods().Any(method => method.IsDefined(typeof(FactAttribute))))];

@@ -7,6 +7,13 @@ image:
   tag: ""
   pullPolicy: IfNotPresent
 
+# Secrets for a private registry, such as [{ name: registry-login }].
+imagePullSecrets: []
+
+# The cluster's IP families, with that of the pods' primary address first: [IPv6], [IPv4, IPv6] or [IPv6, IPv4]. If
+# empty, the nodes use IPv4 only.
+ipFamilies: []
+
 # Each node is named POD.hostDomain. The name appears in SMTP greetings, so it should resolve. If empty, the pod's name
 # alone is used.
 hostDomain: ""
@@ -15,6 +22,8 @@ database:
   # A secret with the connection string of PostgreSQL.
   secretName: mailcluster-database
   secretKey: connection-string
+  # The port that the network policy opens. It must be the port on which the server's pod or machine listens.
+  port: 5432
 
 tls:
   # A secret with the certificate that clients see (tls.crt and tls.key). If empty, each node creates a self-signed
@@ -22,12 +31,13 @@ tls:
   secretName: ""
 
 links:
-  # A secret with tls.crt, tls.key and ca.crt for mutual TLS between nodes. If empty, links are not encrypted.
+  # A secret with tls.crt, tls.key and ca.crt for mutual TLS between nodes. If empty, links are not encrypted. All
+  # nodes must be stopped to turn this on or off.
   secretName: ""
 
 autoscaling:
   # Scales by the number of connections, which prometheus-adapter must provide (deploy/prometheus/adapter.yml). Without
-  # the adapter, the cluster stays at minReplicas.
+  # the adapter, the number of nodes is only kept between minReplicas and maxReplicas.
   enabled: true
   minReplicas: 3
   maxReplicas: 9
@@ -42,8 +52,22 @@ podDisruptionBudget:
 # How many seconds a node must be ready before the next one is updated.
 minReadySeconds: 15
 
-# If true, the nodes must be spread evenly over the machines. If false, an even spread is only preferred.
+# How many seconds Kubernetes waits for a node to stop. If null, it is Node.DrainTimeout plus one minute.
+terminationGracePeriodSeconds: null
+
+# If true, two nodes never run on one machine, and a pod stays pending until a machine is free. If false, an even spread
+# is only preferred.
 oneNodePerHost: false
+
+# These are passed to the pods as Kubernetes defines them.
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+extraVolumes: []
+extraVolumeMounts: []
 
 resources:
   requests:
@@ -60,14 +84,15 @@ storage:
   className: ""
 
 services:
-  # LoadBalancer or NodePort.
+  # LoadBalancer, NodePort, or ClusterIP behind your own proxy.
   type: LoadBalancer
   mxAnnotations: {}
   clientsAnnotations: {}
 
 networkPolicy:
   enabled: true
-  # The locations of Prometheus, PostgreSQL and the DNS servers, written as NetworkPolicy peers.
+  # The locations of Prometheus, PostgreSQL and the DNS servers, written as NetworkPolicy peers. An empty list allows
+  # nobody.
   prometheus:
     - namespaceSelector:
         matchLabels:
@@ -86,8 +111,8 @@ networkPolicy:
       podSelector:
         matchLabels:
           k8s-app: kube-dns
-  # The destinations allowed for outbound mail (ports 25, 465 and 587) and MTA-STS policies (443). Private networks are
-  # excluded.
+  # The destinations allowed for outbound mail (ports 25, 465 and 587), MTA-STS policies and ACME (443), and tenants' LDAP
+  # servers (389 and 636). Private networks are excluded.
   otherHosts:
     - ipBlock:
         cidr: 0.0.0.0/0
@@ -95,6 +120,9 @@ networkPolicy:
     - ipBlock:
         cidr: "::/0"
         except: ["fc00::/7", "fe80::/10"]
+  # Further NetworkPolicy rules, for example for a milter or an OpenTelemetry collector.
+  extraIngress: []
+  extraEgress: []
 
 monitoring:
   # Set to PodMonitor or ServiceMonitor if you use the Prometheus Operator. If empty, Prometheus finds the pods by their
@@ -104,7 +132,8 @@ monitoring:
   # The labels that the Prometheus Operator selects, such as "release: prometheus".
   labels: {}
 
-# Extra environment variables for the nodes, such as MailCluster__Log__Level or OTEL_EXPORTER_OTLP_ENDPOINT.
+# Extra environment variables for the nodes, such as MailCluster__Log__Level or OTEL_EXPORTER_OTLP_ENDPOINT. A value is a
+# scalar, or { valueFrom: ... } to read it from a secret. A variable here replaces the chart's variable of the same name.
 environment: {}
 
 # The nodes' settings (docs/configuration.md). Your values are merged into these defaults.

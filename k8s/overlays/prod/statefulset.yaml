@@ -5,14 +5,14 @@ metadata:
 spec:
   template:
     spec:
-      topologySpreadConstraints:
-        # The base only prefers to spread the nodes evenly over the machines. Production requires it.
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: mailcluster
+      # Two nodes never run on one machine. A pod stays pending until a machine is free.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: mailcluster
       containers:
         - name: mailcluster
           env:

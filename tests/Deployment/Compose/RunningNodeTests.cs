@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using MailCluster.Deployment.Documents;
-using MailCluster.Deployment.Kubernetes;
 using MailCluster.Frontend;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
@@ -21,9 +20,7 @@ public sealed class RunningNodeTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        var overlay = new Overlay("dev");
-        var environment = overlay.Environment().Where(pair =>
-            !pair.Key.Contains("Store", StringComparison.Ordinal)).ToList();
+        var environment = new List<KeyValuePair<string, string>>();
         environment.Add(new("MailCluster__Store__Kind", "Sqlite"));
         environment.Add(new("MailCluster__Node__DataDirectory", _directory.FullName));
         environment.Add(new("MailCluster__BackPressure__MinFreeDisk", "0"));
@@ -35,7 +32,8 @@ public sealed class RunningNodeTests : IAsyncLifetime
             from index in Enumerable.Range(0, 2)
             select KeyValuePair.Create($"MailCluster__{protocol}__Bindings__{index}__Endpoint", "127.0.0.1:0"));
         _node = await Composition.OpenAsync(
-            ProgramOptions.Load(overlay.Configuration, environment), Stream.Null, TimeProvider.System);
+            ProgramOptions.Load(Repository.Read("k8s/base/mailcluster.json"), environment), Stream.Null,
+            TimeProvider.System);
         await _node.StartAsync(TestContext.Current.CancellationToken);
     }
 
@@ -48,11 +46,12 @@ public sealed class RunningNodeTests : IAsyncLifetime
     [Fact]
     public async Task Every_probe_check_and_scrape_finds_its_path()
     {
-        var container = new Overlay("prod").Container;
+        var pod = YamlText.Document(Repository.Read("k8s/base/statefulset.yaml"))["spec"]!["template"]!;
+        var container = pod["spec"]!["containers"]![0]!;
         var paths = new[] { "startupProbe", "livenessProbe", "readinessProbe" }
             .Select(probe => container[probe]!["httpGet"]!).ToList();
         Assert.All(paths, probe => Assert.Equal("http", probe["port"].Text()));
-        var annotations = new Overlay("prod").Set["spec"]!["template"]!["metadata"]!["annotations"]!;
+        var annotations = pod["metadata"]!["annotations"]!;
         Assert.Equal("8080", annotations["prometheus.io/port"].Text());
         var scrape = YamlText.Document(Repository.Read("deploy/prometheus/prometheus.yml"))["scrape_configs"]![0]!;
         using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{Port}") };

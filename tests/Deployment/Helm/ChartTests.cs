@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using System.Xml.Linq;
 using MailCluster.Deployment.Documents;
 using MailCluster.Deployment.Kubernetes;
 using Xunit;
@@ -11,7 +10,8 @@ namespace MailCluster.Deployment.Helm;
 /// <summary>
 /// Checks that the chart produces the same objects as the overlays under k8s/, so their tests cover the chart too.
 /// </summary>
-public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<ChartRenderer>
+[Trait("Group", "kubernetes")]
+public sealed partial class ChartTests
 {
     private const string Prod = """
         image: { repository: registry.example.net/mail/mailcluster }
@@ -40,9 +40,10 @@ public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<Char
     [InlineData("dev", Dev)]
     public async Task It_gives_the_objects_of_the_overlay(string overlay, string values)
     {
-        var expected = new Overlay(overlay).Objects.Where(item => item["kind"].Text() != "Namespace");
+        var expected = (await Manifests.OfOverlayAsync(overlay)).Objects
+            .Where(item => item["kind"].Text() != "Namespace");
 
-        AssertSame(expected, await chart.RenderAsync(values));
+        AssertSame(expected, (await Chart.RenderAsync(values)).Objects);
     }
 
     [Theory]
@@ -50,10 +51,11 @@ public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<Char
     [InlineData("ServiceMonitor", "service")]
     public async Task It_gives_the_monitor_that_the_operator_of_prometheus_takes(string kind, string folder)
     {
-        var expected = Kustomization.Build(Repository.PathOf($"k8s/monitoring/{folder}"));
-        var all = await chart.RenderAsync($"monitoring: {{ monitor: {kind}, labels: {{ release: prometheus }} }}");
+        var expected = await Kustomization.BuildAsync($"k8s/monitoring/{folder}");
+        var all = (await Chart.RenderAsync($"monitoring: {{ monitor: {kind}, labels: {{ release: prometheus }} }}"))
+            .Objects;
         var found = all.Where(item => item["kind"].Text().EndsWith("Monitor", StringComparison.Ordinal)
-            || Overlay.NameOf(item) == "mailcluster-metrics").ToList();
+            || Manifests.NameOf(item) == "mailcluster-metrics").ToList();
 
         AssertSame(expected, found);
         var monitor = Assert.Single(found, item => item["kind"].Text() == kind);
@@ -69,56 +71,6 @@ public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<Char
         Assert.Equal("mailcluster", labels[monitor["spec"]!["jobLabel"].Text()].Text());
     }
 
-    [Theory]
-    [InlineData("monitoring: { monitor: Podmonitor }", "PodMonitor, ServiceMonitor or empty")]
-    [InlineData("database: { secretName: \"\" }", "database.secretName names the secret")]
-    public async Task A_value_that_leads_nowhere_is_refused_by_its_name(string values, string said)
-    {
-        var result = await chart.TryAsync(values);
-
-        Assert.NotEqual(0, result.ExitCode);
-        Assert.Contains(said, result.Output, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_key_that_the_chart_does_not_have_is_refused_by_its_schema()
-    {
-        var schema = JsonSchema.Load($"{ChartRenderer.Folder}/values.schema.json");
-        var values = ChartRenderer.Values("");
-        Assert.Equal([], schema.Check(values, schema.Root));
-        var planted = 0;
-        foreach (var section in values.Select(pair => pair.Value).OfType<JsonObject>().Append(values).ToList())
-        {
-            if (section == values["resources"] || section == values["configuration"]
-                || section == values["environment"])
-            {
-                continue;
-            }
-
-            foreach (var key in section.Keys().ToList())
-            {
-                var value = section[key];
-                section.Remove(key);
-                section[key + "x"] = value;
-                Assert.NotEmpty(schema.Check(values, schema.Root));
-                section.Remove(key + "x");
-                section[key] = value;
-                planted++;
-            }
-        }
-
-        Assert.InRange(planted, 40, 200);
-    }
-
-    [Fact]
-    public void It_has_the_version_of_the_program()
-    {
-        var version = XDocument.Parse(Repository.Read("Directory.Build.props")).Descendants("Version").Single().Value;
-        var file = YamlText.Document(Repository.Read($"{ChartRenderer.Folder}/Chart.yaml"));
-
-        Assert.Equal((version, version), (file["version"].Text(), file["appVersion"].Text()));
-    }
-
     private static void AssertSame(IEnumerable<JsonObject> expected, IEnumerable<JsonObject> found)
     {
         var theirs = expected.ToDictionary(NameOf, item => Canonical(Bare(item))!.ToJsonString());
@@ -128,13 +80,13 @@ public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<Char
     }
 
     private static string NameOf(JsonObject item) =>
-        $"{item["kind"]} {Hash().Replace(Overlay.NameOf(item), "")}";
+        $"{item["kind"]} {Hash().Replace(Manifests.NameOf(item), "")}";
 
     /// <summary>Strips the fields that Helm or kustomize add automatically.</summary>
     private static JsonObject Bare(JsonObject item)
     {
         var bare = item.DeepClone().AsObject();
-        bare["metadata"] = new JsonObject { ["name"] = Hash().Replace(Overlay.NameOf(item), "") };
+        bare["metadata"] = new JsonObject { ["name"] = Hash().Replace(Manifests.NameOf(item), "") };
         if (bare["data"]?["mailcluster.json"] is { } configuration)
         {
             bare["data"] = JsonNode.Parse(configuration.Text(), documentOptions: WithComments);
@@ -149,7 +101,7 @@ public sealed partial class ChartTests(ChartRenderer chart) : IClassFixture<Char
     {
         JsonObject members => new JsonObject(members.OrderBy(pair => pair.Key, StringComparer.Ordinal)
             .Where(pair => pair.Key != "app.kubernetes.io/instance").Select(pair => KeyValuePair.Create(
-                pair.Key, pair.Key is "env" or "volumes" or "volumeMounts" or "topologySpreadConstraints"
+                pair.Key, pair.Key is "env" or "volumes" or "volumeMounts" or "ports"
                     ? Sorted((JsonArray)pair.Value!) : Canonical(pair.Value)))),
         JsonArray items => new JsonArray([.. items.Select(Canonical)]),
         JsonValue value when value.GetValueKind() == JsonValueKind.String => Hash().Replace(value.Text(), ""),

@@ -4,6 +4,8 @@ using Xunit;
 
 namespace MailCluster.Deployment.Kubernetes;
 
+/// <summary>Checks the objects against the schema of the oldest supported Kubernetes version.</summary>
+[Trait("Group", "kubernetes")]
 public sealed class ObjectSchemaTests
 {
     /// <summary>Mappings with free-form keys. Renaming one of their keys is not a schema error.</summary>
@@ -12,31 +14,31 @@ public sealed class ObjectSchemaTests
 
     private static readonly JsonSchema Schema = JsonSchema.Load("tests/schemas/kubernetes-1.27.1.json");
 
-    public static TheoryData<string> Names => Overlay.Names;
+    public static TheoryData<string> Names => Manifests.Overlays;
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Every_object_is_valid(string overlay)
+    public async Task Every_object_is_valid(string overlay)
     {
-        foreach (var item in new Overlay(overlay).Objects)
+        foreach (var item in (await Manifests.OfOverlayAsync(overlay)).Objects)
         {
             Assert.Equal([], Check(item));
         }
     }
 
     [Fact]
-    public void Every_object_of_the_base_is_valid_before_it_is_merged()
+    public async Task Every_object_of_the_base_is_valid_before_it_is_merged()
     {
-        var objects = Kustomization.Build(Repository.PathOf("k8s/base"));
+        var objects = await Kustomization.BuildAsync("k8s/base");
 
         Assert.Equal(10, objects.Count);
         Assert.All(objects, item => Assert.Equal([], Check(item)));
     }
 
     [Fact]
-    public void Every_kind_of_the_schema_is_used_and_has_one_version()
+    public async Task Every_kind_of_the_schema_is_used_and_has_one_version()
     {
-        var used = Names.SelectMany(name => new Overlay(name.Data).Objects).Select(item => item["kind"].Text())
+        var used = (await Manifests.OfOverlayAsync("prod")).Objects.Select(item => item["kind"].Text())
             .Distinct().Append("Secret").Order();
 
         Assert.Equal(Schema.Root["kinds"].Keys().Order(), used);
@@ -44,10 +46,10 @@ public sealed class ObjectSchemaTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_typo_in_any_field_of_any_object_is_caught(string overlay)
+    public async Task A_typo_in_any_field_of_any_object_is_caught(string overlay)
     {
         var planted = new Dictionary<string, int>();
-        foreach (var item in new Overlay(overlay).Objects)
+        foreach (var item in (await Manifests.OfOverlayAsync(overlay)).Objects)
         {
             var kind = item["kind"].Text();
             foreach (var mistaken in Typos(item))
@@ -59,16 +61,16 @@ public sealed class ObjectSchemaTests
 
         // Each kind has at least four fields to corrupt: apiVersion, kind, metadata and name.
         Assert.All(planted, pair => Assert.InRange(pair.Value, 4, 1000));
-        Assert.Equal(new Overlay(overlay).Objects.Select(item =>
+        Assert.Equal((await Manifests.OfOverlayAsync(overlay)).Objects.Select(item =>
             item["kind"].Text()).Distinct().Order(), planted.Keys.Order());
         Assert.InRange(planted["StatefulSet"], 120, 1000);
     }
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_value_of_another_type_in_any_field_is_caught(string overlay)
+    public async Task A_value_of_another_type_in_any_field_is_caught(string overlay)
     {
-        foreach (var item in new Overlay(overlay).Objects)
+        foreach (var item in (await Manifests.OfOverlayAsync(overlay)).Objects)
         {
             foreach (var (parent, key) in Fields(item))
             {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Xml.Linq;
 using MailCluster.Deployment.Documents;
 using Xunit;
@@ -8,15 +9,16 @@ namespace MailCluster.Deployment.Kubernetes;
 /// <summary>
 /// Checks that everything the Kubernetes objects refer to exists in the program, the image or another object.
 /// </summary>
+[Trait("Group", "kubernetes")]
 public sealed class ReferenceTests
 {
-    public static TheoryData<string> Names => Overlay.Names;
+    public static TheoryData<string> Names => Manifests.Overlays;
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_program_takes_the_configuration_and_opens_the_ports_of_the_container(string name)
+    public async Task The_program_takes_the_configuration_and_opens_the_ports_of_the_container(string name)
     {
-        var overlay = new Overlay(name);
+        var overlay = await Manifests.OfOverlayAsync(name);
         var options = ProgramOptions.Load(overlay.Configuration, overlay.Environment());
         var ports = options.Ports().ToDictionary(
             pair => pair.Key == "gateway" ? "smtp" : pair.Key, pair => pair.Value);
@@ -30,18 +32,33 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_startup_probe_leaves_time_to_migrate_a_large_database(string name)
+    public async Task Only_the_readiness_probe_depends_on_the_database(string name)
     {
-        var probe = new Overlay(name).Container["startupProbe"]!;
-        var seconds = probe["periodSeconds"]!.GetValue<int>() * probe["failureThreshold"]!.GetValue<int>();
-        Assert.True(TimeSpan.FromSeconds(seconds) >= TimeSpan.FromHours(1), $"The pod is restarted after {seconds} s.");
+        var container = (await Manifests.OfOverlayAsync(name)).Container;
+
+        Assert.Equal("/health/live", container["startupProbe"]!["httpGet"]!["path"].Text());
+        Assert.Equal("/health/live", container["livenessProbe"]!["httpGet"]!["path"].Text());
+        Assert.Equal("/health/ready", container["readinessProbe"]!["httpGet"]!["path"].Text());
+    }
+
+    [Fact]
+    public async Task The_ipv6_component_moves_every_listener_and_the_advertised_address_to_ipv6()
+    {
+        var manifests = new Manifests(await Kustomization.BuildAsync("tests/Deployment/Kubernetes/AllComponents"));
+        var options = manifests.Options("fd00::5");
+
+        Assert.Equal("[fd00::5]:7000", options.Node.AdvertisedAddress);
+        Assert.Equal(manifests.Ports.Values.Order(), options.Ports().Values.Order());
+        Assert.All(options.Listeners.SelectMany(listener => listener.Endpoints),
+            endpoint => Assert.Equal(IPAddress.IPv6Any, endpoint.Address));
+        Assert.DoesNotContain("$(", options.Node.Name, StringComparison.Ordinal);
     }
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Every_variable_is_a_key_of_the_program_or_used_by_a_later_one(string name)
+    public async Task Every_variable_is_a_key_of_the_program_or_used_by_a_later_one(string name)
     {
-        var entries = new Overlay(name).Container["env"].Items().Select(
+        var entries = (await Manifests.OfOverlayAsync(name)).Container["env"].Items().Select(
             entry => (Name: entry["name"].Text(), Value: entry["value"].Text())).ToList();
         for (var index = 0; index < entries.Count; index++)
         {
@@ -54,15 +71,15 @@ public sealed class ReferenceTests
         }
 
         // A variable must be defined before it is referenced, or Kubernetes leaves the reference unexpanded.
-        Assert.DoesNotContain(new Overlay(name).Environment(), pair =>
+        Assert.DoesNotContain((await Manifests.OfOverlayAsync(name)).Environment(), pair =>
             pair.Value.Contains("$(", StringComparison.Ordinal));
     }
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Services_lead_to_ports_of_the_pod(string name)
+    public async Task Services_lead_to_ports_of_the_pod(string name)
     {
-        var overlay = new Overlay(name);
+        var overlay = await Manifests.OfOverlayAsync(name);
         var labels = overlay.Set["spec"]!["template"]!["metadata"]!["labels"]!.AsObject();
         Assert.Equal(3, overlay.Of("Service").Count());
         foreach (var service in overlay.Of("Service"))
@@ -84,16 +101,16 @@ public sealed class ReferenceTests
             }
         }
 
-        Assert.Contains(overlay.Of("Service"), service => Overlay.NameOf(service) == overlay.Set["spec"]!["serviceName"]
-            .Text()
+        Assert.Contains(overlay.Of("Service"), service =>
+            Manifests.NameOf(service) == overlay.Set["spec"]!["serviceName"].Text()
             && service["spec"]!["clusterIP"].Text() == "None");
     }
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Selectors_of_budget_policy_autoscaler_and_spread_find_the_pods(string name)
+    public async Task Selectors_of_budget_policy_autoscaler_and_spread_find_the_pods(string name)
     {
-        var overlay = new Overlay(name);
+        var overlay = await Manifests.OfOverlayAsync(name);
         var labels = overlay.Set["spec"]!["template"]!["metadata"]!["labels"]!;
         var selectors = overlay.Of("PodDisruptionBudget").Select(item => item["spec"]!["selector"]!)
             .Concat(overlay.Of("NetworkPolicy").Select(item => item["spec"]!["podSelector"]!))
@@ -105,7 +122,7 @@ public sealed class ReferenceTests
         {
             Assert.Equal(overlay.Set["apiVersion"].Text(), target["apiVersion"].Text());
             Assert.Equal(overlay.Set["kind"].Text(), target["kind"].Text());
-            Assert.Equal(Overlay.NameOf(overlay.Set), target["name"].Text());
+            Assert.Equal(Manifests.NameOf(overlay.Set), target["name"].Text());
             // A replica count in the StatefulSet would override the autoscaler on every apply.
             Assert.Null(overlay.Set["spec"]!["replicas"]);
         }
@@ -113,9 +130,9 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_network_policy_opens_the_mail_ports_to_all_and_the_others_to_whom_they_are_for(string name)
+    public async Task The_network_policy_opens_the_mail_ports_to_all_and_the_others_to_whom_they_are_for(string name)
     {
-        var overlay = new Overlay(name);
+        var overlay = await Manifests.OfOverlayAsync(name);
         var spec = Assert.Single(overlay.Of("NetworkPolicy"))["spec"]!;
         var open = spec["ingress"].Items().Where(rule => rule["from"] is null)
             .SelectMany(rule => rule["ports"].Items()).Select(port => port["port"].Text());
@@ -131,18 +148,18 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void What_is_mounted_is_there_and_what_the_configuration_names_is_mounted(string name)
+    public async Task What_is_mounted_is_there_and_what_the_configuration_names_is_mounted(string name)
     {
-        var overlay = new Overlay(name);
+        var overlay = await Manifests.OfOverlayAsync(name);
         var volumes = overlay.Pod["volumes"].Items().ToDictionary(volume => volume["name"].Text());
         var claims = overlay.Set["spec"]!["volumeClaimTemplates"].Items().Select(claim =>
-            Overlay.NameOf(claim.AsObject()));
+            Manifests.NameOf(claim.AsObject()));
         var mounts = overlay.Container["volumeMounts"].Items().ToDictionary(
             mount => mount["mountPath"].Text(), mount => mount["name"].Text());
 
         Assert.Equal(volumes.Keys.Concat(claims).Order(), mounts.Values.Order());
         Assert.All(volumes.Values.Where(volume => volume["configMap"] is not null), volume => Assert.Contains(
-            overlay.Of("ConfigMap"), map => Overlay.NameOf(map) == volume["configMap"]!["name"].Text()));
+            overlay.Of("ConfigMap"), map => Manifests.NameOf(map) == volume["configMap"]!["name"].Text()));
         var documentation = Repository.Read("docs/deployment.md");
         Assert.All(SecretsOf(overlay), secret => Assert.Contains($"`{secret}`", documentation,
             StringComparison.Ordinal));
@@ -157,9 +174,9 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_pod_is_given_longer_to_end_than_it_drains(string name)
+    public async Task The_pod_is_given_longer_to_end_than_it_drains(string name)
     {
-        var overlay = new Overlay(name);
+        var overlay = await Manifests.OfOverlayAsync(name);
         var options = ProgramOptions.Load(overlay.Configuration, overlay.Environment());
         var command = overlay.Container["lifecycle"]!["preStop"]!["exec"]!["command"].Items().Select(item =>
             item.Text());
@@ -173,9 +190,9 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_pod_asks_for_nothing_that_the_restricted_profile_refuses(string name)
+    public async Task The_pod_asks_for_nothing_that_the_restricted_profile_refuses(string name)
     {
-        var overlay = new Overlay(name);
+        var overlay = await Manifests.OfOverlayAsync(name);
         var pod = overlay.Pod["securityContext"]!;
         var container = overlay.Container["securityContext"]!;
         Assert.True(pod["runAsNonRoot"]!.GetValue<bool>());
@@ -189,7 +206,7 @@ public sealed class ReferenceTests
         Assert.All(overlay.Of("ServiceAccount"), account => Assert
             .False(account["automountServiceAccountToken"]!.GetValue<bool>()));
         Assert.Contains(overlay.Of("ServiceAccount"),
-            account => Overlay.NameOf(account) == overlay.Pod["serviceAccountName"].Text());
+            account => Manifests.NameOf(account) == overlay.Pod["serviceAccountName"].Text());
         Assert.Equal("restricted",
             Assert.Single(overlay.Of("Namespace"))["metadata"]!["labels"]!["pod-security.kubernetes.io/enforce"]
                 .Text());
@@ -197,18 +214,18 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_image_has_the_version_of_the_program(string name)
+    public async Task The_image_has_the_version_of_the_program(string name)
     {
         var version = XDocument.Parse(Repository.Read("Directory.Build.props")).Descendants("Version").Single().Value;
 
-        Assert.EndsWith($"mailcluster:{version}", new Overlay(name).Container["image"].Text(),
+        Assert.EndsWith($"mailcluster:{version}", (await Manifests.OfOverlayAsync(name)).Container["image"].Text(),
             StringComparison.Ordinal);
     }
 
     [Fact]
-    public void The_metric_of_the_autoscaler_is_served_by_the_rule_of_the_adapter()
+    public async Task The_metric_of_the_autoscaler_is_served_by_the_rule_of_the_adapter()
     {
-        var scaler = Assert.Single(new Overlay("prod").Of("HorizontalPodAutoscaler"));
+        var scaler = Assert.Single((await Manifests.OfOverlayAsync("prod")).Of("HorizontalPodAutoscaler"));
         var metric = Assert.Single(scaler["spec"]!["metrics"].Items())["pods"]!["metric"]!["name"].Text();
         var rule = Assert.Single(
             YamlText.Document(Repository.Read("deploy/prometheus/adapter.yml"))["rules"]!["custom"].Items());
@@ -223,7 +240,7 @@ public sealed class ReferenceTests
             scaler["spec"]!["maxReplicas"]!.GetValue<int>());
     }
 
-    private static IEnumerable<string> SecretsOf(Overlay overlay) => overlay.Container["env"].Items()
+    private static IEnumerable<string> SecretsOf(Manifests overlay) => overlay.Container["env"].Items()
         .Select(entry => entry["valueFrom"]?["secretKeyRef"]?["name"].Text())
         .Concat(overlay.Pod["volumes"].Items().Select(volume =>
             volume["secret"]?["secretName"].Text())).OfType<string>();

@@ -1,15 +1,18 @@
 {{- if .Values.autoscaling.enabled }}
+{{- if gt (int .Values.autoscaling.minReplicas) (int .Values.autoscaling.maxReplicas) }}
+{{- fail "autoscaling.minReplicas must not be greater than autoscaling.maxReplicas." }}
+{{- end }}
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ .Release.Name | quote }}
   labels:
     {{- include "mailcluster.labels" . | nindent 4 }}
 spec:
   scaleTargetRef:
     apiVersion: apps/v1
     kind: StatefulSet
-    name: {{ .Release.Name }}
+    name: {{ .Release.Name | quote }}
   minReplicas: {{ .Values.autoscaling.minReplicas }}
   maxReplicas: {{ .Values.autoscaling.maxReplicas }}
   metrics:
@@ -19,7 +22,7 @@ spec:
           name: mailcluster_edge_connections
         target:
           type: AverageValue
-          averageValue: {{ .Values.autoscaling.connectionsPerNode | toString | quote }}
+          averageValue: {{ .Values.autoscaling.connectionsPerNode | int | quote }}
   behavior:
     scaleUp:
       stabilizationWindowSeconds: 60

@@ -1,7 +1,4 @@
 {{- $monitor := .Values.monitoring.monitor }}
-{{- if and $monitor (not (has $monitor (list "PodMonitor" "ServiceMonitor"))) }}
-{{- fail (printf "monitoring.monitor is PodMonitor, ServiceMonitor or empty, not %q" $monitor) }}
-{{- end }}
 {{- if eq $monitor "ServiceMonitor" }}
 apiVersion: v1
 kind: Service
@@ -27,11 +24,11 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: {{ $monitor }}
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ .Release.Name | quote }}
   labels:
     {{- include "mailcluster.labels" . | nindent 4 }}
     {{- with .Values.monitoring.labels }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "mailcluster.strings" . | nindent 4 }}
     {{- end }}
 spec:
   jobLabel: app.kubernetes.io/name

@@ -1,9 +1,11 @@
 {{- if .Values.networkPolicy.enabled }}
+{{- $policy := .Values.networkPolicy }}
 # All traffic that is not listed here is denied, in both directions. The policy does not affect the kubelet's probes.
+# A rule without peers is left out, because an empty "from" or "to" would allow everybody.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ .Release.Name | quote }}
   labels:
     {{- include "mailcluster.labels" . | nindent 4 }}
 spec:
@@ -28,11 +30,16 @@ spec:
               {{- include "mailcluster.selector" . | nindent 14 }}
       ports:
         - port: links
+    {{- with $policy.prometheus }}
     # The HTTP endpoint has no TLS, so only Prometheus may connect.
     - from:
-        {{- toYaml .Values.networkPolicy.prometheus | nindent 8 }}
+        {{- toYaml . | nindent 8 }}
       ports:
         - port: http
+    {{- end }}
+    {{- with $policy.extraIngress }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
   egress:
     - to:
         - podSelector:
@@ -40,22 +47,33 @@ spec:
               {{- include "mailcluster.selector" . | nindent 14 }}
       ports:
         - port: links
+    {{- with $policy.postgresql }}
     - to:
-        {{- toYaml .Values.networkPolicy.postgresql | nindent 8 }}
+        {{- toYaml . | nindent 8 }}
       ports:
-        - port: 5432
+        - port: {{ $.Values.database.port | default 5432 }}
+    {{- end }}
+    {{- with $policy.nameServers }}
     - to:
-        {{- toYaml .Values.networkPolicy.nameServers | nindent 8 }}
+        {{- toYaml . | nindent 8 }}
       ports:
         - port: 53
           protocol: UDP
         - port: 53
           protocol: TCP
+    {{- end }}
+    {{- with $policy.otherHosts }}
     - to:
-        {{- toYaml .Values.networkPolicy.otherHosts | nindent 8 }}
+        {{- toYaml . | nindent 8 }}
       ports:
         - port: 25
         - port: 465
         - port: 587
         - port: 443
+        - port: 389
+        - port: 636
+    {{- end }}
+    {{- with $policy.extraEgress }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
 {{- end }}

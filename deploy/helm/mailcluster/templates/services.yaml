@@ -12,7 +12,7 @@ spec:
     {{- include "mailcluster.selector" . | nindent 4 }}
   ports:
     - name: links
-      port: 7000
+      port: {{ (include "mailcluster.ports" . | fromJson).links }}
       targetPort: links
 ---
 # The service for incoming mail. MX records point to its address.
@@ -24,14 +24,10 @@ metadata:
     {{- include "mailcluster.labels" . | nindent 4 }}
   {{- with .Values.services.mxAnnotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- include "mailcluster.strings" . | nindent 4 }}
   {{- end }}
 spec:
-  type: {{ .Values.services.type }}
-  # Local keeps the client's IP address, which the limits depend on, and avoids an extra network hop.
-  externalTrafficPolicy: Local
-  selector:
-    {{- include "mailcluster.selector" . | nindent 4 }}
+  {{- include "mailcluster.publicService" . | nindent 2 }}
   ports:
     - name: smtp
       port: 25
@@ -46,13 +42,10 @@ metadata:
     {{- include "mailcluster.labels" . | nindent 4 }}
   {{- with .Values.services.clientsAnnotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- include "mailcluster.strings" . | nindent 4 }}
   {{- end }}
 spec:
-  type: {{ .Values.services.type }}
-  externalTrafficPolicy: Local
-  selector:
-    {{- include "mailcluster.selector" . | nindent 4 }}
+  {{- include "mailcluster.publicService" . | nindent 2 }}
   ports:
     - name: submission
       port: 587

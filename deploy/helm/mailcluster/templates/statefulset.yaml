@@ -1,13 +1,19 @@
+{{- $ports := include "mailcluster.ports" . | fromJson }}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- with $live }}{{ include "mailcluster.refuseMixedCluster" (list $ .) }}{{ end }}
 # The pod's name is the node's name. A StatefulSet keeps that name across restarts.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ .Release.Name | quote }}
   labels:
     {{- include "mailcluster.labels" . | nindent 4 }}
 spec:
   {{- if not .Values.autoscaling.enabled }}
   replicas: {{ .Values.replicas }}
+  {{- else if $live }}
+  # The autoscaler's current number is repeated here. If an upgrade removed the field, Kubernetes would reset it to 1.
+  replicas: {{ $live.spec.replicas | default .Values.autoscaling.minReplicas }}
   {{- end }}
   serviceName: {{ .Release.Name }}-links
   podManagementPolicy: Parallel
@@ -22,21 +28,51 @@ spec:
     metadata:
       labels:
         {{- include "mailcluster.selector" . | nindent 8 }}
-      annotations:
-        # This checksum makes a changed configuration cause a rolling update.
-        checksum/configuration: {{ include "mailcluster.configuration" . | sha256sum }}
-        {{- if not .Values.monitoring.monitor }}
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "8080"
-        prometheus.io/path: /metrics
+        {{- with omit (.Values.podLabels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" }}
+        {{- include "mailcluster.strings" . | nindent 8 }}
         {{- end }}
+      annotations:
+        {{- $annotations := dict }}
+        {{- if not .Values.monitoring.monitor }}
+        {{- $annotations = dict "prometheus.io/scrape" true "prometheus.io/port" $ports.http "prometheus.io/path" "/metrics" }}
+        {{- end }}
+        {{- range $key, $value := .Values.podAnnotations }}{{ $_ := set $annotations $key $value }}{{ end }}
+        {{- /* The checksum makes a changed configuration cause a rolling update. */}}
+        {{- $_ := set $annotations "checksum/configuration" (include "mailcluster.configuration" . | sha256sum) }}
+        {{- include "mailcluster.strings" $annotations | nindent 8 }}
     spec:
-      serviceAccountName: {{ .Release.Name }}
+      serviceAccountName: {{ .Release.Name | quote }}
       automountServiceAccountToken: false
       # Service links would add MAILCLUSTER_* variables for the mailcluster-* services to the environment.
       enableServiceLinks: false
-      # 15 s for preStop, 660 s for Node.DrainTimeout, and 45 s to flush and exit.
-      terminationGracePeriodSeconds: 720
+      terminationGracePeriodSeconds: {{ include "mailcluster.gracePeriod" . }}
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector:
+        {{- include "mailcluster.strings" . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- $affinity := .Values.affinity | default dict | deepCopy }}
+      {{- if .Values.oneNodePerHost }}
+      {{- $apart := $affinity.podAntiAffinity | default dict }}
+      {{- $term := dict "topologyKey" "kubernetes.io/hostname"
+        "labelSelector" (dict "matchLabels" (include "mailcluster.selector" . | fromYaml)) }}
+      {{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+      {{- $_ := set $affinity "podAntiAffinity" (set $apart $required (append (get $apart $required | default list) $term)) }}
+      {{- end }}
+      {{- with $affinity }}
+      affinity:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -58,79 +94,18 @@ spec:
           labelSelector:
             matchLabels:
               {{- include "mailcluster.selector" . | nindent 14 }}
-        {{- if .Values.oneNodePerHost }}
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels:
-              {{- include "mailcluster.selector" . | nindent 14 }}
-        {{- end }}
       containers:
         - name: mailcluster
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "mailcluster.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: ["serve", "--config", "/etc/mailcluster/mailcluster.json"]
           ports:
-            - name: smtp
-              containerPort: 2525
-            - name: submission
-              containerPort: 2587
-            - name: submissions
-              containerPort: 2465
-            - name: pop3
-              containerPort: 2110
-            - name: pop3s
-              containerPort: 2995
-            - name: imap
-              containerPort: 2143
-            - name: imaps
-              containerPort: 2993
-            - name: links
-              containerPort: 7000
-            - name: http
-              containerPort: 8080
-          env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
-            - name: POD_IP
-              valueFrom:
-                fieldRef:
-                  fieldPath: status.podIP
-            - name: MailCluster__Node__Name
-              value: $(POD_NAME){{ with .Values.hostDomain }}.{{ . }}{{ end }}
-            # Advertise the IP address, because a cached DNS answer could still point to the previous pod.
-            - name: MailCluster__Node__AdvertisedAddress
-              value: $(POD_IP):7000
-            - name: MailCluster__Store__ConnectionString
-              valueFrom:
-                secretKeyRef:
-                  name: {{ required "database.secretName names the secret with the connection string" .Values.database.secretName }}
-                  key: {{ .Values.database.secretKey }}
-            {{- if .Values.tls.secretName }}
-            - name: MailCluster__Tls__SelfSignedFallback
-              value: "false"
-            - name: MailCluster__Tls__Certificates__0__CertificateFile
-              value: /run/mailcluster/tls/tls.crt
-            - name: MailCluster__Tls__Certificates__0__KeyFile
-              value: /run/mailcluster/tls/tls.key
-            {{- end }}
-            {{- if .Values.links.secretName }}
-            - name: MailCluster__Cluster__MutualTls
-              value: "true"
-            - name: MailCluster__Cluster__CertificateFile
-              value: /run/mailcluster/links/tls.crt
-            - name: MailCluster__Cluster__KeyFile
-              value: /run/mailcluster/links/tls.key
-            - name: MailCluster__Cluster__CaFile
-              value: /run/mailcluster/links/ca.crt
-            {{- end }}
-            {{- range $name, $value := .Values.environment }}
+            {{- range $name, $port := $ports }}
             - name: {{ $name }}
-              value: {{ $value | toString | quote }}
+              containerPort: {{ $port }}
             {{- end }}
+          env:
+            {{- include "mailcluster.environment" . | nindent 12 }}
           # Liveness does not depend on PostgreSQL, because restarting the node would not bring the database back.
           startupProbe:
             httpGet:
@@ -138,8 +113,8 @@ spec:
               port: http
             periodSeconds: 2
             timeoutSeconds: 2
-            # One hour. The port opens after the migration of the database, and a restart would begin that again.
-            failureThreshold: 1800
+            # Three minutes. The node answers while it migrates the database, however long that takes.
+            failureThreshold: 90
           livenessProbe:
             httpGet:
               path: /health/live
@@ -184,6 +159,9 @@ spec:
               mountPath: /run/mailcluster/links
               readOnly: true
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: config
           configMap:
@@ -194,14 +172,17 @@ spec:
         {{- with .Values.tls.secretName }}
         - name: tls
           secret:
-            secretName: {{ . }}
+            secretName: {{ quote . }}
             defaultMode: 0440
         {{- end }}
         {{- with .Values.links.secretName }}
         - name: links
           secret:
-            secretName: {{ . }}
+            secretName: {{ quote . }}
             defaultMode: 0440
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   # The volume holds the admin token, a self-signed certificate and the node's commit position. Mail is in PostgreSQL.
   volumeClaimTemplates:
@@ -210,8 +191,8 @@ spec:
       spec:
         accessModes: ["ReadWriteOnce"]
         {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
+        storageClassName: {{ quote . }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.storage.size }}
+            storage: {{ .Values.storage.size | quote }}

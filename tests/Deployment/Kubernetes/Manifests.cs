@@ -1,17 +1,18 @@
 using System.Text.Json.Nodes;
 using MailCluster.Deployment.Documents;
+using MailCluster.Frontend.Options;
 using Xunit;
 
 namespace MailCluster.Deployment.Kubernetes;
 
-/// <summary>A kustomize overlay, as an operator would apply it.</summary>
-internal sealed class Overlay(string name)
+/// <summary>The objects that a kustomize overlay or the chart produces.</summary>
+internal sealed class Manifests(IReadOnlyList<JsonObject> objects)
 {
-    public static TheoryData<string> Names { get; } =
+    public static TheoryData<string> Overlays { get; } =
         [.. Directory.GetDirectories(Repository.PathOf("k8s/overlays")).Select(path =>
             Path.GetFileName(path)!).Order()];
 
-    public IReadOnlyList<JsonObject> Objects { get; } = Kustomization.Build(Repository.PathOf($"k8s/overlays/{name}"));
+    public IReadOnlyList<JsonObject> Objects => objects;
 
     public JsonObject Set => Assert.Single(Of("StatefulSet"));
 
@@ -26,6 +27,13 @@ internal sealed class Overlay(string name)
     public string Configuration =>
         Assert.Single(Of("ConfigMap"))["data"]!["mailcluster.json"].Text();
 
+    public static async Task<Manifests> OfOverlayAsync(string name) =>
+        new(await Kustomization.BuildAsync($"k8s/overlays/{name}"));
+
+    /// <summary>Returns the settings as the program reads them in a pod with this address.</summary>
+    public MailClusterOptions Options(string podAddress = "10.1.2.3") =>
+        ProgramOptions.Load(Configuration, Environment(podAddress));
+
     public IEnumerable<JsonObject> Of(string kind) => Objects.Where(item => item["kind"].Text() == kind);
 
     public static string NameOf(JsonObject item) => item["metadata"]!["name"].Text();
@@ -34,7 +42,7 @@ internal sealed class Overlay(string name)
     /// Returns the environment that the program sees in a pod called mailcluster-0. Secrets are represented by their
     /// names.
     /// </summary>
-    public IReadOnlyList<KeyValuePair<string, string>> Environment()
+    public IReadOnlyList<KeyValuePair<string, string>> Environment(string podAddress = "10.1.2.3")
     {
         var seen = new List<KeyValuePair<string, string>>();
         foreach (var entry in Container["env"].Items())
@@ -42,7 +50,7 @@ internal sealed class Overlay(string name)
             var value = entry["value"]?.Text() ?? (entry["valueFrom"]!["fieldRef"]?["fieldPath"].Text()) switch
             {
                 "metadata.name" => "mailcluster-0",
-                "status.podIP" => "10.1.2.3",
+                "status.podIP" => podAddress,
                 null => $"Host=secret-{entry["valueFrom"]!["secretKeyRef"]!["name"]}",
                 var path => throw new NotSupportedException(path),
             };

@@ -1,0 +1,78 @@
+{{/* The nodes' configuration file. With IPv6, each listener on 0.0.0.0 moves to [::], which accepts both families. */}}
+{{- define "mailcluster.configuration" -}}
+{{- $json := dict "MailCluster" .Values.configuration | toPrettyJson }}
+{{- if has "IPv6" (.Values.ipFamilies | default list) }}
+{{- $json = regexReplaceAll `("Endpoint": ")0\.0\.0\.0(:[0-9]+")` $json "${1}[::]${2}" }}
+{{- end }}
+{{- $json }}
+{{- end }}
+
+{{/*
+The value that the node reads for a setting, given as (list $ "Section" "Key"). As in the node, the environment
+overrides the file, and names ignore case. The result is empty if the setting is not given.
+*/}}
+{{- define "mailcluster.setting" -}}
+{{- $values := (first .).Values }}
+{{- $found := "" }}
+{{- range $section, $keys := $values.configuration }}
+{{- if and (eq (lower $section) (lower (index $ 1))) (kindIs "map" $keys) }}
+{{- range $key, $value := $keys }}
+{{- if and (eq (lower $key) (lower (index $ 2))) $value }}{{ $found = $value }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- range $name, $value := $values.environment }}
+{{- if and (eq (lower $name) (rest $ | join "__" | printf "MailCluster__%s" | lower)) (not (kindIs "map" $value)) }}
+{{- if not (kindIs "invalid" $value) }}{{ $found = $value }}{{ end }}
+{{- end }}
+{{- end }}
+{{- include "mailcluster.text" $found }}
+{{- end }}
+
+{{/* The container's ports by name, as JSON. A port follows the listener of that name in the configuration. */}}
+{{- define "mailcluster.ports" -}}
+{{- $ports := dict "smtp" 2525 "submission" 2587 "submissions" 2465 "pop3" 2110 "pop3s" 2995 "imap" 2143 "imaps" 2993
+  "links" 7000 "http" 8080 }}
+{{- $endpoints := dict "links" (include "mailcluster.setting" (list . "Cluster" "Endpoint"))
+  "http" (include "mailcluster.setting" (list . "Http" "Endpoint")) }}
+{{- range $section := list "Smtp" "Pop3" "Imap" }}
+{{- range (index $.Values.configuration $section | default dict).Bindings }}
+{{- $name := toString .Name }}
+{{- $_ := set $endpoints (eq $name "gateway" | ternary "smtp" $name) (toString .Endpoint) }}
+{{- end }}
+{{- end }}
+{{- range $name, $endpoint := $endpoints }}
+{{- $port := splitList "," $endpoint | first | trim | regexFind "[0-9]+$" }}
+{{- if and (hasKey $ports $name) $port }}{{ $_ := set $ports $name (atoi $port) }}{{ end }}
+{{- end }}
+{{- toJson $ports }}
+{{- end }}
+
+{{/* Node.DrainTimeout in whole seconds. The node accepts hh:mm:ss, d.hh:mm:ss, and units as in "1h 30m". */}}
+{{- define "mailcluster.drainSeconds" -}}
+{{- $text := include "mailcluster.setting" (list . "Node" "DrainTimeout") | default "00:11:00" | trim | lower }}
+{{- $clock := `^(?:([0-9]+)\.)?([0-9]{2}):([0-9]{2}):([0-9]{2}(?:\.[0-9]+)?)$` }}
+{{- $spelled := regexReplaceAll $clock $text "0${1}d${2}h${3}m${4}s" | nospace }}
+{{- $part := `[0-9]*\.?[0-9]+(ms|msecs?|milliseconds?|s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|d|days?)` }}
+{{- if not (regexMatch (printf "^(%s)+$" $part) $spelled) }}
+{{- fail (printf "Node.DrainTimeout must be a duration such as \"00:11:00\" or \"11m\", not %q." $text) }}
+{{- end }}
+{{- $seconds := 0.0 }}
+{{- range regexFindAll "[0-9.]+[a-z]+" $spelled -1 }}
+{{- $unit := regexFind "[a-z]+" . }}
+{{- $factor := regexMatch "^(ms|milli)" $unit
+  | ternary 0.001 (get (dict "s" 1 "m" 60 "h" 3600 "d" 86400) (substr 0 1 $unit)) }}
+{{- $seconds = addf $seconds (mulf (regexFind "[0-9.]+" .) $factor) }}
+{{- end }}
+{{- ceil $seconds | int }}
+{{- end }}
+
+{{/* The grace period is 15 s for preStop, Node.DrainTimeout, and 45 s to flush and exit. */}}
+{{- define "mailcluster.gracePeriod" -}}
+{{- $drain := include "mailcluster.drainSeconds" . | atoi }}
+{{- $grace := .Values.terminationGracePeriodSeconds | default (add $drain 60) | int }}
+{{- if lt $grace (add $drain 20) }}
+{{- fail (printf "terminationGracePeriodSeconds (%d) must be at least 20 more than Node.DrainTimeout (%d seconds), or Kubernetes kills a node while it drains." $grace $drain) }}
+{{- end }}
+{{- $grace }}
+{{- end }}

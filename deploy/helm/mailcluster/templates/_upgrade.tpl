@@ -1,0 +1,38 @@
+{{/* "true" if an image runs a version before 0.6. Takes (list IMAGE VERSION); VERSION is used if the tag is not one. */}}
+{{- define "mailcluster.isBefore06" -}}
+{{- $tag := splitList "@" (first .) | first | splitList ":" | last }}
+{{- regexMatch `^v?0\.[0-5]\.` (regexMatch `^v?[0-9]+\.[0-9]+\.` $tag | ternary $tag (last .)) }}
+{{- end }}
+
+{{/* "true" if a list of environment variables turns on mutual TLS. */}}
+{{- define "mailcluster.hasMutualTls" -}}
+{{- range . }}
+{{- if eq (lower .name) "mailcluster__cluster__mutualtls" }}{{ if eq (lower (toString .value)) "true" }}true{{ end }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/*
+Refuses an upgrade whose pods could not join the running ones. A rolling update would stop at its first pod and leave
+the cluster one node short. Takes (list $ STATEFULSET), with the StatefulSet as it is in the cluster.
+*/}}
+{{- define "mailcluster.refuseMixedCluster" -}}
+{{- $chart := first . }}
+{{- $live := last . }}
+{{- $running := first $live.spec.template.spec.containers }}
+{{- $version := get ($live.metadata.labels | default dict) "app.kubernetes.io/version" }}
+{{- $change := "" }}
+{{- if ne (include "mailcluster.isBefore06" (list $running.image $version))
+  (include "mailcluster.isBefore06" (list (include "mailcluster.image" $chart) $chart.Chart.AppVersion)) }}
+{{- $change = "Nodes of version 0.6 cannot run together with older nodes" }}
+{{- else if ne (include "mailcluster.hasMutualTls" $running.env)
+  (include "mailcluster.hasMutualTls" (include "mailcluster.environment" $chart | fromYamlArray)) }}
+{{- $change = "Nodes with mutual TLS cannot run together with nodes without it" }}
+{{- end }}
+{{- if and $change (or $live.spec.replicas ($live.status).replicas) }}
+{{- $where := printf "--namespace %s" $chart.Release.Namespace }}
+{{- fail (join "\n" (list
+  (printf "%s. Nothing was changed. Stop all nodes, and then repeat this command (with Helm 4, add --force-conflicts):" $change)
+  (printf "  kubectl scale %s statefulset %s --replicas 0" $where $chart.Release.Name)
+  (printf "  kubectl wait %s --for=delete pod --selector app.kubernetes.io/name=mailcluster,app.kubernetes.io/instance=%s --timeout 15m" $where $chart.Release.Name))) }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,53 @@
+using System.Text.Json.Nodes;
+using MailCluster.Deployment.Documents;
+using MailCluster.Deployment.Kubernetes;
+
+namespace MailCluster.Deployment.Helm;
+
+/// <summary>Runs <c>helm template</c> on the chart.</summary>
+internal static class Chart
+{
+    public const string Folder = "deploy/helm/mailcluster";
+
+    /// <summary>Values that use every optional part of the templates.</summary>
+    public const string Everything = """
+        image: { tag: 20260101 }
+        imagePullSecrets: [{ name: registry-login }]
+        ipFamilies: [IPv6, IPv4]
+        database: { secretName: "1234", port: 6432 }
+        tls: { secretName: "true" }
+        links: { secretName: links }
+        autoscaling: { connectionsPerNode: 1000000 }
+        oneNodePerHost: true
+        nodeSelector: { mail: true }
+        tolerations: [{ key: mail, operator: Exists }]
+        affinity:
+          podAntiAffinity:
+            requiredDuringSchedulingIgnoredDuringExecution:
+              - { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: postgresql } } }
+        priorityClassName: mail
+        podLabels: { cost-center: 47110000 }
+        podAnnotations: { sidecar.istio.io/inject: false }
+        extraVolumes: [{ name: keytab, secret: { secretName: keytab } }]
+        extraVolumeMounts: [{ name: keytab, mountPath: /run/keytab }]
+        services: { type: ClusterIP, mxAnnotations: { idle-timeout: 1860 }, clientsAnnotations: { internal: true } }
+        networkPolicy:
+          extraIngress: [{ from: [{ podSelector: {} }], ports: [{ port: 15020 }] }]
+          extraEgress: [{ to: [{ podSelector: {} }], ports: [{ port: 11332 }] }]
+        environment:
+          MailCluster__Imap__MaxMessageSize: 52428800
+          OTEL_EXPORTER_OTLP_HEADERS: { valueFrom: { secretKeyRef: { name: collector, key: headers } } }
+        """;
+
+    public static JsonObject Defaults => YamlText.Document(Repository.Read($"{Folder}/values.yaml"));
+
+    /// <param name="values">The content of a --values file.</param>
+    public static Task<ToolResult> TryAsync(string values) => Tool.RunAsync(
+        KubernetesTool.Prepare(
+            "helm", KubernetesTool.NoCluster, "template", "mailcluster", Folder, "--namespace", "mailcluster",
+            "--values", "-"),
+        values);
+
+    public static async Task<Manifests> RenderAsync(string values) =>
+        new(YamlText.Documents(await TryAsync(values).OutputAsync()));
+}
