@@ -77,8 +77,13 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     public string? NameOf(NodePeer peer) => Others.FirstOrDefault(node => node.Peer == peer)?.Name;
 
     /// <summary>Why this node is not ready for new connections; empty if it is ready.</summary>
-    public IReadOnlyList<string> Reasons => HasLease || Outage is not null ? []
-        : ["this node has no lease: the database does not answer, or another node has taken its shards"];
+    public IReadOnlyList<string> Reasons => Readiness.Reason is { } reason ? [reason] : [];
+
+    /// <summary>True while the node is cut off from its peers and accepts incoming mail into the queue.</summary>
+    public bool AcceptsMailAlone => _options.AcceptsMailWhenCutOff && Member.IsCutOff && HasLease;
+
+    /// <summary>A warning if the database allows too few connections for all running nodes, or null.</summary>
+    public string? ConnectionWarning => Database.Capacity.Warning(Others.Count(), _options.Store);
 
     /// <summary>
     /// Describes a database outage that affects all nodes, as far as this node can tell; null if there is none. The
@@ -87,6 +92,12 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     public string? Outage => (Mail.IsAway || !HasLease) && !Mail.IsSetBack && !IsLeftBehind
         ? "no node can reach the database: clients are told to try again later (SMTP 421, POP3 [SYS/TEMP])"
         : null;
+
+    private NodeReadiness Readiness => new(Member.Membership, HasLease, Outage is not null)
+    {
+        Others = [.. Others.Where(node => node.Id != _identity.Self.Id)],
+        Silent = Member.Silent,
+    };
 
     private bool HasLease => Member.LeaseLeft is { } left && left > TimeSpan.Zero;
 
@@ -124,6 +135,12 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
                 new ClusterMetrics(meters), loggers);
             var self = await member.JoinAsync(cancellationToken);
             var table = await member.ReadFirstAsync(cancellationToken);
+            var nodes = table.Nodes.Count(node => node.State != NodeState.Down);
+            if (database.Capacity.Warning(nodes, options.Store) is { } warning)
+            {
+                PostgresLog.TooFewConnections(loggers.CreateLogger("MailCluster.Store"), warning);
+            }
+
             var mail = await PostgresMailStore.OpenAsync(
                 database, self, options.Store, time, loggers, meters, cancellationToken);
             mail.Remember(history);
@@ -166,7 +183,8 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         }
 
         var since = _time.GetTimestamp();
-        while (!KnowsHomes() && _time.GetElapsedTime(since) < HomesPatience)
+        while ((Member.Membership != NodeMembership.Member || !KnowsHomes())
+            && _time.GetElapsedTime(since) < HomesPatience)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(20), _time, cancellationToken);
         }

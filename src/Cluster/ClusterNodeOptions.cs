@@ -20,6 +20,8 @@ internal sealed record ClusterNodeOptions
     /// <summary>The host and port at which other nodes connect to this one.</summary>
     public required string AdvertisedAddress { get; init; }
 
+    public bool AcceptsMailWhenCutOff { get; init; } = true;
+
     public required TimeSpan LeaseDuration { get; init; }
 
     public required LinkOptions Links { get; init; }

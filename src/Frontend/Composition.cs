@@ -29,7 +29,6 @@ using MailCluster.Remote.Certificates;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
 using MailCluster.Shared;
-using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -44,7 +43,7 @@ internal static class Composition
     private const long AdminRequestOctetsMax = 256 * 1024;
 
     /// <summary>
-    /// Opens the store and registers all services. Ports open later, in <see cref="Node.StartAsync"/>.
+    /// Opens the store and registers all services. Ports open later, when the node starts.
     /// </summary>
     public static async Task<Node> OpenAsync(MailClusterOptions options, Stream logOutput, TimeProvider time)
     {
@@ -98,9 +97,10 @@ internal static class Composition
         Name = options.Node.Name,
         DataDirectory = options.Node.DataDirectory,
         ConnectionString = options.Store.ConnectionString,
-        Store = new PostgresStoreOptions { Removed = options.Quota.Removed },
+        Store = options.Store.Pools with { Removed = options.Quota.Removed },
         Endpoint = options.Cluster.Endpoints[0],
         AdvertisedAddress = options.AdvertisedAddress!,
+        AcceptsMailWhenCutOff = options.Cluster.AcceptMailWhenCutOff,
         LeaseDuration = options.Cluster.LeaseDuration,
         Links = Cluster.LinkOptions.For(options.Cluster.LeaseDuration) with
         {

@@ -77,7 +77,10 @@ internal sealed class Node(
     }
 
     /// <summary>Opens the ports. When it returns, the node is serving clients.</summary>
-    public async Task StartAsync(CancellationToken cancellationToken)
+    public Task StartAsync(CancellationToken cancellationToken) => StartAsync(null, cancellationToken);
+
+    /// <param name="health">Holds the HTTP port until the node opens it.</param>
+    public async Task StartAsync(StartupHealth? health, CancellationToken cancellationToken)
     {
         // Initialize the slow, independent services in parallel.
         await Task.WhenAll(
@@ -86,6 +89,7 @@ internal sealed class Node(
             Task.Run(app.Services.GetRequiredService<IServer>, cancellationToken),
             ReadDirectoryAsync(cancellationToken));
         _edges = app.Services.GetRequiredService<MailEdges>();
+        await (health?.DisposeAsync() ?? ValueTask.CompletedTask);
         await app.StartAsync(cancellationToken);
         if (cluster is not null)
         {

@@ -15,6 +15,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     private readonly Joining _joining;
     private readonly TableWatch _watch;
     private readonly DeadNodes _dead;
+    private readonly TakerWait _takers;
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _stopped = new();
     private readonly TaskCompletionSource<bool> _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -29,6 +30,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     private bool _wasGood = true;
     private volatile bool _isReporting;
     private long _outsideSince;
+    private volatile NodeMembership _membership;
 
     public ClusterMember(
         IClusterStore store, NodeRegistration registration, MembershipOptions options, TimeProvider time,
@@ -38,6 +40,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         _joining = new(_parts, registration);
         Homes = new(metrics);
         _watch = new(_parts, WasRead);
+        _takers = new(time, options.LeaseDuration);
         _dead = new(_parts, _watch.Hint);
         store.Changed += _watch.Hint;
     }
@@ -52,6 +55,13 @@ internal sealed class ClusterMember : IAsyncDisposable
 
     /// <summary>True if the other nodes have taken over this node's shards and it has not rejoined yet.</summary>
     public bool IsGivenUp => _systems is not null && _system is null;
+
+    public NodeMembership Membership => _membership;
+
+    /// <summary>True from the moment that the node leaves because of a network partition until it rejoins.</summary>
+    public bool IsCutOff { get; private set; }
+
+    public ImmutableArray<NodePeer> Silent => _systems?.Silent ?? [];
 
     private NodeState State => (NodeState)Volatile.Read(ref _state);
 
@@ -167,6 +177,8 @@ internal sealed class ClusterMember : IAsyncDisposable
             }
 
             _system = null;
+            _membership = _membership == NodeMembership.Starting ? _membership : NodeMembership.Rejoining;
+            IsCutOff |= held.Outside.Task.IsCompleted;
             held.Lease.End();
             _parts.Metrics.Moved("lost", CountOwn());
             Homes.End();
@@ -195,6 +207,7 @@ internal sealed class ClusterMember : IAsyncDisposable
             if (await Task.WhenAny(joining, ended) == joining)
             {
                 await joining;
+                (_membership, IsCutOff) = (NodeMembership.Member, false);
                 if (Become(NodeState.Up))
                 {
                     ClusterLog.Up(_parts.Log);
@@ -409,13 +422,9 @@ internal sealed class ClusterMember : IAsyncDisposable
                 ClusterLog.Drained(_parts.Log);
             }
         }
-        else if (!table.Nodes.Any(node => node.Id != lease.Self.Id && node.State is NodeState.Joining or NodeState.Up
-            && node.LeaseLeft > TimeSpan.Zero))
+        else if (_takers.IsInVain(table.Nodes, lease.Self.Id) && _drained.TrySetResult(false))
         {
-            if (_drained.TrySetResult(false))
-            {
-                ClusterLog.NobodyTakes(_parts.Log, left);
-            }
+            ClusterLog.NobodyTakes(_parts.Log, left);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Remote.Certificates;
@@ -71,6 +72,7 @@ internal static class ServeCommand
         var options = PortOffset.Apply(WithImap(loaded.Options, request.Demo), request.PortOffset);
         try
         {
+            await using var health = new StartupHealth(options, TimeProvider.System);
             await using var node =
                 await Composition.OpenAsync(options, Console.OpenStandardOutput(), TimeProvider.System);
             SayWhatIsNotInForce(node, loaded);
@@ -81,7 +83,7 @@ internal static class ServeCommand
             }
 
             var tenant = request.Demo ? await DemoTenant.OpenAsync(node, cancellationToken) : null;
-            await node.StartAsync(cancellationToken);
+            await node.StartAsync(health, cancellationToken);
             foreach (var (binding, endpoints) in node.Report().Listeners)
             {
                 ServeLog.Listening(

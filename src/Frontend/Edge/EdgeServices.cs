@@ -45,6 +45,7 @@ internal sealed class EdgeServices(
     MessageCache messages,
     TextIndexer indexer,
     ClientNames clientNames,
+    NodeStatus status,
     ClusterNode? cluster = null)
 {
     private readonly ImmutableArray<string> _ownName = [options.Node.Name];
@@ -55,6 +56,8 @@ internal sealed class EdgeServices(
     public RecipientRoutes Recipients => recipients;
 
     public ClientNames ClientNames => clientNames;
+
+    public NodeStatus Status => status;
 
     public MailboxQuotas Quotas => quotas;
 

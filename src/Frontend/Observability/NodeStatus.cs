@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Observability;
 
@@ -53,12 +54,20 @@ internal sealed class NodeStatus(
         new[] { resources.Why, overload.Why, cluster?.Outage }.OfType<string>().ToList();
 
     /// <summary>
-    /// Warnings for a ready node: database settings that can lose acknowledged mail, and expiring certificates.
+    /// Warnings for a ready node: unsafe database settings, too few database connections, and expiring certificates.
     /// </summary>
-    public IReadOnlyList<string> Advice => [.. cluster?.Database.Advice ?? [], .. certificates.Advice];
+    public IReadOnlyList<string> Advice =>
+    [
+        .. cluster?.Database.Advice ?? [], .. new[] { cluster?.ConnectionWarning }.OfType<string>(),
+        .. certificates.Advice,
+    ];
 
     /// <summary>Reported whether the node is ready or degraded: mail waits while outbound delivery is off.</summary>
     public IReadOnlyList<string> Warnings => unsent?.Warning is { } warning ? [warning] : [];
+
+    /// <summary>True if a listener now serves clients whose cluster-wide limits cannot be checked.</summary>
+    public bool AdmitsUnchecked(SourceRules listener) => listener.WhenUnreachable == LimitFallback.Admit
+        || (listener.IsGateway && cluster is { AcceptsMailAlone: true });
 
     public void Serve() => _isServing = true;
 

@@ -39,8 +39,9 @@ internal static class ObservabilityEndpoints
             })
             .WithTags("Health").WithName("ready").WithSummary("Checks whether the node is ready for new connections")
             .WithDescription(
-                "Returns 503 with the reasons while the node is starting or draining, or while the store cannot be "
-                + "written to. Returns 200 with the status \"degraded\" in three cases: disk space or memory is low "
+                "Returns 503 with the reasons while the node is starting or draining, is not a member of its cluster, "
+                + "or cannot write to the store. "
+                + "Returns 200 with the status \"degraded\" in three cases: disk space or memory is low "
                 + "(new mail gets 452 4.3.1, but POP3 and IMAP are served); the node is overloaded (new connections "
                 + "are rejected, but open ones continue); or no node of the cluster can reach the database. With the "
                 + "status \"ready\", the reasons are warnings: database settings that can lose acknowledged mail, "

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using MailCluster.Storage.Postgres;
 
 namespace MailCluster.Frontend.Options;
 
@@ -41,6 +42,13 @@ public sealed record StoreOptions(StoreKind Kind, string ConnectionString)
     /// <summary>Null if the store's secrets are not encrypted.</summary>
     internal string? MasterKeyFile { get; init; }
 
+    public int ReadConnections { get; init; } = 12;
+
+    public int CommitConnections { get; init; } = 4;
+
+    internal PostgresStoreOptions Pools =>
+        new() { ReadConnections = ReadConnections, CommitConnections = CommitConnections };
+
     internal static StoreOptions Read(OptionReader reader) => new(
         reader.Choice("Kind", StoreKind.Sqlite,
             "Sqlite runs a single node and needs no setup. PostgreSql is required for a cluster."),
@@ -50,6 +58,12 @@ public sealed record StoreOptions(StoreKind Kind, string ConnectionString)
             "The file with the master key, under which DKIM keys and other secrets in the store are encrypted. All "
             + "nodes need the same key. `init` and `master-key create` write such a file. If null, secrets are stored "
             + "unencrypted."),
+        ReadConnections = reader.Number("ReadConnections", 12, 2, 256,
+            "The maximum number of PostgreSQL connections for reads and administration. They are opened on demand. A "
+            + "node needs at most ReadConnections + CommitConnections + 7 connections."),
+        CommitConnections = reader.Number("CommitConnections", 4, 1, CommitQueue.LanesMax,
+            "The number of PostgreSQL connections that commit mail. They are always open. More than one helps when "
+            + "commits are slow, as with a synchronous standby."),
     };
 }
 
@@ -133,6 +147,8 @@ public sealed record ClusterOptions(
     ImmutableArray<IPEndPoint> Endpoints, TimeSpan LeaseDuration, bool MutualTls, string? CertificateFile,
     string? KeyFile, string? CaFile)
 {
+    public bool AcceptMailWhenCutOff { get; init; } = true;
+
     internal static ClusterOptions Read(OptionReader reader) => new(
         reader.Endpoints("Endpoint", "0.0.0.0:7000",
             "The address and port on which this node listens for other nodes."),
@@ -140,11 +156,18 @@ public sealed record ClusterOptions(
             "How long an unresponsive node keeps its shards before other nodes take them over. The default is the "
             + "shortest lease that survives ordinary process pauses."),
         reader.Flag("MutualTls", false,
-            "Encrypts the links between nodes with TLS and requires a certificate on both sides."),
+            "Encrypts the links between nodes with TLS and requires a certificate on both sides. All nodes must be "
+            + "stopped to change this (see cluster.md)."),
         reader.OptionalText("CertificateFile", "This node's certificate (PEM). Required with MutualTls."),
         reader.OptionalText("KeyFile", "The private key of that certificate (PEM). Required with MutualTls."),
         reader.OptionalText("CaFile",
-            "The certificate (PEM) of the CA that issues the nodes' certificates. Required with MutualTls."));
+            "The certificate (PEM) of the CA that issues the nodes' certificates. Required with MutualTls."))
+    {
+        AcceptMailWhenCutOff = reader.Flag("AcceptMailWhenCutOff", true,
+            "Lets the gateway listeners of a node that has left the cluster because of a network partition accept "
+            + "mail into the queue. That node then counts connections on its own and does not apply MessageRateLimit. "
+            + "If this is false, each listener's WhenLimitHomeUnreachable decides."),
+    };
 }
 
 /// <summary>The HTTP endpoint for /metrics, /health and the admin API.</summary>

@@ -19,6 +19,8 @@ public static class NotInForce
     [
         new("Node.AdvertisedAddress", Cluster),
         new("Store.ConnectionString", Cluster),
+        new("Store.ReadConnections", Cluster),
+        new("Store.CommitConnections", Cluster),
         new("Cluster", Cluster),
     ];
 

@@ -24,6 +24,8 @@ internal sealed class PostgresInspection : StoreInspection
         });
     }
 
+    public ConnectionCapacity Capacity => _database.Capacity;
+
     /// <exception cref="StoreOpenException">The server is unusable; a node would fail to start on it too.</exception>
     public static async Task<PostgresInspection> OpenAsync(
         string connectionString, string node, string dataDirectory, TimeProvider time,
@@ -49,6 +51,14 @@ internal sealed class PostgresInspection : StoreInspection
             throw;
         }
     }
+
+    /// <summary>Counts the running nodes, and this node even if it is stopped.</summary>
+    public async Task<int> CountNodesAsync(CancellationToken cancellationToken) => 1 + (Version == 0 ? 0
+        : (int)(await ReadAsync(
+            session => session.NumberAsync(
+                "SELECT count(*) FROM node WHERE state <> 3 AND lease_until > clock_timestamp() "
+                    + "AND lower(name) <> lower($1)", _node),
+            cancellationToken).ConfigureAwait(false) ?? 0));
 
     public override async Task<string?> FindRollbackAsync(CancellationToken cancellationToken)
     {

@@ -52,6 +52,9 @@ public sealed class PostgresDatabase
 
     public string ServerVersion { get; private set; } = "";
 
+    /// <summary>The server's limit on connections when the database was opened.</summary>
+    internal ConnectionCapacity Capacity { get; private set; } = null!;
+
     /// <exception cref="StoreOpenException">
     /// The message names the problem and the server, never the password.
     /// </exception>
@@ -298,6 +301,7 @@ public sealed class PostgresDatabase
             Advice = AdviceOn(row.GetString(2), row.GetString(3), row.GetString(4), row.GetString(5));
         }
 
+        Capacity = await ConnectionCapacity.ReadAsync(connection, cancellationToken).ConfigureAwait(false);
         if (!migrates)
         {
             await PostgresMigrator.RefuseForeignAsync(connection, Place, cancellationToken).ConfigureAwait(false);

@@ -46,6 +46,9 @@ internal static partial class PostgresLog
         "The database {Place} cannot be reached yet (attempt {Attempt} of {Attempts}): {Fault}")]
     public static partial void NotReached(ILogger logger, string place, int attempt, int attempts, string fault);
 
+    [LoggerMessage(3400, LogLevel.Warning, "{Warning}")]
+    public static partial void TooFewConnections(ILogger logger, string warning);
+
     [LoggerMessage(3090, LogLevel.Debug,
         "Cluster change notifications are interrupted. Polling still detects changes: {Fault}")]
     public static partial void ClusterFeedBroke(ILogger log, string fault);

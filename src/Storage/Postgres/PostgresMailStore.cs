@@ -32,6 +32,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     private PostgresSweeper? _sweeper;
     private PositionKeeper? _keeper;
     private long _counted;
+    private long _retiredPosition;
 
     private PostgresMailStore(
         PostgresDatabase database, PostgresStoreOptions options, TimeProvider time, ILogger log, IMeterFactory meters)
@@ -134,7 +135,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     public void Remember(PostgresHistory history) => _keeper = new PositionKeeper(
         history.File,
         new StorePosition(history.Current, history.Node, _node.Id.Value, 0, default),
-        () => _writers.Sum(static writer => writer.Position),
+        () => _retiredPosition + _writers.Sum(static writer => writer.Position),
         _time);
 
     /// <summary>Commits the complete write batches if the database accepts them, and fails the rest.</summary>
@@ -256,6 +257,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 
         var pool = new ReadPool(_reads, options, _availability, _metrics);
         _pool = pool;
+        _retiredPosition = await pool.ReadAsync(ReadRetiredPositionAsync, fence, cancellationToken)
+            .ConfigureAwait(false);
         var feed = new ChangeFeed(_lanes, ApplicationName(fence), _availability, options, BeatAsync, log);
         _feed = feed;
         var bodies = await pool.ReadAsync(PostgresIds.LeaseAsync, IdBlocks.Bodies, cancellationToken)
@@ -289,6 +292,16 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             writer.Start();
         }
     }
+
+    /// <summary>
+    /// Counts the commits of the connections that a higher CommitConnections once used. The check for a restored
+    /// database adds up all of a node's connections, so the saved position must include them.
+    /// </summary>
+    private async ValueTask<long> ReadRetiredPositionAsync(
+        NpgsqlConnection connection, NodePeer node, CancellationToken cancellationToken) =>
+        await Sql.ScalarAsync<long>(
+            connection, "SELECT coalesce(sum(token), 0)::bigint FROM commit_token WHERE node = $1 AND lane >= $2",
+            cancellationToken, node.Id.Value, _options.CommitConnections).ConfigureAwait(false);
 
     private async Task BeatAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {

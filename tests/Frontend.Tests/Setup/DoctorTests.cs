@@ -316,6 +316,23 @@ public sealed class DoctorTests : IAsyncLifetime
         Assert.DoesNotContain(run.Problems, one => one.Check == "ports");
     }
 
+    [Fact]
+    public async Task It_warns_if_postgresql_allows_fewer_connections_than_the_pools_can_open()
+    {
+        Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
+        using var server = new PostgresServer("max_connections = 20");
+        Set("Store:Kind", "PostgreSql");
+        Set("Cluster:Endpoint", FreeEndpoint());
+        Set("Store:ConnectionString", await server.NewDatabaseAsync());
+        Assert.Contains((await DoctorAsync()).Problems,
+            one => one.Message.Contains("max_connections", StringComparison.Ordinal));
+
+        Set("Store:ReadConnections", 4);
+        Set("Store:CommitConnections", 2);
+        Assert.DoesNotContain((await DoctorAsync()).Problems,
+            one => one.Message.Contains("max_connections", StringComparison.Ordinal));
+    }
+
     private void Set(string key, object? value) => _settings[key] = value?.ToString();
 
     private void UseCertificate(TestCertificate certificate)

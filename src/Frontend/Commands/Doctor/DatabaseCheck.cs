@@ -2,6 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage;
 using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Postgres;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 
@@ -44,6 +45,7 @@ internal sealed class DatabaseCheck(DoctorContext context) : IAsyncDisposable
             return
             [
                 .. await CheckContentAsync(_opened, cancellationToken),
+                .. await CheckConnectionsAsync(_opened, cancellationToken),
                 .. _opened.Advice.Select(advice => Finding.Warning(
                     subject, advice, "Change this setting in postgresql.conf, or accept the risk (see deployment.md).")),
             ];
@@ -110,6 +112,20 @@ internal sealed class DatabaseCheck(DoctorContext context) : IAsyncDisposable
         }
 
         return findings;
+    }
+
+    private async Task<Finding[]> CheckConnectionsAsync(StoreInspection store, CancellationToken cancellationToken)
+    {
+        if (store is not PostgresInspection server)
+        {
+            return [];
+        }
+
+        var (nodes, pools) = (await server.CountNodesAsync(cancellationToken), context.Options.Store.Pools);
+        var text = server.Capacity.Describe(nodes, pools);
+        return server.Capacity.Carries(nodes, pools)
+            ? [Finding.Ok("PostgreSQL", text)]
+            : [Finding.Warning("PostgreSQL", text, ConnectionCapacity.Remedy)];
     }
 
     private Finding NotCreated(string subject) => Finding.Warning(

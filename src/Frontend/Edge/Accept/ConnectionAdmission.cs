@@ -1,6 +1,5 @@
 using MailCluster.Actors.Limits;
 using MailCluster.Frontend.Observability;
-using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Edge.Accept;
 
@@ -59,7 +58,7 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
             Admission.Admitted => new(null, true, true, false),
             Admission.AdmittedOwing => new(null, true, true, binding.Sources.Tarpits),
             Admission.TooMany => TurnAway(binding, ConnectionRefusal.SourceFull),
-            _ when binding.Sources.WhenUnreachable == LimitFallback.Admit => LetIn(connection, binding, limit),
+            _ when status.AdmitsUnchecked(binding.Sources) => LetIn(connection, binding, limit),
             _ => TurnAway(binding, ConnectionRefusal.LimitUnknown),
         };
     }

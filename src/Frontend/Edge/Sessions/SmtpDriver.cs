@@ -233,7 +233,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         {
             RateVerdict.Taken => SmtpAnswer.MessageTaken.Within,
             RateVerdict.Exceeded => new SmtpAnswer.MessageTaken(MessageRate.Exceeded),
-            _ when binding.Edge.Sources.WhenUnreachable == LimitFallback.Admit => SmtpAnswer.MessageTaken.Within,
+            _ when services.Status.AdmitsUnchecked(binding.Edge.Sources) => SmtpAnswer.MessageTaken.Within,
             _ => new SmtpAnswer.MessageTaken(MessageRate.Unknown),
         };
     }

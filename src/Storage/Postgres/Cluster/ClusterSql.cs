@@ -31,10 +31,15 @@ internal static class ClusterSql
 
     public const string ReadVersion = "SELECT cluster::text, version FROM cluster_version";
 
-    public const string ReadNodes =
-        "SELECT id, name, incarnation, address, state, "
-        + "extract(epoch FROM lease_until - clock_timestamp())::float8, version, wire_version, unreached "
-        + "FROM node ORDER BY id";
+    public const string ReadNodes = $"SELECT {NodeColumns} FROM node n ORDER BY n.id";
+
+    /// <summary>Returns no rows unless the cluster version is still $1.</summary>
+    public const string ReadNodesAtVersion =
+        $"SELECT {NodeColumns}, v.cluster::text FROM node n, cluster_version v WHERE v.version = $1 ORDER BY n.id";
+
+    private const string NodeColumns =
+        "n.id, n.name, n.incarnation, n.address, n.state, "
+        + "extract(epoch FROM n.lease_until - clock_timestamp())::float8, n.version, n.wire_version, n.unreached";
 
     /// <summary>Returns no rows if the cluster version is still $1, the one that the caller already has.</summary>
     public const string ReadShards =

@@ -15,6 +15,10 @@ namespace MailCluster.Storage.Postgres.Cluster;
 /// </summary>
 public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
 {
+    /// <summary>The connections for the table, one for renewals and one for notifications.</summary>
+    internal const int ConnectionsMax = TableConnections + 2;
+
+    private const int TableConnections = 4;
     private const string ApplicationName = "mailcluster/membership";
 
     private readonly DatabaseSource _leases;
@@ -29,7 +33,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     public PostgresClusterStore(PostgresDatabase database, TimeSpan lease, TimeProvider time, ILoggerFactory log)
     {
         _leases = Source(database, "lease", 1, lease / 5);
-        _changes = Source(database, "table", 4, lease * 0.4);
+        _changes = Source(database, "table", TableConnections, lease * 0.4);
         _listening = Source(database, "listen", 1, TimeSpan.Zero);
         _feed = new ClusterFeed(_listening, lease, time, log.CreateLogger("MailCluster.Cluster"), RaiseChanged);
     }
@@ -75,6 +79,12 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         {
             await using var connection =
                 await _changes.OpenAsync(cancellationToken).ConfigureAwait(false);
+            if (known != Known.Nothing
+                && await ReadUnchangedAsync(connection, known, cancellationToken).ConfigureAwait(false) is { } same)
+            {
+                return same;
+            }
+
             await using var transaction = await connection.BeginTransactionAsync(
                 IsolationLevel.RepeatableRead, cancellationToken).ConfigureAwait(false);
             var table = await ReadAsync(connection, known, cancellationToken).ConfigureAwait(false);
@@ -203,12 +213,28 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
                 settings.MaxPoolSize = connections;
                 settings.MinPoolSize = 0;
                 settings.ConnectionIdleLifetime = 60;
+                settings.MaxAutoPrepare = 8;
                 settings.Timeout = Math.Max(1, (int)Math.Ceiling(patience.TotalSeconds * 2));
                 settings.CommandTimeout = patience == TimeSpan.Zero ? 0 : settings.Timeout;
             },
             ("statement_timeout", milliseconds),
             ("lock_timeout", milliseconds),
             ("idle_in_transaction_session_timeout", milliseconds));
+    }
+
+    /// <summary>
+    /// Reads the nodes with one statement, which is all that an idle cluster needs. Returns null if the version has
+    /// changed, because the shards must then be read in the same snapshot.
+    /// </summary>
+    private static async ValueTask<ClusterTable?> ReadUnchangedAsync(
+        NpgsqlConnection connection, Known known, CancellationToken cancellationToken)
+    {
+        var rows = await Sql.ListAsync(
+            connection, ClusterSql.ReadNodesAtVersion, static row => (Node: ReadNode(row), Cluster: row.GetString(9)),
+            cancellationToken, known.Version).ConfigureAwait(false);
+        return rows is [var first, ..]
+            ? new ClusterTable(first.Cluster, known.Version, [.. rows.Select(static row => row.Node)], known.Shards)
+            : null;
     }
 
     private static async ValueTask<ClusterTable> ReadAsync(
