@@ -96,17 +96,19 @@ public sealed class ClusterOperationTests
         Assert.EndsWith(" 200", Ask("health/ready"), StringComparison.Ordinal);
         cluster[1].Deliver(1, Message);
 
-        string Ask(string path) => Tool.Try("curl", null, "-s", "-w", " %{http_code}", $"http://{http}/{path}").Output;
+        string Ask(string path) =>
+            Tool.Try("curl", null, "-s", "-w", " %{http_code}", $"http://{http}/{path}").Output.Trim();
     }
 
     [Fact]
     public async Task The_pools_follow_their_settings_and_a_node_warns_if_the_server_cannot_carry_them()
     {
         using NodeCluster cluster = NodeCluster.Start(
-            1, 1, settings => settings.Root["Store"]!["ReadConnections"] = 256, isLoopback: true);
-        Assert.Contains("up to 267 connections", cluster[1].Log, StringComparison.Ordinal);
+            2, 1, settings => settings.Root["Store"]!["ReadConnections"] = 256, isLoopback: true);
+        Assert.Contains("2 nodes can open up to 534 connections", cluster[2].Log, StringComparison.Ordinal);
         Assert.Matches("max_connections.* 200$", Get(cluster, 1, "health/ready"));
         cluster[1].Deliver(1, Message);
+        Assert.Equal(0, cluster[2].Stop());
         Assert.Equal(0, cluster[1].Stop());
 
         cluster.Settings(1).Root["Store"]!["ReadConnections"] = 2;

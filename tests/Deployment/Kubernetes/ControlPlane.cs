@@ -47,8 +47,8 @@ public sealed class ControlPlane : IDisposable
     /// <summary>Installs or upgrades the release "mailcluster".</summary>
     internal Task<ToolResult> HelmAsync(string space, string values, string options = "") => RunAsync(
         "helm",
-        $"upgrade --install mailcluster {Chart.Folder} --namespace {space} --create-namespace --values - {options}"
-            .Trim(),
+        ($"upgrade --install mailcluster {Chart.Folder} --namespace {space} --create-namespace --reset-values "
+            + $"--values - {options}").Trim(),
         values);
 
     /// <summary>Repeats a kubectl command until it prints the expected text.</summary>
