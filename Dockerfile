@@ -20,6 +20,7 @@ COPY src/Messages/MailCluster.Messages.csproj src/Messages/
 COPY src/Cluster/MailCluster.Cluster.csproj src/Cluster/
 COPY src/Admin/MailCluster.Admin.csproj src/Admin/
 COPY src/Import/MailCluster.Import.csproj src/Import/
+COPY src/Web/MailCluster.Web.csproj src/Web/
 COPY src/Conformance/MailCluster.Conformance.csproj src/Conformance/
 COPY src/Frontend/MailCluster.Frontend.csproj src/Frontend/ReadyToRun.targets src/Frontend/
 RUN dotnet restore src/Frontend/MailCluster.Frontend.csproj --use-current-runtime

@@ -35,7 +35,7 @@ needs() {
     browsers)
       echo "${basics[@]}" chromium:chromium php:php-cli
       echo /usr/share/roundcube/bin/gc.sh:roundcube-core /usr/share/doc/roundcube-sqlite3:roundcube-sqlite3 ;;
-    console) echo "${basics[@]}" chromium:chromium oathtool:oathtool ;;
+    console) echo "${basics[@]}" chromium:chromium oathtool:oathtool npm:npm ;;
     filters) echo "${basics[@]}" rspamd:rspamd clamd:clamav-daemon clamav-milter:clamav-milter ;;
     tls) echo "${basics[@]}" testssl:testssl.sh ;;
     directories) echo "${basics[@]}" slapd:slapd ;;
@@ -73,10 +73,27 @@ install_kubernetes_tools() {
 
 if [[ " $* " == *" kubernetes "* ]]; then install_kubernetes_tools; fi
 
+# The console's tests run axe-core in the browser. It is not in Debian, so it comes from npm.
+install_axe() {
+  local version=4.14.1 cache=${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster archive
+  [ ! -s "$cache/axe-core-$version.js" ] && command -v npm >/dev/null || return 0
+  mkdir -p "$cache"
+  if archive=$cache/$(cd "$cache" && npm pack --silent "axe-core@$version"); then
+    tar -xzOf "$archive" package/axe.min.js >"$cache/axe-core-$version.js"
+    rm -f "$archive"
+  else
+    echo "axe-core could not be installed. The tests that need it will fail."
+  fi
+}
+
+needs_axe=false
+[[ " $* " != *" console "* ]] || needs_axe=true
+
 mapfile -t packages < <(
   for suite in "$@"; do needs "$suite"; done | tr ' ' '\n' | while IFS=: read -r program package; do
     is_installed "$program" || echo "$package"
   done | sort -u)
+! $needs_axe || install_axe
 [ ${#packages[@]} -gt 0 ] || exit 0
 
 if [ "$(id -u)" != 0 ]; then
@@ -109,3 +126,4 @@ if ! { apt-get -qq update && apt-get -qq install -y --no-install-recommends "${p
   tail -n 20 "$log"
   echo "The packages could not be installed. The tests that need them will fail."
 fi
+! $needs_axe || install_axe

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Commands;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -43,6 +44,9 @@ internal static class AdminFeatures
         new([typeof(AdministratorOperations)], AdministratorEndpoints.Map, () => AdministratorJson.Default,
             AdministratorCommand.AddTo),
         new([typeof(TraceOperations)], TraceEndpoints.Map, () => TraceJson.Default, TraceCommand.AddTo),
+        new([typeof(ActivityOperations)], ActivityEndpoints.Map, () => ActivityJson.Default, ActivityCommand.AddTo),
+        new([typeof(SearchOperations), typeof(DirectorySearch)], SearchEndpoints.Map, () => SearchJson.Default,
+            SearchCommand.AddTo),
         new([typeof(ClusterOperations)], ClusterEndpoints.Map, () => ClusterJson.Default, ClusterCommand.AddTo),
     ];
 }

@@ -144,6 +144,7 @@ internal static class Composition
         AddTrace(services, options.Trace);
         AddEdge(services, options);
         services.AddWebListeners();
+        services.AddConsole();
         services.AddSingleton<IResourceShortage>(provider => provider.GetRequiredService<ResourceWatch>());
         services.AddSingleton(options.Accounts).AddAdmin(options.Http.AdminTokenFile);
         services.Configure<HostOptions>(
@@ -256,7 +257,14 @@ internal static class Composition
 
     private static void AddTrace(IServiceCollection services, TraceOptions options) =>
         services.AddSingleton(new MailTraceOptions { KeepFor = options.KeepFor, EventsMax = options.MaxEvents })
-            .AddSingleton<TraceMetrics>().AddSingleton<MailTrace>().AddSingleton<TraceSearch>();
+            .AddSingleton<TraceMetrics>().AddSingleton<TraceSearch>()
+            .AddSingleton(provider => new MailTrace(
+                provider.GetRequiredService<ITraceStore>(), provider.GetRequiredService<MailTraceOptions>(),
+                provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<TraceMetrics>(),
+                provider.GetRequiredService<ILoggerFactory>())
+            {
+                Activity = provider.GetRequiredService<ActivityRecorder>(),
+            });
 
     private static void AddEdge(IServiceCollection services, MailClusterOptions options)
     {

@@ -25,7 +25,7 @@ public sealed partial class NamingTests
     [Fact]
     public void Types_are_sealed_static_or_meant_to_be_derived_from() =>
         Offences.None(OwnTypes()
-            .Where(type => type is { IsClass: true, IsSealed: false, IsAbstract: false })
+            .Where(type => type is { IsClass: true, IsSealed: false, IsAbstract: false } && !Product.IsComponent(type))
             .Where(type => !OwnTypes().Any(other => IsDerivedFrom(other, type)))
             .Select(type => type.FullName));
 

@@ -11,4 +11,9 @@ internal static class Product
             .Select(file => file.Split('/')[1]).Distinct()
             .Select(project => Assembly.Load(project == "Frontend" ? "mailcluster" : $"MailCluster.{project}")),
     ];
+
+    /// <summary>The Razor compiler makes every component public and leaves it unsealed.</summary>
+    public static bool IsComponent(Type type) =>
+        type.GetInterface("IComponent") is not null || type is { Name: "_Imports", Assembly.FullName: { } assembly }
+        && assembly.StartsWith("MailCluster.Web,", StringComparison.Ordinal);
 }

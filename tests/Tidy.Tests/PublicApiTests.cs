@@ -28,13 +28,16 @@ public sealed class PublicApiTests
             where PublicApi.BreaksWhenAdded(member)
             select $"{type.Type}: {member}");
 
-    /// <summary>Obsolete types are restored from earlier releases. Generated wire messages must be public.</summary>
+    /// <summary>
+    /// Obsolete types are restored from earlier releases. Generated wire messages and Razor components must be public.
+    /// </summary>
     [Fact]
     public void New_types_are_internal() =>
         Offences.None(Product.Assemblies.SelectMany(assembly => assembly.GetExportedTypes())
             .Except(ReleasedTypes().Select(type => type.Type))
             .Where(type => !type.IsDefined(typeof(ObsoleteAttribute), inherit: false)
                 && !type.Name.Contains('<', StringComparison.Ordinal)
+                && !Product.IsComponent(type)
                 && type.Namespace != "MailCluster.Actors.Cluster.Wire")
             .Select(type => type.FullName));
 

@@ -17,6 +17,10 @@ internal static class Repository
 
     public static IEnumerable<string> Code => Files.Where(file => file.EndsWith(".cs", StringComparison.Ordinal));
 
+    /// <summary>Razor components, whose C# is mixed with markup.</summary>
+    public static IEnumerable<string> Components =>
+        Files.Where(file => file.EndsWith(".razor", StringComparison.Ordinal));
+
     public static IEnumerable<string> CodeUnder(string folder) =>
         Code.Where(file => file.StartsWith(folder, StringComparison.Ordinal));
 

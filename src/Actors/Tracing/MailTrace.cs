@@ -57,12 +57,16 @@ public sealed class MailTrace : IAsyncDisposable
 
     public bool IsOn => _options.KeepFor > TimeSpan.Zero;
 
+    /// <summary>Also receives every event, even if the trace is turned off.</summary>
+    internal ActivityRecorder? Activity { get; init; }
+
     public void Start() => _loop = RunAsync();
 
     /// <summary>Records an event at the present time; thread-safe.</summary>
     public void Add(in TraceEvent what)
     {
         var now = _time.GetUtcNow();
+        Activity?.Count(what, now);
         lock (_gate)
         {
             Count(what);

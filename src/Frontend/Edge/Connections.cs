@@ -1,3 +1,4 @@
+using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Clocks;
 using MailCluster.Frontend.Edge.Sessions;
@@ -10,7 +11,8 @@ namespace MailCluster.Frontend.Edge;
 /// Opens and closes all client connections. Closing releases the connection's slots and logs why it ended.
 /// </summary>
 internal sealed class Connections(
-    IdleClock clock, ConnectionAdmission admission, EdgeMetrics metrics, ILogger<Connections> log)
+    IdleClock clock, ConnectionAdmission admission, EdgeMetrics metrics, ActivityRecorder activity,
+    ILogger<Connections> log)
 {
     public ClientConnection Begin(ConnectionContext transport, BindingEdge binding)
     {
@@ -20,6 +22,11 @@ internal sealed class Connections(
             Id = admission.NextConnection(),
         };
     }
+
+    /// <summary>Counts a connection for its client's address, once it has been admitted or refused.</summary>
+    public void Count(ClientConnection connection) => activity.CountConnection(
+        EdgeText.Of(connection.Remote.Address),
+        connection.Place.Refusal is { } why ? ConnectionRefusals.Describe(why) : null);
 
     /// <summary>Runs a step before the session exists, such as reading the PROXY header.</summary>
     /// <param name="step">Returns null to continue, or the reason to close the connection.</param>

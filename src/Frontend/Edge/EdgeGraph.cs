@@ -48,6 +48,7 @@ internal sealed class EdgeGraph(Connections connections, ConnectionAdmission adm
     private AskStage<ClientConnection> Admit(BindingEdge binding) => Ask(binding, async connection =>
     {
         connection.Place = await admission.EnterAsync(connection, binding).ConfigureAwait(false);
+        connections.Count(connection);
         return null;
     });
 

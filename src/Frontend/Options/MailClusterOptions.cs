@@ -38,6 +38,8 @@ public sealed record MailClusterOptions
 
     internal WebOptions Web { get; init; } = new();
 
+    internal ConsoleOptions Console { get; init; } = new();
+
     public required LogOptions Log { get; init; }
 
     public required TelemetryOptions Telemetry { get; init; }
@@ -122,6 +124,7 @@ public sealed record MailClusterOptions
                 + "API.", section => HttpOptions.Read(section, node.DataDirectory)),
             Web = reader.Section("Web",
                 "The public web listeners for the console, the admin API and client discovery.", WebOptions.Read),
+            Console = reader.Section("Console", "The web console's name, logo and sessions.", ConsoleOptions.Read),
             Log = reader.Section("Log", "The log, which is written to standard output.", LogOptions.Read),
             Telemetry = reader.Section(
                 "Telemetry",

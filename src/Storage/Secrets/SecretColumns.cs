@@ -31,8 +31,15 @@ internal static class SecretColumns
         AfterDiscard = "Mail is sent unsigned until \"mailcluster domain dns\" has created and found new keys.",
     };
 
+    public static readonly SecretColumn ConsoleKey = new("console_key", "secret", "console keys")
+    {
+        NumberKeys = ["id"],
+        AfterDiscard = "The console creates a new key, and forms that are open in a browser must be loaded again.",
+    };
+
     public static readonly IReadOnlyList<SecretColumn> All =
     [
         DkimKey,
+        ConsoleKey,
     ];
 }

@@ -50,6 +50,7 @@ internal static class OwnedTables
         new("auto_reply", "mailbox"),
         new("sent_recipients", "hour", Owner: "account"),
         new("second_factor", "id", Owner: "owner"),
+        new("recent_login", "protocol", Owner: "account"),
         new("unfinished_copy", "mailbox"),
         new("folder", "id"),
         new("removed_folder", "id"),

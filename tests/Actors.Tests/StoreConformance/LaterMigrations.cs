@@ -7,6 +7,13 @@ internal static class LaterMigrations
         UndoDirectories + UndoDkimRotation + UndoCertificates + UndoRenames + UndoSecondFactor + UndoWebSessions
         + UndoAccess + UndoSecrets;
 
+    /// <summary>Triggers are dropped differently on each engine. Run this before <see cref="Undo"/>.</summary>
+    public const string UndoSqliteTriggers =
+        "DROP TRIGGER end_web_sessions_of_account; DROP TRIGGER end_web_sessions_of_tenant; ";
+
+    /// <inheritdoc cref="UndoSqliteTriggers"/>
+    public const string UndoPostgresTriggers = "DROP FUNCTION end_web_sessions CASCADE; ";
+
     private const string UndoDirectories = "";
 
     private const string UndoDkimRotation = "";
@@ -19,7 +26,8 @@ internal static class LaterMigrations
         "DROP TABLE second_factor; ALTER TABLE account DROP COLUMN has_second_factor; "
         + "ALTER TABLE tenant DROP COLUMN requires_second_factor; ";
 
-    private const string UndoWebSessions = "";
+    private const string UndoWebSessions =
+        "DROP TABLE web_session; DROP TABLE console_key; DROP TABLE activity; DROP TABLE recent_login; ";
 
     private const string UndoAccess =
         "DROP TABLE administrator; DROP TABLE api_token; DROP TABLE audit; DROP TABLE domain_claim; ";

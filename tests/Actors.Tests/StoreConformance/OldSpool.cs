@@ -20,7 +20,8 @@ internal static class OldSpool
         """;
 
     /// <summary>Undoes the full-text index and all later migrations, which differ between the engines.</summary>
-    public const string UndoSqliteIndex = LaterMigrations.Undo + UndoSqliteRestoreAndUsage +
+    public const string UndoSqliteIndex =
+        LaterMigrations.UndoSqliteTriggers + LaterMigrations.Undo + UndoSqliteRestoreAndUsage +
         """
         DROP TABLE indexed_text; DROP TABLE text_index;
         DROP TRIGGER count_inserted_message; DROP TRIGGER count_deleted_message; DROP TRIGGER count_updated_message;
@@ -28,7 +29,8 @@ internal static class OldSpool
         """ + UndoFolderCounts;
 
     /// <inheritdoc cref="UndoSqliteIndex"/>
-    public const string UndoPostgresIndex = LaterMigrations.Undo + UndoPostgresRestoreAndUsage +
+    public const string UndoPostgresIndex =
+        LaterMigrations.UndoPostgresTriggers + LaterMigrations.Undo + UndoPostgresRestoreAndUsage +
         """
         DROP TABLE indexed_text; DROP FUNCTION text_tokens, text_candidates;
         DROP FUNCTION discard_row, count_messages, count_recent_messages CASCADE;

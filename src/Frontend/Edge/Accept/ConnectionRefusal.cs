@@ -64,6 +64,18 @@ internal static class ConnectionRefusals
         _ => Pop3Replies.TooManyConnections.Wire,
     };
 
+    /// <summary>Returns the reason as the console and "mailcluster activity" show it.</summary>
+    public static string Describe(ConnectionRefusal why) => why switch
+    {
+        ConnectionRefusal.Draining => "Connection refused: the node is draining",
+        ConnectionRefusal.Blocked => "Connection refused: the address is blocked",
+        ConnectionRefusal.NotAccepted => "Connection refused: the address is outside RemoteIPRanges",
+        ConnectionRefusal.OutOfResources => "Connection refused: disk space or memory is low",
+        ConnectionRefusal.BindingFull => "Connection refused: the listener is full",
+        ConnectionRefusal.SourceFull => "Connection refused: too many from one address",
+        _ => "Connection refused: its limit could not be checked",
+    };
+
     public static string NameOf(ConnectionRefusal why) => why switch
     {
         ConnectionRefusal.Draining => "draining",

@@ -1,6 +1,7 @@
 using MailCluster.Actors;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Shared.Sasl;
 
@@ -11,7 +12,7 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// </summary>
 internal sealed class Logins(
     PasswordVerifier verifier, AppPasswordUses uses, SecurityContexts contexts, EdgeMetrics metrics,
-    ILogger<Logins> log)
+    LoginRecorder recent, ILogger<Logins> log)
 {
     /// <param name="slot">Where the connection keeps its security context between the steps of an exchange.</param>
     public async ValueTask<SaslAnswer> AskAsync(string protocol, SaslStep.Question question, ContextSlot slot)
@@ -39,6 +40,8 @@ internal sealed class Logins(
         SayWho(protocol, question, answer);
         return answer;
     }
+
+    public LoginRecorder Recent => recent;
 
     /// <inheritdoc cref="PasswordVerifier.ExplainAsync"/>
     public ValueTask<string> ExplainAsync(string user) => verifier.ExplainAsync(user, CancellationToken.None);

@@ -1,0 +1,41 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Selects the rows of a search. A row must match every value that is not null.</summary>
+internal readonly record struct SearchRequest(
+    [property: Description("A part of the name or the address, in any letter case")] string? Text,
+    [property: Description("Only rows of this tenant")] string? Tenant = null,
+    [property: Description("Only users or aliases of this domain")] string? Domain = null);
+
+internal sealed record FoundUserView(
+    string Address, string Tenant, bool Suspended,
+    [property: Description("The size of all stored messages")] long Octets,
+    [property: Description("The storage quota in bytes; null if unlimited")] long? QuotaOctets);
+
+internal sealed record FoundAliasView(string Address, IReadOnlyList<string> Targets);
+
+internal sealed record FoundDomainView(string Name, string Tenant, long Users, long Octets);
+
+internal sealed record FoundTenantView(
+    string Name, bool Suspended, long Domains, long Users,
+    [property: Description("The user limit; null if unlimited")] long? MaxUsers,
+    long Octets,
+    [property: Description("The storage limit in bytes; null if unlimited")] long? TotalOctets);
+
+internal sealed record TotalsView(
+    [property: Description("The tenant, or null for the whole host")] string? Tenant,
+    long Tenants, long Domains,
+    [property: Description("Not counting each domain's postmaster")] long Users,
+    long Messages, long Octets,
+    [property: Description("Messages received this month (UTC)")] long Received);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<FoundUserView>))]
+[JsonSerializable(typeof(Page<FoundAliasView>))]
+[JsonSerializable(typeof(Page<FoundDomainView>))]
+[JsonSerializable(typeof(Page<FoundTenantView>))]
+[JsonSerializable(typeof(TotalsView))]
+internal sealed partial class SearchJson : JsonSerializerContext;

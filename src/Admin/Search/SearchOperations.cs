@@ -1,0 +1,111 @@
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Searches the users, aliases, domains and tenants that the caller may see, and counts them.</summary>
+internal sealed class SearchOperations(
+    CallerDirectory lookup, DirectorySearch search, IDirectoryStore directory, MailboxQuotas quotas, TimeProvider time)
+{
+    /// <summary>No address is longer (RFC 5321 §4.5.3.1).</summary>
+    private const int TextLengthMax = 320;
+
+    public async Task<Outcome<Page<FoundUserView>>> FindUsersAsync(
+        Caller caller, SearchRequest request, PageRequest page, CancellationToken cancellationToken)
+    {
+        var filter = await FilterAsync(caller, request, page, cancellationToken);
+        if (filter.IsRefused)
+        {
+            return filter.Refusal;
+        }
+
+        var rows = await search.FindUsersAsync(filter.Value, cancellationToken);
+        var limits = new Dictionary<AccountId, long?>();
+        foreach (var row in rows)
+        {
+            limits[row.Id] = (await quotas.FindAsync(row.Id.Mailbox, cancellationToken))?.Limits.Storage.Value;
+        }
+
+        return page.Of(
+            rows, row => new FoundUserView(row.Address, row.Tenant, row.IsSuspended, row.Octets, limits[row.Id]),
+            row => row.Address);
+    }
+
+    public async Task<Outcome<Page<FoundAliasView>>> FindAliasesAsync(
+        Caller caller, SearchRequest request, PageRequest page, CancellationToken cancellationToken)
+    {
+        var filter = await FilterAsync(caller, request, page, cancellationToken);
+        return filter.IsRefused ? filter.Refusal : page.Of(
+            await search.FindAliasesAsync(filter.Value, cancellationToken),
+            row => new FoundAliasView(row.Address, row.Targets), row => row.Address);
+    }
+
+    public async Task<Outcome<Page<FoundDomainView>>> FindDomainsAsync(
+        Caller caller, SearchRequest request, PageRequest page, CancellationToken cancellationToken)
+    {
+        var filter = await FilterAsync(caller, request, page, cancellationToken);
+        return filter.IsRefused ? filter.Refusal : page.Of(
+            await search.FindDomainsAsync(filter.Value, cancellationToken),
+            row => new FoundDomainView(row.Name, row.Tenant, row.Users, row.Octets), row => row.Name);
+    }
+
+    public async Task<Outcome<Page<FoundTenantView>>> FindTenantsAsync(
+        Caller caller, SearchRequest request, PageRequest page, CancellationToken cancellationToken)
+    {
+        var filter = await FilterAsync(caller, request, page, cancellationToken);
+        return filter.IsRefused ? filter.Refusal : page.Of(
+            await search.FindTenantsAsync(filter.Value, cancellationToken),
+            row => new FoundTenantView(
+                row.Name, row.IsSuspended, row.Domains, row.Users, row.UsersMax, row.Octets, row.OctetsMax),
+            row => row.Name);
+    }
+
+    /// <param name="tenant">Null for everything that the caller may see.</param>
+    public async Task<Outcome<TotalsView>> SumAsync(Caller caller, string? tenant, CancellationToken cancellationToken)
+    {
+        var filter = await FilterAsync(caller, new SearchRequest(null, tenant), default, cancellationToken);
+        if (filter.IsRefused)
+        {
+            return filter.Refusal;
+        }
+
+        var now = time.GetUtcNow();
+        var totals = await search.SumAsync(filter.Value.Tenant, (now.Year * 100) + now.Month, cancellationToken);
+        var name = filter.Value.Tenant is { } id ? (await directory.FindTenantAsync(id, cancellationToken))?.Name : null;
+        return new TotalsView(
+            name, totals.Tenants, totals.Domains, totals.Users, totals.Messages, totals.Octets, totals.Received);
+    }
+
+    private async Task<Outcome<SearchFilter>> FilterAsync(
+        Caller caller, SearchRequest request, PageRequest page, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(Permission.ReadTenant) ?? page.Fault) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (request.Text is { Length: > TextLengthMax })
+        {
+            return Refusal.Invalid("The search text", $"Use at most {TextLengthMax} characters.");
+        }
+
+        var text = string.IsNullOrWhiteSpace(request.Text) ? null : request.Text.Trim();
+        var filter = new SearchFilter(text, caller.Tenant, null, page.After, page.RowsToRead);
+        if (request.Tenant is { } name)
+        {
+            if (await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant)
+            {
+                return Refusal.NotFound("tenant", name);
+            }
+
+            filter = filter with { Tenant = tenant.Id };
+        }
+
+        return request.Domain is null ? filter
+            : await lookup.FindDomainAsync(caller, request.Domain, cancellationToken) is { } domain
+                ? filter with { Domain = domain.Id }
+                : Refusal.NotFound("domain", request.Domain);
+    }
+}

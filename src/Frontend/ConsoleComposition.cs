@@ -1,0 +1,35 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Options;
+using MailCluster.Storage.Stores;
+using MailCluster.Web.Hosting;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Registers the web console, and the recorders whose figures it shows.</summary>
+internal static class ConsoleComposition
+{
+    public static void AddConsole(this IServiceCollection services)
+    {
+        services.AddSingleton<IActivityStore, ActivityStore>().AddSingleton<LoginRecorder>();
+        services.AddSingleton(static provider =>
+        {
+            var spool = provider.GetRequiredService<ISpoolStore>();
+            return new ActivityRecorder(
+                provider.GetRequiredService<IActivityStore>(), () => spool.Count,
+                provider.GetRequiredService<MailTraceOptions>(), provider.GetRequiredService<TimeProvider>());
+        });
+        services.AddSingleton(WebArea.At("console", Urls.Root, Build));
+    }
+
+    /// <summary>The console's assembly is loaded only when this method runs, at the console's first request.</summary>
+    private static RequestDelegate Build(IServiceProvider node)
+    {
+        var options = node.GetRequiredService<MailClusterOptions>().Console;
+        var console = new WebConsole(
+            node, new(options.ProviderName, options.LogoFile, options.IdleTimeout, options.SessionLifetime));
+        node.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.Register(console.Dispose);
+        return console.InvokeAsync;
+    }
+}

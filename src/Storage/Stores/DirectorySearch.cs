@@ -1,0 +1,202 @@
+using System.Collections.Immutable;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>Selects one page of a search. A null value matches everything.</summary>
+/// <param name="Text">A part of the name or the address, in any letter case.</param>
+/// <param name="After">The last name or address of the previous page.</param>
+internal sealed record SearchFilter(string? Text, TenantId? Tenant, DomainId? Domain, string? After, int Limit);
+
+internal sealed record FoundUser(AccountId Id, string Address, string Tenant, bool IsSuspended, long Octets);
+
+internal sealed record FoundAlias(string Address, ImmutableArray<string> Targets);
+
+internal sealed record FoundDomain(string Name, string Tenant, long Users, long Octets);
+
+internal sealed record FoundTenant(
+    string Name, bool IsSuspended, long Domains, long Users, long? UsersMax, long Octets, long? OctetsMax);
+
+/// <param name="Received">The messages that were delivered in the month.</param>
+internal sealed record DirectoryTotals(
+    long Tenants, long Domains, long Users, long Messages, long Octets, long Received);
+
+/// <summary>
+/// Searches users, aliases, domains and tenants across domains. Each query first selects its page by name, and only
+/// then reads the usage of those rows.
+/// </summary>
+internal sealed class DirectorySearch(ISqlEngine engine)
+{
+    /// <summary>Lists users by domain and then by local part.</summary>
+    public ValueTask<ImmutableArray<FoundUser>> FindUsersAsync(SearchFilter filter, CancellationToken cancellationToken)
+    {
+        var query = new Query();
+        var sql = "SELECT a.id, a.local_part, p.name, t.name, CAST(a.suspended OR t.is_suspended <> 0 AS integer), "
+            + "(SELECT CAST(coalesce(sum(f.octets), 0) AS bigint) FROM folder f WHERE f.mailbox = a.id) "
+            + $"FROM ({Addresses(query, "account", filter)}) p "
+            + "JOIN account a ON a.domain = p.domain AND a.folded = p.folded JOIN tenant t ON t.id = a.tenant "
+            + "ORDER BY p.domain_folded, p.folded";
+        return ListAsync(
+            sql, query,
+            static row => new FoundUser(
+                new AccountId(row.Number(0)), $"{row.Text(1)}@{row.Text(2)}", row.Text(3), row.Number(4) != 0,
+                row.Number(5)),
+            cancellationToken);
+    }
+
+    /// <summary>Leaves out the aliases that forward a user's mail.</summary>
+    public async ValueTask<ImmutableArray<FoundAlias>> FindAliasesAsync(
+        SearchFilter filter, CancellationToken cancellationToken)
+    {
+        var query = new Query();
+        query.Where("NOT EXISTS (SELECT 1 FROM account a WHERE a.domain = x.domain AND a.folded = x.folded)");
+        var sql = $"SELECT l.local_part, p.name, g.target FROM ({Addresses(query, "alias", filter)}) p "
+            + "JOIN alias l ON l.domain = p.domain AND l.folded = p.folded "
+            + "JOIN alias_target g ON g.domain = p.domain AND g.folded = p.folded "
+            + "ORDER BY p.domain_folded, p.folded, g.position";
+        var rows = await ListAsync(
+            sql, query, static row => (Address: $"{row.Text(0)}@{row.Text(1)}", Target: row.Text(2)), cancellationToken)
+            .ConfigureAwait(false);
+        return
+        [
+            .. rows.GroupBy(static row => row.Address, static row => row.Target)
+                .Select(static alias => new FoundAlias(alias.Key, [.. alias])),
+        ];
+    }
+
+    public ValueTask<ImmutableArray<FoundDomain>> FindDomainsAsync(
+        SearchFilter filter, CancellationToken cancellationToken)
+    {
+        var query = new Query();
+        var page = Names(query, "domain", "tenant", filter, Folded.Domain(filter.After ?? ""));
+        return ListAsync(
+            $"SELECT p.name, t.name, {Total("users", "= p.id")}, {Total("octets", "= p.id")} FROM ({page}) p "
+            + "JOIN tenant t ON t.id = p.tenant ORDER BY p.folded",
+            query, static row => new FoundDomain(row.Text(0), row.Text(1), row.Number(2), row.Number(3)),
+            cancellationToken);
+    }
+
+    public ValueTask<ImmutableArray<FoundTenant>> FindTenantsAsync(
+        SearchFilter filter, CancellationToken cancellationToken)
+    {
+        var query = new Query();
+        var page = Names(query, "tenant", "id", filter, Folded.Tenant(filter.After ?? ""));
+        return ListAsync(
+            "SELECT p.name, CAST(p.is_suspended AS bigint), (SELECT count(*) FROM domain d WHERE d.tenant = p.id), "
+            + $"{Total("users", "= -p.id")}, CAST(p.users_max AS bigint), {Total("octets", "= -p.id")}, p.total_octets "
+            + $"FROM ({page}) p ORDER BY p.folded",
+            query,
+            static row => new FoundTenant(
+                row.Text(0), row.Number(1) != 0, row.Number(2), row.Number(3), row.NumberOrNull(4), row.Number(5),
+                row.NumberOrNull(6)),
+            cancellationToken);
+    }
+
+    /// <param name="tenant">Null for the whole host.</param>
+    /// <param name="month">A month such as 202612.</param>
+    public async ValueTask<DirectoryTotals> SumAsync(TenantId? tenant, int month, CancellationToken cancellationToken)
+    {
+        var query = new Query();
+        var (traffic, id) = (query.Add((long)month), tenant is { } one ? query.Add(one.Value) : null);
+        var scope = id is null ? "< 0" : $"= 0 - {id}";
+        var sql = $"SELECT (SELECT count(*) FROM tenant{(id is null ? "" : $" WHERE id = {id}")}), "
+            + $"(SELECT count(*) FROM domain{(id is null ? "" : $" WHERE tenant = {id}")}), "
+            + $"{Total("users", scope)}, {Total("messages", scope)}, {Total("octets", scope)}, "
+            + Total("received", scope, traffic);
+        var rows = await ListAsync(
+            sql, query,
+            static row => new DirectoryTotals(
+                row.Number(0), row.Number(1), row.Number(2), row.Number(3), row.Number(4), row.Number(5)),
+            cancellationToken).ConfigureAwait(false);
+        return rows[0];
+    }
+
+    /// <summary>Sums a column of the running totals, whose scope is a domain's id or a tenant's negative id.</summary>
+    private static string Total(string column, string scope, string month = "0") =>
+        $"(SELECT CAST(coalesce(sum(u.{column}), 0) AS bigint) FROM usage_total u "
+        + $"WHERE u.month = {month} AND u.scope {scope})";
+
+    /// <summary>Selects a page of the table "domain" or "tenant".</summary>
+    private static string Names(Query query, string table, string tenantColumn, SearchFilter filter, string after)
+    {
+        query.Where($"x.folded > {query.Add(after)}");
+        if (filter.Tenant is { } tenant)
+        {
+            query.Where($"x.{tenantColumn} = {query.Add(tenant.Value)}");
+        }
+
+        if (filter.Text is { } text)
+        {
+            query.Where(query.Like("x.folded", "%", table == "domain" ? Folded.Domain(text) : text, "%"));
+        }
+
+        return $"SELECT x.* FROM {table} x WHERE {query.Conditions} ORDER BY x.folded "
+            + $"LIMIT {query.Add((long)filter.Limit)}";
+    }
+
+    /// <summary>Selects a page of the table "account" or "alias", reading only its index.</summary>
+    private static string Addresses(Query query, string table, SearchFilter filter)
+    {
+        query.Where("x.domain = d.id");
+        if (filter.After?.LastIndexOf('@') is >= 0 and var at)
+        {
+            var domain = query.Add(Folded.Domain(filter.After[(at + 1)..]));
+            var localPart = query.Add(Folded.LocalPart(filter.After[..at]));
+            query.Where($"d.folded >= {domain} AND (d.folded > {domain} OR x.folded > {localPart})");
+        }
+
+        if (filter.Tenant is { } tenant)
+        {
+            query.Where($"d.tenant = {query.Add(tenant.Value)}");
+        }
+
+        if (filter.Domain is { } only)
+        {
+            query.Where($"d.id = {query.Add(only.Value)}");
+        }
+
+        if (filter.Text is { } text)
+        {
+            query.Where(text.LastIndexOf('@') is >= 0 and var sign
+                ? $"{query.Like("x.folded", "%", text[..sign], "")} AND "
+                    + query.Like("d.folded", "", Folded.Domain(text[(sign + 1)..]), "%")
+                : $"({query.Like("x.folded", "%", text, "%")} OR "
+                    + $"{query.Like("d.folded", "%", Folded.Domain(text), "%")})");
+        }
+
+        // CROSS JOIN makes SQLite walk the domains in order, so that it can stop when the page is full.
+        return $"SELECT d.name, d.folded AS domain_folded, x.domain, x.folded FROM domain d CROSS JOIN {table} x "
+            + $"WHERE {query.Conditions} ORDER BY d.folded, x.folded LIMIT {query.Add((long)filter.Limit)}";
+    }
+
+    private ValueTask<ImmutableArray<T>> ListAsync<T>(
+        string sql, Query query, Func<ISqlRow, T> read, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.ListAsync(sql, read, [.. query.Values]), cancellationToken);
+
+    /// <summary>Collects the conditions and the parameters of a statement.</summary>
+    private sealed class Query
+    {
+        private readonly List<string> _conditions = [];
+
+        public List<object> Values { get; } = [];
+
+        public string Conditions => string.Join(" AND ", _conditions);
+
+        public void Where(string condition) => _conditions.Add(condition);
+
+        /// <summary>Returns the placeholder of the value.</summary>
+        public string Add(object value)
+        {
+            Values.Add(value);
+            return FormattableString.Invariant($"${Values.Count}");
+        }
+
+        /// <summary>Matches the text literally, with the given wildcards before and after it.</summary>
+        public string Like(string column, string before, string text, string after)
+        {
+            var literal = string.Concat(
+                Folded.LocalPart(text).Select(static each => each is '%' or '_' or '!' ? $"!{each}" : $"{each}"));
+            return $"{column} LIKE {Add(before + literal + after)} ESCAPE '!'";
+        }
+    }
+}

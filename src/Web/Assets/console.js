@@ -1,0 +1,79 @@
+// Conveniences for the console. Every page works without this script.
+"use strict";
+
+const localTime = (hasSeconds) => new Intl.DateTimeFormat(undefined, {
+  year: "numeric", month: "short", day: "numeric", hour: "2-digit", minute: "2-digit",
+  second: hasSeconds ? "2-digit" : undefined, timeZoneName: "short", hourCycle: "h23",
+});
+const timeFormats = { minutes: localTime(false), seconds: localTime(true) };
+
+// Shows times in the browser's time zone, and shows the buttons that need a script.
+function enhance() {
+  for (const time of document.querySelectorAll("time[data-local]")) {
+    time.title = time.textContent;
+    time.textContent = timeFormats[time.dataset.local].format(new Date(time.dateTime));
+    delete time.dataset.local;
+  }
+  for (const button of document.querySelectorAll("button[data-copy][hidden]")) {
+    button.hidden = false;
+  }
+}
+
+async function copy(button) {
+  const value = button.parentElement.querySelector("code");
+  const status = button.querySelector("[role=status]");
+  try {
+    await navigator.clipboard.writeText(value.textContent);
+    status.textContent = "Copied";
+  } catch {
+    // Browsers offer the clipboard only to pages that were loaded over HTTPS.
+    getSelection().selectAllChildren(value);
+    status.textContent = "Selected";
+  }
+  setTimeout(() => { status.textContent = ""; }, 2000);
+}
+
+function setBusy(form, isBusy) {
+  form.toggleAttribute("data-busy", isBusy);
+  form.querySelector(".busy")?.toggleAttribute("hidden", !isBusy);
+}
+
+document.addEventListener("click", (event) => {
+  const button = event.target.closest("button[data-copy]");
+  if (button) {
+    copy(button);
+  }
+});
+
+// Shows the progress bar of a slow form, and ignores a second click on its button.
+document.addEventListener("submit", (event) => {
+  const form = event.target;
+  if (form.hasAttribute("data-busy")) {
+    event.preventDefault();
+  } else if (!event.defaultPrevented && form.querySelector(".busy")) {
+    setBusy(form, true);
+  }
+});
+
+// Refuses a file that is too large before it is uploaded.
+document.addEventListener("change", ({ target }) => {
+  if (target.dataset?.maxBytes) {
+    const max = Number(target.dataset.maxBytes);
+    target.setCustomValidity(target.files[0]?.size > max ? `Choose a file of at most ${max / 2 ** 20} MiB.` : "");
+    target.reportValidity();
+  }
+});
+
+// The back button restores a page as it was left.
+addEventListener("pageshow", () => document.querySelectorAll("form[data-busy]").forEach((f) => setBusy(f, false)));
+
+// A part that refreshes itself must not close a dialog or take the keyboard focus away.
+document.addEventListener("htmx:after:request", (event) => {
+  const part = event.detail.ctx.sourceElement;
+  if (part.matches("[data-live]") && part.querySelector(":popover-open, :focus")) {
+    event.preventDefault();
+  }
+});
+
+enhance();
+new MutationObserver(enhance).observe(document.body, { childList: true, subtree: true });

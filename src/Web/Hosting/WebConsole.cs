@@ -1,0 +1,159 @@
+using MailCluster.Actors;
+using MailCluster.Actors.Storage;
+using MailCluster.Web.Sessions;
+
+namespace MailCluster.Web.Hosting;
+
+/// <summary>Handles every request below /console. It is created at the first such request.</summary>
+internal sealed class WebConsole : IDisposable
+{
+    private const int UploadsMax = 4;
+
+    /// <summary>Scripts, styles and images come only from this host, and never from inside a page.</summary>
+    private const string ContentPolicy =
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+        + "form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
+
+    private readonly ILoggerFactory _loggers;
+    private readonly ILogger _log;
+    private readonly ConsoleAssets _assets;
+    private readonly ConsoleServices _services;
+    private readonly SemaphoreSlim _uploads = new(UploadsMax);
+
+    public WebConsole(IServiceProvider node, ConsoleSettings settings)
+    {
+        _loggers = node.GetRequiredService<ILoggerFactory>();
+        _log = _loggers.CreateLogger("MailCluster.Console");
+        _assets = new ConsoleAssets(settings, _log);
+        _services = new ConsoleServices(node, settings, _assets);
+    }
+
+    public async Task InvokeAsync(HttpContext http)
+    {
+        _ = (http.Request.PathBase + http.Request.Path).StartsWithSegments(Urls.Root, out var rest);
+        var visit = new Visit(http, "/" + rest.Value?.Trim('/'));
+        var renderer = new PageRenderer(visit, _services, _loggers);
+        AddHeaders(http.Response.Headers);
+        try
+        {
+            if (!await _assets.TryServeAsync(visit) && await TryServeAsync(visit, renderer) is { } problem)
+            {
+                await renderer.ShowAsync(problem);
+            }
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or IOException
+            && http.RequestAborted.IsCancellationRequested)
+        {
+            // The browser has closed the connection.
+        }
+    }
+
+    public void Dispose()
+    {
+        _services.Dispose();
+        _uploads.Dispose();
+    }
+
+    private static void AddHeaders(IHeaderDictionary headers)
+    {
+        headers.ContentSecurityPolicy = ContentPolicy;
+        headers.XContentTypeOptions = "nosniff";
+        headers.XFrameOptions = "DENY";
+        headers.CacheControl = "no-cache, no-store";
+        headers["Referrer-Policy"] = "same-origin";
+        headers["Cross-Origin-Opener-Policy"] = "same-origin";
+    }
+
+    /// <summary>Returns the URL of the login step that the browser has to pass first.</summary>
+    private static string LoginUrl(Visit visit) => Urls.To(
+        visit.Session is null ? "/login" : "/login/second-step",
+        ("next", visit.Path == "/" ? null : visit.Url),
+        ("ended", visit.Session is not null ? null
+            : visit.Action is not null ? "form" : ConsoleSessions.HasCookie(visit.Http) ? "session" : null));
+
+    /// <returns>Null if the response has been written.</returns>
+    private async Task<Problem?> TryServeAsync(Visit visit, PageRenderer renderer)
+    {
+        try
+        {
+            return await ServeAsync(visit, renderer);
+        }
+        catch (PageRefusedException refused)
+        {
+            return Problem.Of(refused.Refusal);
+        }
+        catch (Exception exception) when (!visit.Http.Response.HasStarted
+            && exception is StoreUnavailableException or AskFailedException)
+        {
+            return visit.Receiver is null ? Problem.Outage : Problem.Interrupted;
+        }
+        catch (Exception exception) when (!visit.Http.Response.HasStarted && exception is not BadHttpRequestException
+            && !visit.Http.RequestAborted.IsCancellationRequested)
+        {
+            ConsoleLog.PageFailed(_log, visit.Path, exception);
+            return Problem.Fault;
+        }
+    }
+
+    private async Task<Problem?> ServeAsync(Visit visit, PageRenderer renderer)
+    {
+        var request = visit.Http.Request;
+        var protection = await _services.GetRequiredService<ConsoleKeys>().GetAsync(visit.Http.RequestAborted);
+        await _services.GetRequiredService<ConsoleSessions>().ResumeAsync(visit);
+        visit.Antiforgery = protection.Antiforgery;
+        if (PageCatalog.Find(visit.Path) is not { } page)
+        {
+            return Problem.NoPage;
+        }
+
+        if (FormReader.HasNul(request.Query))
+        {
+            return Problem.Unreadable;
+        }
+
+        if (visit.Stage < page.Stage)
+        {
+            renderer.Redirect(LoginUrl(visit));
+            return null;
+        }
+
+        if (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method))
+        {
+            await renderer.RunAsync(page, protection.Flash);
+            return null;
+        }
+
+        return visit.Action is not null && page.Actions.TryGetValue(visit.Action, out var action)
+            ? await PostAsync(visit, action, () => renderer.RunAsync(page, protection.Flash))
+            : Problem.NoAction;
+    }
+
+    private async Task<Problem?> PostAsync(Visit visit, PageAction action, Func<Task> run)
+    {
+        // Only those who may change a tenant have a use for uploads, so nobody else can occupy the few slots.
+        var hasFile = action.HasFile && visit.Session?.Caller.May(Permission.ChangeTenant) == true;
+        if (hasFile && !await _uploads.WaitAsync(TimeSpan.FromSeconds(10), visit.Http.RequestAborted))
+        {
+            return Problem.TooManyUploads;
+        }
+
+        try
+        {
+            if (await FormReader.ReadAsync(visit, hasFile) is { } problem)
+            {
+                return problem;
+            }
+
+            visit.Receiver = action;
+            await run();
+            return null;
+        }
+        finally
+        {
+            if (hasFile)
+            {
+                _uploads.Release();
+            }
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using MailCluster.Web.Hosting;
+
+namespace MailCluster.Web.Layout;
+
+/// <param name="IsShown">Only tidies the menu. The operations behind a page decide who may use it.</param>
+/// <param name="Below">The entry is also marked on pages whose path starts with this.</param>
+internal sealed record MenuEntry(
+    string Section, string Title, string Icon, string Path, Func<Caller, bool> IsShown, string? Below = null);
+
+/// <param name="Path">Appended to the path of the first tab.</param>
+/// <param name="Needs">The tab is hidden from callers without this permission.</param>
+internal sealed record Tab(string Title, string Path, Permission Needs);
+
+/// <summary>The menu, and the tabs of a user, a domain and a tenant.</summary>
+internal static class Navigation
+{
+    public static readonly MenuEntry[] Menu =
+    [
+        new("Service", "Overview", "home", "/overview", ReadsHost),
+        new("Service", "Cluster", "server", "/cluster", ReadsHost),
+        new("Service", "Queue", "queue", "/queue", ReadsHost),
+        new("Service", "Top sources", "pulse", "/sources", ReadsHost),
+
+        new("Manage", "Overview", "home", "/tenant", caller => ReadsTenant(caller) && !ReadsHost(caller)),
+        new("Manage", "Tenants", "building", "/tenants", ReadsHost, "/tenant"),
+        new("Manage", "Domains", "globe", "/domains", ReadsTenant, "/domain"),
+        new("Manage", "Users", "users", "/users", ReadsTenant, "/user"),
+        new("Manage", "Aliases", "alias", "/aliases", ReadsTenant, "/alias"),
+        new("Manage", "Message trace", "search", "/trace", ReadsTenant),
+        new("Manage", "Usage", "chart", "/usage", ReadsTenant),
+
+        new("Mailbox", "Overview", "mail", "/user", IsUser),
+        new("Mailbox", "Forwarding", "forward", "/user/forwarding", IsUser),
+        new("Mailbox", "Out of office", "calendar", "/user/reply", IsUser),
+        new("Mailbox", "Removed mail", "restore", "/user/removed", IsUser),
+        new("Mailbox", "Client settings", "settings", "/user/clients", IsUser),
+
+        new("Account", "Password", "lock", "/account/password", _ => true),
+        new("Account", "App passwords", "device", "/user/app-passwords", IsUser),
+        new("Account", "Recent logins", "clock", "/user/logins", IsUser),
+    ];
+
+    public static readonly Tab[] UserTabs =
+    [
+        new("Overview", "", Permission.ReadMailbox),
+        new("Password", "/password", Permission.ResetPassword),
+        new("App passwords", "/app-passwords", Permission.ReadMailbox),
+        new("Forwarding", "/forwarding", Permission.ReadMailbox),
+        new("Out of office", "/reply", Permission.ReadMailbox),
+        new("Removed mail", "/removed", Permission.ReadMailbox),
+        new("Logins", "/logins", Permission.ReadMailbox),
+        new("Client settings", "/clients", Permission.ReadMailbox),
+    ];
+
+    public static readonly Tab[] DomainTabs =
+    [
+        new("DNS records", "", Permission.ReadTenant),
+        new("Settings", "/settings", Permission.ReadTenant),
+        new("Removed users", "/removed", Permission.ReadTenant),
+    ];
+
+    public static readonly Tab[] TenantTabs =
+    [
+        new("Overview", "", Permission.ReadTenant),
+        new("Limits", "/limits", Permission.ChangeHost),
+    ];
+
+    public static string StartOf(Caller caller) => Urls.To(Menu.First(entry => entry.IsShown(caller)).Path);
+
+    /// <summary>Returns the entry that is marked as the current one, or null.</summary>
+    public static MenuEntry? Current(Caller caller, string path) =>
+        Menu.Where(entry => entry.IsShown(caller) && path.StartsWith(entry.Below ?? entry.Path, StringComparison.Ordinal))
+            .MaxBy(entry => (entry.Below ?? entry.Path).Length);
+
+    public static string TitleOf(Role role) => role switch
+    {
+        Role.HostAdministrator => "Host administrator",
+        Role.TenantAdministrator => "Administrator",
+        Role.HelpDesk => "Help desk",
+        _ => "Mailbox user",
+    };
+
+    private static bool ReadsHost(Caller caller) => caller.May(Permission.ReadHost);
+
+    private static bool ReadsTenant(Caller caller) => caller.May(Permission.ReadTenant);
+
+    private static bool IsUser(Caller caller) => caller.Role == Role.User;
+}

@@ -1,0 +1,127 @@
+using System.Globalization;
+using System.Security.Claims;
+using System.Security.Cryptography;
+using System.Text;
+using MailCluster.Actors.Tracing;
+using MailCluster.Storage.Stores;
+using MailCluster.Web.Hosting;
+
+namespace MailCluster.Web.Sessions;
+
+/// <param name="Login">The administrator or the user, as read for this request.</param>
+/// <param name="Caller">The caller to pass to operations, with the client's address.</param>
+internal sealed record ConsoleSession(WebSession Stored, Login Login, Caller Caller)
+{
+    public LoginStage Stage =>
+        Login.Step == SecondStep.None || Stored.HasPassedSecondStep ? LoginStage.Complete : LoginStage.Password;
+}
+
+/// <summary>
+/// Begins, checks and ends the sessions of browsers. Every request reads the session and its login from the store, so
+/// a logout, a new password, a suspension, a removal and a change of role take effect on all nodes at once.
+/// </summary>
+internal sealed class ConsoleSessions(
+    WebSessionStore store, Authenticator authenticator, LoginAttempts attempts, LoginRecorder recent,
+    ConsoleSettings settings, TimeProvider time)
+{
+    private const string CookieName = "mailcluster_session";
+
+    /// <summary>The time of a session's last request is written at most this often.</summary>
+    private static readonly TimeSpan TouchInterval = TimeSpan.FromSeconds(30);
+
+    public static bool HasCookie(HttpContext http) => http.Request.Cookies.ContainsKey(CookieName);
+
+    public static CookieOptions CookieOptions(HttpContext http) =>
+        new() { Path = Urls.Root, HttpOnly = true, Secure = http.Request.IsHttps, SameSite = SameSiteMode.Lax };
+
+    /// <summary>Sets the visit's session if the request has the cookie of a valid one.</summary>
+    public async Task ResumeAsync(Visit visit)
+    {
+        var (http, now) = (visit.Http, time.GetUtcNow());
+        if (http.Request.Cookies[CookieName] is not { } cookie)
+        {
+            return;
+        }
+
+        var stored = await store.FindAsync(HashOf(cookie), http.RequestAborted);
+        var login = stored is not null && now - stored.Seen < settings.IdleTimeout
+            && now - stored.Created < settings.SessionLifetime
+            ? await authenticator.FindAsync(stored.Login, http.RequestAborted) : null;
+        if (login is null || login.Stamp != stored!.Stamp)
+        {
+            await EndAsync(visit, stored);
+            return;
+        }
+
+        if (now - stored.Seen >= TouchInterval && !http.Request.Headers.ContainsKey("X-Refresh"))
+        {
+            await store.TouchAsync(stored.Hash, now, http.RequestAborted);
+        }
+
+        Attach(visit, stored, login);
+    }
+
+    /// <summary>
+    /// Gives the browser a new session, which replaces its present one. Call it again when the second step has been
+    /// passed, so that a cookie from before that step is worthless.
+    /// </summary>
+    public async Task BeginAsync(Visit visit, Login login, bool hasPassedSecondStep)
+    {
+        await ReplaceAsync(visit, login, hasPassedSecondStep);
+        if (visit.Stage == LoginStage.Complete)
+        {
+            attempts.Succeeded(visit, login.Caller.Name);
+            if (login.Caller.Account is { } account)
+            {
+                recent.Add(account, "console", visit.Client);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Keeps this browser logged in after the caller has changed their own credentials. Their other sessions end.
+    /// </summary>
+    public async Task RenewAsync(Visit visit)
+    {
+        var stored = visit.Session!.Stored;
+        if (await authenticator.FindAsync(stored.Login, visit.Http.RequestAborted) is { } login
+            && login.Stamp != stored.Stamp)
+        {
+            await ReplaceAsync(visit, login, stored.HasPassedSecondStep);
+        }
+    }
+
+    public Task EndAsync(Visit visit) => EndAsync(visit, visit.Session?.Stored);
+
+    private static byte[] HashOf(string cookie) => SHA256.HashData(Encoding.UTF8.GetBytes(cookie));
+
+    private static void Attach(Visit visit, WebSession stored, Login login)
+    {
+        visit.Session = new(stored, login, login.Caller with { Source = visit.Client.ToString() });
+
+        // An antiforgery token is valid only for the user that it was made for.
+        var id = new Claim(ClaimTypes.NameIdentifier, stored.Login.ToString(CultureInfo.InvariantCulture));
+        visit.Http.User = new(new ClaimsIdentity([id], "console"));
+    }
+
+    private async Task ReplaceAsync(Visit visit, Login login, bool hasPassedSecondStep)
+    {
+        var (cookie, now) = (RandomNumberGenerator.GetHexString(64), time.GetUtcNow());
+        var stored = new WebSession(HashOf(cookie), login.Id, login.Stamp, hasPassedSecondStep, now, now);
+        await store.AddAsync(
+            stored, visit.Session?.Stored.Hash, now - settings.IdleTimeout, visit.Http.RequestAborted);
+        visit.Http.Response.Cookies.Append(CookieName, cookie, CookieOptions(visit.Http));
+        Attach(visit, stored, login);
+    }
+
+    private async Task EndAsync(Visit visit, WebSession? stored)
+    {
+        if (stored is not null)
+        {
+            await store.RemoveAsync(stored.Hash, visit.Http.RequestAborted);
+        }
+
+        visit.Session = null;
+        visit.Http.Response.Cookies.Delete(CookieName, CookieOptions(visit.Http));
+    }
+}

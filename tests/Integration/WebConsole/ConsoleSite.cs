@@ -1,0 +1,107 @@
+using System.Globalization;
+using System.Net.Http.Json;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using MailCluster.Integration.Support;
+using MailCluster.Testing.Dns;
+using Xunit;
+
+namespace MailCluster.Integration.WebConsole;
+
+/// <summary>A node with a console, and a DNS server for it on loopback. The tests of one class share it.</summary>
+public sealed class ConsoleSite : IAsyncDisposable
+{
+    private static int s_tenants;
+
+    private readonly HttpClient _api = new();
+    private readonly Workplace _workplace = new();
+    private readonly NodeCluster? _cluster;
+    private readonly Node? _single;
+
+    public ConsoleSite()
+    {
+        NodeSettings settings = new(_workplace) { SeedUsers = 0 };
+        Configure(settings);
+        _single = Node.Start(settings);
+        Authorize(Path.Combine(_workplace.DataDirectory, "admin.token"));
+    }
+
+    /// <summary>Starts a cluster on PostgreSQL instead of a single node.</summary>
+    internal ConsoleSite(int nodes)
+    {
+        _cluster = NodeCluster.Start(nodes, users: 0, Configure, isLoopback: true);
+        Authorize((string)_cluster.Settings(1).Root["Http"]!["AdminTokenFile"]!);
+    }
+
+    internal LoopbackDns Dns { get; } = new();
+
+    internal Workplace Workplace => _workplace;
+
+    internal NodeCluster Cluster => _cluster!;
+
+    /// <summary>The single node, or a running node of the cluster.</summary>
+    internal Node Node => _single ?? _cluster!.Any(0)!;
+
+    /// <summary>The address of the console, without a slash at its end.</summary>
+    internal string Url => UrlOf(Node);
+
+    internal static string UrlOf(Node node) => $"http://{node.Endpoint("web")}/console";
+
+    /// <summary>Adds a tenant with a domain and two users. Without a name, it gets a new one.</summary>
+    internal async Task<ConsoleTenant> AddTenantAsync(string? name = null, string? domain = null)
+    {
+        string number = Interlocked.Increment(ref s_tenants).ToString("D4", CultureInfo.InvariantCulture);
+        ConsoleTenant tenant = new(this, name ?? $"Tenant {number}", domain ?? $"tenant{number}.test");
+        await ApiAsync(HttpMethod.Post, "domains", new { name = tenant.Domain, tenant = tenant.Name });
+        foreach (string address in (string[])[tenant.User, tenant.Colleague])
+        {
+            await ApiAsync(HttpMethod.Post, "users", new { address, password = ConsoleTenant.Password });
+        }
+
+        return tenant;
+    }
+
+    /// <summary>Calls the admin API with the token file, and expects success.</summary>
+    /// <param name="path">The path below /admin/v1/.</param>
+    internal async Task<JsonElement> ApiAsync(HttpMethod method, string path, object? body = null)
+    {
+        using HttpRequestMessage request = new(method, new Uri(Node.Http, $"admin/v1/{path}"));
+        request.Content = body is null ? null : JsonContent.Create(body);
+        using HttpResponseMessage response = await _api.SendAsync(request, TestContext.Current.CancellationToken);
+        string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
+        Assert.True(response.IsSuccessStatusCode, $"{method} {path}: {response.StatusCode} {text}");
+        return JsonElement.Parse(text.Length == 0 ? "null" : text);
+    }
+
+    internal Task<JsonElement> ApiAsync(string path) => ApiAsync(HttpMethod.Get, path);
+
+    /// <summary>Runs SQL on the single node's store.</summary>
+    internal string Sql(string statements) => Tool.Run(
+        "sqlite3", "-cmd", ".timeout 30000", Directory.GetFiles(_workplace.DataDirectory, "*.db").Single(), statements)
+        .Trim();
+
+    public async ValueTask DisposeAsync()
+    {
+        _single?.Dispose();
+        _cluster?.Dispose();
+        _api.Dispose();
+        await Dns.DisposeAsync();
+        _workplace.Dispose();
+    }
+
+    private void Authorize(string tokenFile) =>
+        _api.DefaultRequestHeaders.Authorization = new("Bearer", File.ReadAllText(tokenFile).Trim());
+
+    private void Configure(NodeSettings settings)
+    {
+        settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
+        settings.Root["Imap"] = JsonNode.Parse("""{ "Bindings": [{ "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" }] }""");
+        settings.Root["Accounts"] = new JsonObject { ["MaxLogonDelay"] = "00:00:00" };
+
+        // The DNS server answers every question about other hosts with a failure or a denial, so no mail leaves.
+        settings.Root["Outbound"] = new JsonObject
+        {
+            ["Enabled"] = true, ["Resolvers"] = new JsonArray(Dns.EndPoint.ToString()),
+        };
+    }
+}
