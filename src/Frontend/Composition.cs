@@ -147,6 +147,7 @@ internal static class Composition
         services.AddConsole();
         services.AddSingleton<IResourceShortage>(provider => provider.GetRequiredService<ResourceWatch>());
         services.AddSingleton(options.Accounts).AddAdmin(options.Http.AdminTokenFile);
+        services.AddSingleton(options.Audit).AddHostedService<AuditRetention>();
         services.Configure<HostOptions>(
             host => host.ShutdownTimeout = options.Node.DrainTimeout + TimeSpan.FromSeconds(30));
         services.Configure<ConsoleLifetimeOptions>(lifetime => lifetime.SuppressStatusMessages = true);

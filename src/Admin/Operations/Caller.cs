@@ -22,6 +22,9 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     /// <summary>The id of an administrator who has logged in. Null for tokens.</summary>
     public long? Administrator { get; init; }
 
+    /// <summary>The <see cref="Login.Id"/> of a person. Null for tokens and jobs.</summary>
+    public long? LoginId => Account?.Value ?? -Administrator;
+
     /// <summary>False for a token with the scope "read".</summary>
     public bool CanWrite { get; init; } = true;
 

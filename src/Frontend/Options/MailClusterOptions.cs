@@ -30,6 +30,8 @@ public sealed record MailClusterOptions
 
     public required TraceOptions Trace { get; init; }
 
+    internal Admin.AuditLimits Audit { get; init; } = Admin.AuditLimits.Default;
+
     public required BackPressureOptions BackPressure { get; init; }
 
     public required ClusterOptions Cluster { get; init; }
@@ -114,6 +116,7 @@ public sealed record MailClusterOptions
                 + "restored.", StorageQuotaOptions.Read),
             Trace = reader.Section("Trace",
                 "The message trace, which records what happened to each message.", TraceOptions.Read),
+            Audit = reader.Section("Audit", "The audit log, which records who changed what.", AuditOptions.Read),
             BackPressure = reader.Section("BackPressure",
                 "The thresholds at which an overloaded node rejects new mail or new "
                 + "connections.", BackPressureOptions.Read),

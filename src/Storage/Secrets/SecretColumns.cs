@@ -37,9 +37,18 @@ internal static class SecretColumns
         AfterDiscard = "The console creates a new key, and forms that are open in a browser must be loaded again.",
     };
 
+    public static readonly SecretColumn TotpSecret = new("second_factor", "secret", "authenticator app secrets")
+    {
+        TextKeys = ["id"],
+        NumberKeys = ["owner"],
+        DiscardBySetting = "secret = NULL",
+        AfterDiscard = "Their owners need a passkey, a recovery code or \"mailcluster second-factor reset\" to log in.",
+    };
+
     public static readonly IReadOnlyList<SecretColumn> All =
     [
         DkimKey,
+        TotpSecret,
         ConsoleKey,
     ];
 }

@@ -41,6 +41,9 @@ public sealed class PostgresModelTests() : ModelSuite(new PostgresEngine());
 [Collection(Alone.Name)]
 public sealed class PostgresStreamTests() : StreamSuite(new PostgresEngine());
 
+public sealed class PostgresAccessTests() : AccessSuite(
+    new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
+
 public sealed class PostgresErasureTests() : ErasureSuite(
     new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 

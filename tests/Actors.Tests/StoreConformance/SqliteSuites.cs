@@ -41,6 +41,9 @@ public sealed class SqliteModelTests() : ModelSuite(new SqliteEngine());
 [Collection(Alone.Name)]
 public sealed class SqliteStreamTests() : StreamSuite(new SqliteEngine());
 
+public sealed class SqliteAccessTests() : AccessSuite(
+    new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
+
 public sealed class SqliteErasureTests() : ErasureSuite(
     new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 

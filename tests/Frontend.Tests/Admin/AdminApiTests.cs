@@ -219,7 +219,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
                 Assert.Single(operation.GetProperty("security").EnumerateArray()).TryGetProperty("adminToken", out _));
         }
 
-        Assert.Equal(63, names.Count);
+        Assert.Equal(RoleTable.Rows.Length, names.Count);
         AssertReferences(document, document);
     }
 

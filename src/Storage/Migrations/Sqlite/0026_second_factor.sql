@@ -1,16 +1,20 @@
 -- 1 while the user has an authenticator app or a passkey. Mail logins read this column instead of second_factor.
 ALTER TABLE account ADD COLUMN has_second_factor INTEGER NOT NULL DEFAULT 0;
+
+-- 1 if the tenant chose the requirement, 2 if the host imposed it.
 ALTER TABLE tenant ADD COLUMN requires_second_factor INTEGER NOT NULL DEFAULT 0;
 
 -- The owner is the id of an account, or the negated id of an administrator. Kinds: 1 authenticator app, 2 passkey,
--- 3 recovery code. The data is the encrypted TOTP secret or the passkey's record. The counter is the last accepted TOTP
--- time step or the passkey's signature counter. The id is a passkey's credential id or the hash of a recovery code.
+-- 3 recovery code. The counter is the last accepted TOTP time step or the passkey's signature counter. The id is a
+-- passkey's credential id or the hash of a recovery code. The flags are a passkey's backup eligibility.
 CREATE TABLE second_factor (
     owner INTEGER NOT NULL,
     id TEXT NOT NULL,
     kind INTEGER NOT NULL,
     name TEXT NOT NULL,
-    data BLOB NOT NULL,
+    secret BLOB,
+    public_key BLOB,
+    flags INTEGER NOT NULL,
     counter INTEGER NOT NULL,
     created INTEGER NOT NULL,
     last_used INTEGER,

@@ -1,0 +1,33 @@
+using System.Globalization;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Reads the audit log. A tenant sees its own entries, and a user those about the user's mailbox.</summary>
+internal sealed class AuditOperations(CallerDirectory lookup, AuditLog log)
+{
+    /// <summary>Lists the newest entries first. A short or empty page can still have a next one.</summary>
+    public async Task<Outcome<Page<AuditView>>> ListAsync(
+        Caller caller, AuditRequest request, PageRequest page, CancellationToken cancellationToken)
+    {
+        var scope = caller.Require(Permission.ReadMailbox) ?? page.Fault
+            ?? await lookup.FindScopeAsync(caller, request.Tenant, cancellationToken);
+        if (scope.IsRefused || !page.TryAfterNumber(out var before))
+        {
+            return scope.Refusal ?? PageRequest.InvalidAfter;
+        }
+
+        var (rows, next) = await log.ListAsync(
+            new AuditFilter(
+                scope.Value.Id, caller.Account, Given(request.Actor), Given(request.Action), Given(request.Target),
+                request.Since, request.Until),
+            before == 0 ? long.MaxValue : before, page.Rows, cancellationToken);
+        return new Page<AuditView>([.. rows.Select(View)], next?.ToString(CultureInfo.InvariantCulture));
+    }
+
+    private static string? Given(string? text) => string.IsNullOrWhiteSpace(text) ? null : text.Trim();
+
+    private static AuditView View(AuditRow row) => new(
+        row.Id, row.Time, row.Actor.Name, ((Role)row.Actor.Role).Name(), Given(row.Actor.Source), row.Action, row.Tenant,
+        row.Target, row.Changes);
+}

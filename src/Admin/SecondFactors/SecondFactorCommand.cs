@@ -1,0 +1,92 @@
+using System.CommandLine;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Frontend.Commands;
+
+/// <summary>The "second-factor" commands.</summary>
+internal static class SecondFactorCommand
+{
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "second-factor", "Shows, resets and requires second factors for the console", Show, Reset, Require);
+
+    private static Command Show(Terminal terminal, AdminTarget target)
+    {
+        var address = new Argument<string>("address") { Description = "The user's address" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var command = new Command("show", "Lists a user's second factors") { address, json };
+        command.SetExamples("second-factor show ann@example.test");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var found = await client.GetAsync(
+                $"users/{AdminClient.Escape(arguments.GetRequiredValue(address))}/second-factor",
+                SecondFactorJson.Default.SecondFactorsView, cancellationToken);
+            if (arguments.GetValue(json))
+            {
+                terminal.Json(found, SecondFactorJson.Default.SecondFactorsView);
+                return;
+            }
+
+            terminal.Table(
+                ["Kind", "Name", "Added", "Last used"],
+                [.. found.Factors.Select(row => new[]
+                {
+                    row.Kind, row.Name, TimeText.Write(row.Created),
+                    row.LastUsed is { } used ? TimeText.Write(used) : "never",
+                })],
+                "The user has no second factor.");
+        });
+        return command;
+    }
+
+    private static Command Reset(Terminal terminal, AdminTarget target)
+    {
+        var name = new Argument<string>("name") { Description = "The user's address, or an administrator's name" };
+        var admin = new Option<bool>("--admin") { Description = "Selects an administrator whose name is an address" };
+        var command = new Command("reset", "Removes lost second factors and their recovery codes") { name, admin };
+        var confirmation = new Confirmation();
+        confirmation.AddTo(command);
+        command.SetExamples("second-factor reset ann@example.test", "second-factor reset root");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var who = arguments.GetRequiredValue(name);
+            var kind = arguments.GetValue(admin) || !who.Contains('@') ? "administrator" : "user";
+            confirmation.Require(arguments, terminal, $"Remove all second factors of the {kind} {who}?");
+            await client.DeleteAsync($"{kind}s/{AdminClient.Escape(who)}/second-factor", cancellationToken);
+            terminal.Line($"The {kind} {who} has no second factor now, and can set one up after logging in.");
+        });
+        return command;
+    }
+
+    private static Command Require(Terminal terminal, AdminTarget target)
+    {
+        var tenant = new Argument<string>("tenant") { Description = "The tenant's name" };
+        var undo = new Option<bool>("--undo") { Description = "Makes the second factor optional again" };
+        var command = new Command("require", "Requires a second factor of all users and administrators of a tenant")
+        {
+            tenant, undo,
+        };
+        var confirmation = new Confirmation();
+        confirmation.AddTo(command);
+        command.SetExamples("second-factor require 'Example Ltd'");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var (name, isRequired) = (arguments.GetRequiredValue(tenant), !arguments.GetValue(undo));
+            if (isRequired)
+            {
+                confirmation.Require(
+                    arguments, terminal, $"Mail clients of {name} will stop working without an app password. Continue?");
+            }
+
+            await client.SendAsync(
+                HttpMethod.Put, $"tenants/{AdminClient.Escape(name)}/second-factor", new SecondFactorPolicy(isRequired),
+                SecondFactorJson.Default.SecondFactorPolicy, cancellationToken);
+            terminal.Line(isRequired
+                ? $"{name} requires a second factor. Mail clients need app passwords from now on."
+                : $"A second factor is optional for {name}.");
+        });
+        return command;
+    }
+}

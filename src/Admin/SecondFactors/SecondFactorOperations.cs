@@ -1,0 +1,77 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Shows and resets the second factors of other people, and sets a tenant's requirement.</summary>
+internal sealed class SecondFactorOperations(
+    CallerDirectory lookup, SecondFactorStore store, AdministratorStore administrators)
+{
+    private static readonly Refusal s_notOwn =
+        Refusal.Forbidden("You cannot reset your own second factor. Remove single factors in the console instead.");
+
+    public async Task<Outcome<SecondFactorsView>> FindAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadMailbox) is { } denied ? denied
+        : await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user
+            ? Refusal.NotFound("user", address)
+        : SecondFactorsView.Of(await store.ListAsync(user.Id.Value, cancellationToken), user.TenantRequiresSecondFactor);
+
+    public async Task<Refusal?> ResetUserAsync(Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if ((caller.Role == Role.User ? s_notOwn : caller.Require(Permission.ResetPassword)) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        using var audit = caller.Audit("second-factor.reset", user);
+        return Refusal.From(await ResetAsync(user.Id.Value, audit, cancellationToken), "user", address);
+    }
+
+    public async Task<Refusal?> ResetAdministratorAsync(Caller caller, string name, CancellationToken cancellationToken)
+    {
+        var found = await AdministratorOperations.FindToChangeAsync(caller, name, administrators, cancellationToken);
+        if (found.Value is not { } row || row.Id == caller.Administrator)
+        {
+            return found.Refusal ?? s_notOwn;
+        }
+
+        using var audit = caller.Audit("second-factor.reset", row.Tenant, row.Name);
+        return Refusal.From(await ResetAsync(-row.Id, audit, cancellationToken), "administrator", name);
+    }
+
+    /// <summary>A tenant cannot lift a requirement that the host has set.</summary>
+    public async Task<Refusal?> RequireAsync(
+        Caller caller, string name, bool isRequired, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant)
+        {
+            return Refusal.NotFound("tenant", name);
+        }
+
+        using var audit = caller.Audit("second-factor.require", tenant.Id, tenant.Name)
+            .Set("required", tenant.RequiresSecondFactor, isRequired);
+        return await store.RequireAsync(tenant.Id, isRequired, caller.IsHost, cancellationToken) == DirectoryChange.Done
+            || isRequired ? null : Refusal.Forbidden("The host requires a second factor for this tenant.");
+    }
+
+    private Task<DirectoryChange> ResetAsync(long owner, AuditScope audit, CancellationToken cancellationToken) =>
+        store.ChangeAsync(
+            owner,
+            rows =>
+            {
+                audit.Set("factors", SecondFactorsView.Of(rows, false).Factors.Select(static one => one.Name), null);
+                return [];
+            },
+            cancellationToken);
+}

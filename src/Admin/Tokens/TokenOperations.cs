@@ -1,0 +1,90 @@
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Manages API tokens. A token never has a stronger role, a wider reach or a longer life than its creator.</summary>
+internal sealed class TokenOperations(CallerDirectory lookup, TokenStore store, TimeProvider time)
+{
+    public async Task<Outcome<Page<TokenView>>> ListAsync(
+        Caller caller, string? tenant, PageRequest page, CancellationToken cancellationToken)
+    {
+        var scope = caller.Require(Permission.ReadAccess) ?? page.Fault
+            ?? await lookup.FindScopeAsync(caller, tenant, cancellationToken);
+        return scope.IsRefused ? scope.Refusal
+            : !page.TryAfterTenantAndName(out var after) ? PageRequest.InvalidAfter
+            : page.Of(
+                await store.ListAsync(scope.Value.Id, after, page.RowsToRead, cancellationToken), View,
+                static row => $"{row.Tenant?.Value ?? 0}/{row.Name}");
+    }
+
+    public async Task<Outcome<TokenView>> FindAsync(
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken)
+    {
+        var found = caller.Require(Permission.ReadAccess) ?? await FindRowAsync(caller, name, tenant, cancellationToken);
+        return found.IsRefused ? found.Refusal : View(found.Value);
+    }
+
+    public async Task<Outcome<TokenView>> AddAsync(Caller caller, NewToken wanted, CancellationToken cancellationToken)
+    {
+        var grant = caller.Require(Permission.ChangeTenant) ?? Check(caller, wanted)
+            ?? await Grant.ResolveAsync(caller, wanted.Role, wanted.Tenant, lookup, cancellationToken);
+        if (grant.IsRefused)
+        {
+            return grant.Refusal;
+        }
+
+        var (role, tenant) = grant.Value;
+        var row = new TokenRow(
+            wanted.Name, tenant.Id, (int)role, !IsScope(wanted, "read"), time.GetUtcNow(), caller.Name,
+            wanted.Expires ?? caller.Expires) { TenantName = tenant.Name };
+        var (token, view) = (BearerTokens.Make(), View(row));
+        using var audit = caller.Audit("token.add", tenant.Id, row.Name).Set("role", null, view.Role)
+            .Set("scope", null, view.Scope).Set("expires", null, view.Expires);
+        return Refusal.From(
+            await store.AddAsync(row, BearerTokens.Digest(token), cancellationToken), "token", row.Name,
+            $"There are already {TokenStore.PerTenantMax} tokens. Revoke one first.") is { } refusal
+            ? refusal : view with { Token = token };
+    }
+
+    public async Task<Refusal?> RevokeAsync(
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken)
+    {
+        var found = caller.Require(Permission.ChangeTenant)
+            ?? await FindRowAsync(caller, name, tenant, cancellationToken);
+        if (found.Value is not { } row)
+        {
+            return found.Refusal;
+        }
+
+        using var audit = caller.Audit("token.revoke", row.Tenant, row.Name).Set("role", View(row).Role, null)
+            .Set("scope", View(row).Scope, null);
+        return Refusal.From(await store.RemoveAsync(row, cancellationToken), "token", name);
+    }
+
+    private static bool IsScope(NewToken token, string scope) =>
+        scope.Equals(token.Scope?.Trim() ?? "write", StringComparison.OrdinalIgnoreCase);
+
+    private static TokenView View(TokenRow row) => new(
+        row.Name, ((Role)row.Role).Name(), row.TenantName, row.CanWrite ? "write" : "read", row.Created, row.CreatedBy,
+        row.Expires, row.LastUsed);
+
+    private Refusal? Check(Caller caller, NewToken wanted) =>
+        !IsScope(wanted, "read") && !IsScope(wanted, "write") ? Refusal.Invalid("The scope", "Use read or write.")
+        : wanted.Expires <= time.GetUtcNow() ? Refusal.Invalid("The expiry", "Use a time in the future.")
+        : wanted.Expires > caller.Expires ? Refusal.Forbidden("A token cannot create one that expires later.")
+        : Grant.CheckName(wanted.Name);
+
+    /// <summary>Without a tenant, the host finds its own token of this name, or else the only one.</summary>
+    private async Task<Outcome<TokenRow>> FindRowAsync(
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken)
+    {
+        var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
+        return scope.IsRefused ? scope.Refusal : await store.FindAsync(scope.Value.Id, name, cancellationToken) switch
+        {
+            [] => Refusal.NotFound("token", name),
+            [{ Tenant: not null }, _] => Refusal.Conflict(
+                "Several tenants have such a token", "Name the tenant (--tenant on the command line)."),
+            var rows => rows[0],
+        };
+    }
+}

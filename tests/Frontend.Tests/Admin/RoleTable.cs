@@ -1,0 +1,173 @@
+namespace MailCluster.Frontend.Tests.Admin;
+
+/// <summary>Who may call each route, and what it records. <see cref="RoleTableTests"/> runs the rows.</summary>
+internal static class RoleTable
+{
+    /// <summary>Every password in a body is this text, which must never reach the audit log.</summary>
+    public const string Secret = "s3cret-s3cret";
+
+    private const string Password = $$"""{"password":"{{Secret}}"}""";
+    private const string AddAlias = """POST aliases {"address":"info@{domain}","targets":["{address}"]}""";
+    private const string AddToken = """POST tokens {"name":"{domain}","tenant":"{tenant}"}""";
+    private const string Claim = """tenant POST domains {"name":"new.{domain}"}""";
+    private const string RemoveUser = "DELETE users/{address}";
+
+    private const string NewAdministrator =
+        $$"""{"name":"boss@{domain}","tenant":"{tenant}","password":"{{Secret}}"}""";
+
+    private const string AddAdministrator = "POST administrators " + NewAdministrator;
+
+    private static readonly RoleRow[] s_directory =
+    [
+        new("GET tenants", Who.ReadTenant),
+        new("POST tenants", Who.Host, "tenant.add", """{"name":"new {tenant}"}"""),
+        new("GET tenants/{name}", Who.ReadTenant) { Path = "tenants/{tenant}" },
+        new("PATCH tenants/{name}", Who.Host, "tenant.change", """{"maxUsers":"9"}""") { Path = "tenants/{tenant}" },
+        new("DELETE tenants/{name}", Who.Host, "tenant.remove")
+        {
+            Path = "tenants/{tenant}-2", Before = ["""POST tenants {"name":"{tenant}-2"}"""],
+        },
+        new("GET domains", Who.ReadTenant),
+        new("POST domains", Who.ChangeTenant, "domain", """{"name":"new.{domain}","tenant":"{tenant}"}"""),
+        new("GET domains/{domain}", Who.ReadTenant),
+        new("DELETE domains/{domain}", Who.ChangeTenant, "domain.remove") { Path = "domains/{domain}?withUsers=true" },
+        new("GET pending-domains", Who.ReadTenant) { Before = [Claim] },
+        new("GET pending-domains/{domain}", Who.ReadTenant) { Path = "pending-domains/new.{domain}", Before = [Claim] },
+        new("POST pending-domains/{domain}/verify", Who.ChangeTenant)
+        {
+            Path = "pending-domains/new.{domain}/verify", Before = [Claim], Status = 409,
+        },
+        new("POST pending-domains/{domain}/approve", Who.Host, "domain.approve")
+        {
+            Path = "pending-domains/new.{domain}/approve", Before = [Claim],
+        },
+        new("DELETE pending-domains/{domain}", Who.ChangeTenant, "domain.reject")
+        {
+            Path = "pending-domains/new.{domain}", Before = [Claim],
+        },
+        new("POST domains/{domain}/dns", Who.ReadTenant),
+        new("GET domains/{domain}/keys", Who.ReadTenant),
+        new("POST domains/{domain}/keys", Who.ChangeTenant, "dkim"),
+        new("DELETE domains/{domain}/keys/{selector}", Who.ChangeTenant, "dkim.remove")
+        {
+            Before = ["POST domains/{domain}/keys"],
+        },
+        new("GET domains/{domain}/aliases", Who.ReadTenant),
+        new("POST aliases", Who.ChangeTenant, "alias.add", """{"address":"info@{domain}","targets":["{address}"]}"""),
+        new("GET aliases/{address}", Who.ReadTenant) { Path = "aliases/info@{domain}", Before = [AddAlias] },
+        new("DELETE aliases/{address}", Who.ChangeTenant, "alias.remove")
+        {
+            Path = "aliases/info@{domain}", Before = [AddAlias],
+        },
+        new("POST imports", Who.ChangeTenant, "user.import", $$"""
+            {"tenant":"{tenant}","users":[{"address":"cy@{domain}","password":"{PLAIN}{{Secret}}"}],"aliases":[]}
+            """),
+        new("GET usage", Who.ReadTenant),
+        new("GET quotas/tenants/{name}", Who.ReadTenant) { Path = "quotas/tenants/{tenant}" },
+        new("GET quotas/domains/{name}", Who.ReadTenant) { Path = "quotas/domains/{domain}" },
+        new("GET quotas/mailboxes/{name}", Who.ReadMailbox) { Path = "quotas/mailboxes/{address}" },
+        new("PATCH quotas/tenants/{name}", Who.Host, "quota.set", """{"storage":"1G"}""")
+        {
+            Path = "quotas/tenants/{tenant}",
+        },
+        new("PATCH quotas/domains/{name}", Who.ChangeTenant, "quota.set", """{"storage":"1G"}""")
+        {
+            Path = "quotas/domains/{domain}",
+        },
+        new("PATCH quotas/mailboxes/{name}", Who.ChangeTenant, "quota.set", """{"storage":"1G"}""")
+        {
+            Path = "quotas/mailboxes/{address}",
+        },
+    ];
+
+    private static readonly RoleRow[] s_users =
+    [
+        new("GET domains/{domain}/users", Who.ReadTenant),
+        new("POST users", Who.ChangeTenant, "user.add", $$"""{"address":"cy@{domain}","password":"{{Secret}}"}"""),
+        new("GET users/{address}", Who.ReadMailbox),
+        new("PUT users/{address}/password", Who.ResetPassword, "user.password", Password),
+        new("PUT users/{address}/suspension", Who.ChangeTenant, "user.suspend", """{"suspended":true}"""),
+        new("DELETE users/{address}", Who.ChangeTenant, "user.remove"),
+        new("GET users/{address}/reply", Who.ReadMailbox),
+        new("PUT users/{address}/reply", Who.ChangeMailbox, "reply.set", """{"text":"Away."}"""),
+        new("DELETE users/{address}/reply", Who.ChangeMailbox, "reply.remove")
+        {
+            Before = ["""PUT users/{address}/reply {"text":"Away."}"""],
+        },
+        new("GET users/{address}/forwarding", Who.ReadMailbox),
+        new("PUT users/{address}/forwarding", Who.ChangeMailbox, "forwarding.set", """{"targets":["a@far.test"]}"""),
+        new("DELETE users/{address}/forwarding", Who.ChangeMailbox, "forwarding.remove")
+        {
+            Before = ["""PUT users/{address}/forwarding {"targets":["a@far.test"]}"""],
+        },
+        new("GET users/{address}/app-passwords", Who.ReadMailbox),
+        new("POST users/{address}/app-passwords", Who.ChangeMailbox, "app-password.add", """{"name":"phone"}"""),
+        new("DELETE users/{address}/app-passwords/{name}", Who.ResetPassword, "app-password.revoke")
+        {
+            Before = ["""POST users/{address}/app-passwords {"name":"phone"}"""],
+        },
+        new("GET domains/{domain}/removed-users", Who.ReadTenant) { Before = [RemoveUser] },
+        new("POST users/{address}/restore", Who.ChangeTenant, "user.restore") { Before = [RemoveUser] },
+        new("GET mailboxes/{address}", Who.ReadMailbox),
+        new("GET mailboxes/{address}/removed", Who.ReadMailbox),
+        new("POST mailboxes/{address}/removed/restore", Who.ChangeTenant, "mailbox.restore", "{}"),
+        new("POST mailboxes/{address}/messages", Who.Host, "mailbox.upload", "--b--\r\n")
+        {
+            ContentType = "multipart/mixed; boundary=b",
+        },
+        new("POST mailboxes/{address}/messages/known", Who.Host, null, """{"keys":[]}"""),
+        new("POST mailboxes/{address}/folders", Who.Host, "mailbox.folders", """{"folders":[{"name":"A"}]}"""),
+        new("POST mailboxes/{address}/folders/ended", Who.Host, "mailbox.upload-end", """{"folders":[]}"""),
+    ];
+
+    /// <summary>The queue is empty and there is no cluster, so these rows record nothing.</summary>
+    private static readonly RoleRow[] s_host =
+    [
+        new("GET queue", Who.ReadHost),
+        new("POST queue/retry", Who.Host),
+        new("POST queue/release", Who.Host),
+        new("POST queue/remove", Who.Host),
+        new("GET queue/{id}", Who.ReadHost) { Path = "queue/1", Status = 404 },
+        new("GET queue/{id}/why", Who.ReadHost) { Path = "queue/1/why", Status = 404 },
+        new("POST queue/{id}/retry", Who.Host) { Path = "queue/1/retry", Status = 404 },
+        new("POST queue/{id}/hold", Who.Host) { Path = "queue/1/hold", Status = 404 },
+        new("POST queue/{id}/release", Who.Host) { Path = "queue/1/release", Status = 404 },
+        new("POST queue/{id}/remove", Who.Host) { Path = "queue/1/remove", Status = 404 },
+        new("GET trace", Who.ReadTenant) { Path = "trace?tenant={tenant}" },
+        new("GET reports/daily", Who.ReadHost),
+        new("GET cluster", Who.ReadHost) { Status = 404 },
+        new("POST cluster/nodes/{name}/drain", Who.Host) { Path = "cluster/nodes/a/drain", Status = 404 },
+    ];
+
+    private static readonly RoleRow[] s_access =
+    [
+        new("GET administrators", Who.ReadAccess) { Before = [AddAdministrator] },
+        new("POST administrators", Who.ChangeTenant, "admin.add", NewAdministrator),
+        new("GET administrators/{name}", Who.ReadAccess) { Before = [AddAdministrator] },
+        new("PUT administrators/{name}/password", Who.ChangeTenant, "admin.password", Password)
+        {
+            Before = [AddAdministrator],
+        },
+        new("DELETE administrators/{name}", Who.ChangeTenant, "admin.remove") { Before = [AddAdministrator] },
+        new("GET tokens", Who.ReadAccess) { Before = [AddToken] },
+        new("POST tokens", Who.ChangeTenant, "token.add", """{"name":"billing","tenant":"{tenant}"}"""),
+        new("GET tokens/{name}", Who.ReadAccess) { Before = [AddToken] },
+        new("DELETE tokens/{name}", Who.ChangeTenant, "token.revoke") { Before = [AddToken] },
+        new("GET audit", Who.ReadMailbox),
+        new("GET users/{address}/second-factor", Who.ReadMailbox),
+        new("DELETE users/{address}/second-factor", Who.ResetPassword & ~Who.User),
+        new("DELETE administrators/{name}/second-factor", Who.ChangeTenant) { Before = [AddAdministrator] },
+        new("PUT tenants/{name}/second-factor", Who.ChangeTenant, "second-factor.require", """{"required":true}""")
+        {
+            Path = "tenants/{tenant}/second-factor",
+        },
+    ];
+
+    public static RoleRow[] Rows { get; } =
+    [
+        .. s_directory,
+        .. s_users,
+        .. s_host,
+        .. s_access,
+    ];
+}
