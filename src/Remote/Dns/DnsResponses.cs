@@ -51,15 +51,15 @@ internal static partial class DnsResponses
             };
         }
 
-        if (!isNoSuchName && !header.RecursionAvailable && !header.HasAuthorityAnswer)
+        var denial = response.Authorities.OfType<SoaRecord>().FirstOrDefault();
+        if (!isNoSuchName && denial is null && !header.RecursionAvailable && !header.HasAuthorityAnswer)
         {
-            // This is a referral from a server that does not recurse.
+            // This is a referral from a server that does not recurse. A referral has no SOA (RFC 2308 §2.2).
             return null;
         }
 
         // A negative answer without a SOA has no TTL (RFC 2308 §5). After a CNAME chain, the response code applies to
         // the last name (RFC 6604 §3).
-        var denial = response.Authorities.OfType<SoaRecord>().FirstOrDefault();
         return new DnsAnswer<T>(isNoSuchName ? DnsStatus.NoSuchName : DnsStatus.NoRecords, [], header.IsAuthenticData,
             denial is null ? TimeSpan.Zero : Min(LifetimeOf(denial), TimeSpan.FromSeconds(denial.Minimum)))
         {
