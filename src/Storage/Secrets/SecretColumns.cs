@@ -45,10 +45,36 @@ internal static class SecretColumns
         AfterDiscard = "Their owners need a passkey, a recovery code or \"mailcluster second-factor reset\" to log in.",
     };
 
+    public static readonly SecretColumn AcmeAccountKey = new("acme_account", "private_key", "ACME account keys")
+    {
+        TextKeys = ["directory"],
+        DiscardBySetting = "private_key = NULL, url = ''",
+        AfterDiscard = "A new account is registered at the CA.",
+    };
+
+    public static readonly SecretColumn CertificateKey = new("certificate_key", "private_key", "certificate keys")
+    {
+        TextKeys = ["subject"],
+        NumberKeys = ["domain"],
+        AfterDiscard = "New certificates are ordered. Until they arrive, clients get the default certificate.",
+    };
+
+    public static readonly SecretColumn CertificateOrderKey =
+        new("certificate_key", "order_key", "keys of open certificate orders")
+        {
+            TextKeys = ["subject"],
+            NumberKeys = ["domain"],
+            DiscardBySetting = "order_key = NULL",
+            AfterDiscard = "The orders are placed again.",
+        };
+
     public static readonly IReadOnlyList<SecretColumn> All =
     [
         DkimKey,
         TotpSecret,
         ConsoleKey,
+        AcmeAccountKey,
+        CertificateKey,
+        CertificateOrderKey,
     ];
 }

@@ -63,6 +63,8 @@ internal static class OwnedTables
         new("alias_target", "folded", IsAddress: true),
         new("alias", "folded", IsAddress: true),
         new("signing_key", "selector", IsByName: true),
+        new("certificate", "subject"),
+        new("certificate_key", "subject"),
     ];
 
     /// <summary>These rows are deleted with the tenant that their column "tenant" names.</summary>

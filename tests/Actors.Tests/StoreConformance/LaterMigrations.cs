@@ -18,7 +18,9 @@ internal static class LaterMigrations
 
     private const string UndoDkimRotation = "";
 
-    private const string UndoCertificates = "";
+    private const string UndoCertificates =
+        "DROP TABLE certificate; DROP TABLE certificate_key; DROP TABLE acme_account; DROP TABLE acme_order; "
+        + "DROP TABLE acme_challenge; ";
 
     private const string UndoRenames = "";
 

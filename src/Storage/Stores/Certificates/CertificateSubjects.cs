@@ -1,0 +1,152 @@
+using System.Collections.Immutable;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>Keeps one row in "certificate" for each hosted domain and each name of the host.</summary>
+internal sealed class CertificateSubjects(ISqlEngine engine)
+{
+    private const int BatchRows = 1000;
+
+    private const string Missing =
+        "SELECT id, folded FROM domain d WHERE id > $1 AND NOT EXISTS "
+        + "(SELECT 1 FROM certificate c WHERE c.domain = d.id AND c.folded = d.folded) ORDER BY id LIMIT $2";
+
+    // The domain was renamed, or was removed by a node of an older version.
+    private const string Stale =
+        "SELECT domain, subject FROM certificate c WHERE domain > 0 AND NOT EXISTS "
+        + "(SELECT 1 FROM domain d WHERE d.id = c.domain AND d.folded = c.folded) LIMIT $1";
+
+    private const string AddHost =
+        "INSERT INTO certificate (domain, subject, folded, queue, due, seen) VALUES (0, $1, $1, $2, $3, $3) "
+        + "ON CONFLICT (domain, subject) DO UPDATE SET seen = excluded.seen";
+
+    // Unreadable secrets were discarded.
+    private const string ForgetKeyless =
+        "UPDATE certificate SET version = 0, names = '', not_after = 0, due = $1 WHERE version > 0 AND NOT EXISTS "
+        + "(SELECT 1 FROM certificate_key k WHERE k.domain = certificate.domain AND k.subject = certificate.subject "
+        + "AND k.private_key IS NOT NULL)";
+
+    private static readonly string[] Tables = ["certificate", "certificate_key"];
+
+    /// <summary>Adds the rows of new domains and deletes those of old names. Without such, it writes nothing.</summary>
+    public async Task FollowDomainsAsync(DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        while (!(await engine.ReadAsync(ListStaleAsync, cancellationToken).ConfigureAwait(false)).IsEmpty)
+        {
+            _ = await engine.ChangeAsync(DropStaleAsync, static subject => new(subject), cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        for (var after = 0L; ;)
+        {
+            var missing = await engine.ReadAsync(
+                session => session.ListAsync(
+                    Missing, static row => (Id: row.Number(0), Folded: row.Text(1)), after, (long)BatchRows),
+                cancellationToken).ConfigureAwait(false);
+            if (missing.IsEmpty)
+            {
+                return;
+            }
+
+            _ = await engine.WriteAsync(session => InsertAsync(session, missing, now), cancellationToken)
+                .ConfigureAwait(false);
+            after = missing[^1].Id;
+        }
+    }
+
+    /// <summary>Records that this node uses these names, and deletes what no node needs any more.</summary>
+    /// <param name="unusedBefore">A name of the host is deleted if no node has reported it since then.</param>
+    public Task KeepHostsAsync(
+        IReadOnlyList<string> names, DateTimeOffset now, DateTimeOffset unusedBefore,
+        CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            async session =>
+            {
+                var at = now.ToUnixTimeMilliseconds();
+                foreach (var name in names)
+                {
+                    _ = await session.RunAsync(AddHost, name, (long)CertificateQueue.Urgent, at).ConfigureAwait(false);
+                }
+
+                var unused = await session.ListAsync(
+                    "SELECT subject FROM certificate WHERE domain = 0 AND seen < $1", static row => row.Text(0),
+                    unusedBefore.ToUnixTimeMilliseconds()).ConfigureAwait(false);
+                foreach (var name in unused)
+                {
+                    await DeleteAsync(session, new(0, name)).ConfigureAwait(false);
+                }
+
+                _ = await session.RunAsync("DELETE FROM acme_challenge WHERE expires <= $1", at).ConfigureAwait(false);
+                return await session.RunAsync(ForgetKeyless, at).ConfigureAwait(false) > 0
+                    ? "" : unused.FirstOrDefault();
+            },
+            static changed => new(changed), cancellationToken);
+
+    /// <summary>Returns the names of the host that any node uses.</summary>
+    public ValueTask<ImmutableArray<string>> ListHostsAsync(CancellationToken cancellationToken) => engine.ReadAsync(
+        static session => session.ListAsync(
+            "SELECT subject FROM certificate WHERE domain = 0", static row => row.Text(0)),
+        cancellationToken);
+
+    private static ValueTask<ImmutableArray<CertificateId>> ListStaleAsync(ISqlSession session) =>
+        session.ListAsync(Stale, static row => new CertificateId(row.Number(0), row.Text(1)), (long)BatchRows);
+
+    /// <returns>One of the subjects, for the change notice.</returns>
+    private static async ValueTask<string?> DropStaleAsync(ISqlSession session)
+    {
+        var stale = await ListStaleAsync(session).ConfigureAwait(false);
+        foreach (var id in stale)
+        {
+            // After a rename, the old name may stay as another domain. Its clients still need the certificate.
+            var heir = await session.ListAsync(
+                "SELECT id, folded FROM domain d WHERE folded IN ($1, $2) AND NOT EXISTS "
+                + "(SELECT 1 FROM certificate c WHERE c.domain = d.id AND c.subject = $1)",
+                static row => (Id: row.Number(0), Folded: row.Text(1)), id.Subject, DomainName.ToUnicode(id.Subject))
+                .ConfigureAwait(false);
+            if (heir is [var (domain, folded), ..])
+            {
+                _ = await session.RunAsync(
+                    "UPDATE certificate SET domain = $3, folded = $4, claim = 0 WHERE domain = $1 AND subject = $2",
+                    id.Domain, id.Subject, domain, folded).ConfigureAwait(false);
+                _ = await session.RunAsync(
+                    "DELETE FROM certificate_key WHERE domain = $1 AND subject = $2", domain, id.Subject)
+                    .ConfigureAwait(false);
+                _ = await session.RunAsync(
+                    "UPDATE certificate_key SET domain = $3 WHERE domain = $1 AND subject = $2", id.Domain, id.Subject,
+                    domain).ConfigureAwait(false);
+            }
+            else
+            {
+                await DeleteAsync(session, id).ConfigureAwait(false);
+            }
+        }
+
+        return stale.IsEmpty ? null : stale[0].Subject;
+    }
+
+    private static async ValueTask DeleteAsync(ISqlSession session, CertificateId id)
+    {
+        foreach (var table in Tables)
+        {
+            _ = await session.RunAsync($"DELETE FROM {table} WHERE domain = $1 AND subject = $2", id.Domain, id.Subject)
+                .ConfigureAwait(false);
+        }
+    }
+
+    private static async ValueTask<bool> InsertAsync(
+        ISqlSession session, ImmutableArray<(long Id, string Folded)> domains, DateTimeOffset now)
+    {
+        await session.InsertAsync(
+            "certificate",
+            [
+                new("domain", domains.Select(static one => one.Id).ToArray()),
+                new("subject", domains.Select(static one => DomainName.ToAscii(one.Folded)).ToArray()),
+                new("folded", domains.Select(static one => one.Folded).ToArray()),
+                new("queue", Enumerable.Repeat((long)CertificateQueue.First, domains.Length).ToArray()),
+                new("due", Enumerable.Repeat(now.ToUnixTimeMilliseconds(), domains.Length).ToArray()),
+            ],
+            "ON CONFLICT DO NOTHING").ConfigureAwait(false);
+        return true;
+    }
+}
