@@ -23,6 +23,8 @@ internal static class AdminFeatures
             () => DomainClaimJson.Default, DomainClaimCommand.AddTo),
         new([typeof(DomainRecordOperations)], DomainRecordEndpoints.Map, () => DomainRecordJson.Default,
             DomainRecordCommands.AddTo),
+        new([typeof(CertificateOperations), typeof(CertificateStore)], CertificateEndpoints.Map,
+            () => CertificateJson.Default, CertificateCommand.AddTo),
         new([typeof(UserOperations)], UserEndpoints.Map, () => UserJson.Default, UserCommand.AddTo),
         new([typeof(ReplyOperations)], ReplyEndpoints.Map, () => ReplyJson.Default, ReplyCommand.AddTo),
         new([typeof(ForwardingOperations)], ForwardingEndpoints.Map, () => ForwardingJson.Default,

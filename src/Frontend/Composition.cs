@@ -13,6 +13,7 @@ using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
@@ -145,6 +146,7 @@ internal static class Composition
         AddEdge(services, options);
         services.AddWebListeners();
         services.AddConsole();
+        services.AddAcme(options);
         services.AddSingleton<IResourceShortage>(provider => provider.GetRequiredService<ResourceWatch>());
         services.AddSingleton(options.Accounts).AddAdmin(options.Http.AdminTokenFile);
         services.AddSingleton(options.Audit).AddHostedService<AuditRetention>();
@@ -287,7 +289,11 @@ internal static class Composition
                     Path.Combine(options.Node.DataDirectory, "tls", "key.pem"))
                 : null,
             options.Node.Name, provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<ILogger<CertificateCache>>()));
+            provider.GetRequiredService<ILogger<CertificateCache>>())
+        {
+            Stored = provider.GetService<StoredCertificates>(),
+            HostNames = provider.GetService<AcmeSettings>()?.HostNames ?? [],
+        });
         services.AddSingleton(provider => new CertificateWatch(
             CertificatesInUse(provider.GetRequiredService<CertificateCache>(), provider.GetService<ClusterNode>()),
             options.Tls.ExpiryWarning, provider.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>(),

@@ -9,6 +9,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Clocks;
@@ -66,6 +67,7 @@ internal sealed class Node(
             app.Services.GetRequiredService<CertificateWatch>(), app.Services.GetRequiredService<MilterMetrics>(),
             app.Services.GetRequiredService<OutboundMail>(), app.Services.GetRequiredService<IRemoteTransport>(),
             app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
+        _ = app.Services.GetRequiredService<AcmeMetrics>();
         if (cluster is null)
         {
             // A single node never creates the cluster metrics, so create them here.
@@ -91,6 +93,7 @@ internal sealed class Node(
         _edges = app.Services.GetRequiredService<MailEdges>();
         await (health?.DisposeAsync() ?? ValueTask.CompletedTask);
         await app.StartAsync(cancellationToken);
+        app.Services.GetService<AcmeService>()?.Start();
         if (cluster is not null)
         {
             // Register the handler for requests from other nodes before the first link opens.

@@ -43,6 +43,7 @@ public sealed class GettingStartedTests : IDisposable
             ("Mail domain [example.org]: ", ""), ("First user [admin]: ", "alice"),
             ("Password for alice@example.org", "one-secret"), ("Repeat the password:", "two-secret"),
             ("Password for alice@example.org", "one-secret"), ("Repeat the password:", "one-secret"),
+            ("ACME directory URL [none]: ", ""),
         ];
         foreach ((string prompt, string answer) in dialogue)
         {

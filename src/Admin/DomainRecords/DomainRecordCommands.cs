@@ -38,6 +38,8 @@ internal static class DomainRecordCommands
                     terminal.Line($"          found:   {(record.Found.Length > 0 ? record.Found : "nothing")}");
                 }
             }
+
+            CertificateCommand.WriteStates(terminal, found.Certificates);
         });
         return command;
     }

@@ -12,7 +12,12 @@ public sealed record DomainRecordView(
     [property: Description("right, missing, different or unknown")] string State,
     string Why);
 
-public sealed record DomainRecordsView(IReadOnlyList<DomainRecordView> Records);
+public sealed record DomainRecordsView(IReadOnlyList<DomainRecordView> Records)
+{
+    [JsonInclude]
+    [Description("The certificate state of each of the domain's names, or null if ACME is off")]
+    internal IReadOnlyList<CertificateNameView>? Certificates { get; init; }
+}
 
 public sealed record SigningKeyView(
     string Selector,

@@ -6,7 +6,8 @@ namespace MailCluster.Frontend.Admin;
 
 /// <summary>Manages the DKIM keys of a domain and checks the DNS records that it should publish.</summary>
 internal sealed class DomainRecordOperations(
-    CallerDirectory lookup, ISigningKeyStore store, DomainRecords records, MailHosts hosts, TimeProvider time)
+    CallerDirectory lookup, ISigningKeyStore store, DomainRecords records, MailHosts hosts, TimeProvider time,
+    CertificateOperations certificates)
 {
     /// <summary>
     /// Compares the domain's DNS records with the expected ones. It also creates the domain's first DKIM keys, and
@@ -48,7 +49,10 @@ internal sealed class DomainRecordOperations(
             .. found.Select(static record => new DomainRecordView(
                 record.Name, record.Type, record.Wanted, record.Found,
                 record.State.ToString().ToLowerInvariant(), record.Why)),
-        ]);
+        ])
+        {
+            Certificates = await certificates.RecheckAsync(owned, cancellationToken),
+        };
     }
 
     public async Task<Outcome<SigningKeysView>> ListKeysAsync(

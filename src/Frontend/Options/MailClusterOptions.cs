@@ -16,6 +16,8 @@ public sealed record MailClusterOptions
 
     public required TlsOptions Tls { get; init; }
 
+    internal AcmeOptions Acme { get; init; } = new();
+
     public required SmtpOptions Smtp { get; init; }
 
     public required RemoteMailOptions Outbound { get; init; }
@@ -103,6 +105,9 @@ public sealed record MailClusterOptions
             Node = node,
             Store = reader.Section("Store", "The database that stores mail and accounts.", StoreOptions.Read),
             Tls = reader.Section("Tls", "The TLS certificates, which all listeners share.", TlsOptions.Read),
+            Acme = reader.Section("Acme",
+                "Obtaining and renewing certificates automatically. Use the same settings on all nodes.",
+                AcmeOptions.Read),
             Smtp = reader.Section("Smtp",
                 "Receiving mail over SMTP, from other servers and from users.", SmtpOptions.Read),
             Outbound = reader.Section("Outbound", "Delivering mail to remote servers.", RemoteMailOptions.Read),

@@ -17,7 +17,27 @@ internal sealed record WebBindingOptions(string Name, ImmutableArray<IPEndPoint>
 
     public ImmutableArray<IPNetwork> ForwardedHeadersFrom { get; init; } = [];
 
-    internal static WebBindingOptions Read(OptionReader reader) => new(
+    public bool RedirectToHttps { get; init; }
+
+    internal static WebBindingOptions Read(OptionReader reader)
+    {
+        var binding = ReadListener(reader);
+        var redirects = reader.OptionalFlag("RedirectToHttps",
+            "Makes a listener without TLS answer ACME challenges and redirect every other request to HTTPS, so that "
+            + "it never shows a login. If null, this applies to a listener on port 80 without ForwardedHeadersFrom.");
+        if (redirects == true && binding.Tls != WebTls.None)
+        {
+            reader.Fault("RedirectToHttps", "false or null, unless Tls is None");
+        }
+
+        return binding with
+        {
+            RedirectToHttps = redirects ?? (binding is { Tls: WebTls.None, ForwardedHeadersFrom.IsEmpty: true }
+                && binding.Endpoints.Any(static endpoint => endpoint.Port == 80)),
+        };
+    }
+
+    private static WebBindingOptions ReadListener(OptionReader reader) => new(
         reader.Text("Name", "web", "A unique name that identifies the listener in logs, metrics and the ready file."),
         reader.Endpoints("Endpoint", "127.0.0.1:8443,[::1]:8443",
             "The addresses and ports to listen on. With port 0, the system picks a port and the ready file reports "

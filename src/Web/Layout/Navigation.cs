@@ -26,6 +26,7 @@ internal static class Navigation
         new("Manage", "Domains", "globe", "/domains", ReadsTenant, "/domain"),
         new("Manage", "Users", "users", "/users", ReadsTenant, "/user"),
         new("Manage", "Aliases", "alias", "/aliases", ReadsTenant, "/alias"),
+        new("Manage", "Certificates", "certificate", "/certificates", ReadsTenant, "/certificate"),
         new("Manage", "Message trace", "search", "/trace", ReadsTenant),
         new("Manage", "Usage", "chart", "/usage", ReadsTenant),
 

@@ -52,6 +52,9 @@ internal static class RoleTable
         {
             Before = ["POST domains/{domain}/keys"],
         },
+        new("GET certificates", Who.ReadTenant),
+        new("GET certificates/{domain}", Who.ReadTenant),
+        new("POST certificates/{domain}/renew", Who.ChangeTenant, "certificate.renew"),
         new("GET domains/{domain}/aliases", Who.ReadTenant),
         new("POST aliases", Who.ChangeTenant, "alias.add", """{"address":"info@{domain}","targets":["{address}"]}"""),
         new("GET aliases/{address}", Who.ReadTenant) { Path = "aliases/info@{domain}", Before = [AddAlias] },

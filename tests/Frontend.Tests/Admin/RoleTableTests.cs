@@ -138,6 +138,7 @@ public sealed partial class RoleTableTests(RoleTableTests.Api api) : IClassFixtu
         public async ValueTask InitializeAsync()
         {
             _node = new RunningNode { Resolver = _dns.EndPoint };
+            _node.Settings["Acme:DirectoryUrl"] = "https://ca.invalid/directory";
             await _node.InitializeAsync();
             _pipeline = new ApplicationBuilder(_node.Node.Services).UseRouting().UseEndpoints(routes =>
             {

@@ -36,6 +36,7 @@ public sealed class InitTests : IDisposable
             [25, 110, 143, 443, 465, 587, 993, 995, 8080],
             options.Listeners.SelectMany(listener => listener.Endpoints).Select(endpoint => endpoint.Port).Order());
         Assert.True(options.Outbound.IsOn);
+        Assert.Null(options.Acme.DirectoryUrl);
         Assert.Equal(SenderChecks.Policy, options.Smtp.Bindings.Single(one => one.Name == "gateway").SenderChecks);
         Assert.Empty(loaded.Advice);
         Assert.Equal(
@@ -45,8 +46,21 @@ public sealed class InitTests : IDisposable
 
     [Fact]
     public void Without_ipv6_the_listeners_use_ipv4() => Assert.DoesNotContain(
-        "\"[::", ConfigurationTemplate.Write("mx.example.org", "/data", "/master.key", null, hasIPv6: false),
+        "\"[::",
+        ConfigurationTemplate.Write(
+            new("mx.example.org", "example.org", "", "", "", false), "/data", "/master.key", null, hasIPv6: false),
         StringComparison.Ordinal);
+
+    [Fact]
+    public async Task An_acme_url_turns_on_acme_and_the_listener_on_port_80()
+    {
+        var run = await _host.InitAsync("--acme", "https://ca.test/directory", "--acme-email", "ann@example.org");
+
+        Assert.Contains("certificate list", run.Output, StringComparison.Ordinal);
+        var options = ConfigurationLoader.Load(_host.Config).Options;
+        Assert.Equal(("https://ca.test/directory", "ann@example.org"), (options.Acme.DirectoryUrl, options.Acme.Email));
+        Assert.True(options.Web.Bindings.Single(one => one.Endpoints[0].Port == 80).RedirectToHttps);
+    }
 
     [Theory]
     [InlineData("alice", "alice")]
@@ -103,6 +117,8 @@ public sealed class InitTests : IDisposable
     [InlineData("--tenant", " ", ExitCode.Usage)]
     [InlineData("--password", "", ExitCode.Usage)]
     [InlineData("--data", "", ExitCode.Usage)]
+    [InlineData("--acme", "http://ca.test/directory", ExitCode.Usage)]
+    [InlineData("--acme-email", "ann@example.org", ExitCode.Usage)]
     [InlineData("--key", "key.pem", ExitCode.Usage)]
     [InlineData("--data", "/dev/null/data", ExitCode.System)]
     [InlineData("--config", "/dev/null/mailcluster.json", ExitCode.System)]

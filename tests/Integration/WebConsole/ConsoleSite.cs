@@ -98,6 +98,9 @@ public sealed class ConsoleSite : IAsyncDisposable
         settings.Root["Imap"] = JsonNode.Parse("""{ "Bindings": [{ "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" }] }""");
         settings.Root["Accounts"] = new JsonObject { ["MaxLogonDelay"] = "00:00:00" };
 
+        // The CA's name has no address, so names are checked but nothing is ordered.
+        settings.Root["Acme"] = new JsonObject { ["DirectoryUrl"] = "https://ca.invalid/directory" };
+
         // The DNS server answers every question about other hosts with a failure or a denial, so no mail leaves.
         settings.Root["Outbound"] = new JsonObject
         {

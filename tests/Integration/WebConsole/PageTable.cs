@@ -32,6 +32,7 @@ internal static partial class PageTable
     public static IReadOnlyList<PageRow> All =>
     [
         .. LoginPages,
+        .. CertificatePages,
     ];
 
     /// <summary>The rows whose path contains a word of MAILCLUSTER_PAGES, or all rows if it is not set.</summary>

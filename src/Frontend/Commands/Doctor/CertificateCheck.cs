@@ -41,15 +41,18 @@ internal static class CertificateCheck
             loaded++;
         }
 
-        if (options.Tls.Certificates.IsEmpty)
+        // With ACME, names without a file are reported by AcmeCheck.
+        var needsFiles = options.Acme.DirectoryUrl is null;
+        if (needsFiles && options.Tls.Certificates.IsEmpty)
         {
             findings.Add(Finding.Warning(
                 "Tls.Certificates", options.Tls.SelfSignedFallback
                     ? "No certificate is configured, so the node uses a self-signed one that mail clients warn about."
                     : "No certificate is configured, so the node offers no TLS.",
-                $"Get a certificate for {unnamed[0]}, add its files to Tls.Certificates, and restart the node."));
+                $"Get a certificate for {unnamed[0]}, add its files to Tls.Certificates, and restart the node. Or set "
+                + "Acme.DirectoryUrl to get certificates automatically (see tls.md)."));
         }
-        else if (loaded == options.Tls.Certificates.Length)
+        else if (needsFiles && loaded == options.Tls.Certificates.Length)
         {
             findings.AddRange(unnamed.Select(static name => Finding.Warning(
                 name, "No configured certificate is valid for this name.",

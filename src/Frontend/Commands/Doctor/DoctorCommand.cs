@@ -95,6 +95,8 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
         report.Add(DiskCheck.Name, await DiskCheck.RunAsync(context, database.Store?.ReusableBytes ?? 0));
         report.Add(PortCheck.Name, await PortCheck.RunAsync(context, cancellationToken));
         report.Add(CertificateCheck.Name, await CertificateCheck.RunAsync(context));
+        report.Add(
+            CertificateCheck.Name, await AcmeCheck.RunAsync(context, database.Store, domains, cancellationToken));
 
         await using var services = new ServiceCollection().AddMetrics().BuildServiceProvider();
         var outbound = context.Options.Outbound;

@@ -7,17 +7,21 @@ namespace MailCluster.Frontend.Commands.Init;
 /// <summary>The configuration of a single production host, with comments for the operator who edits it later.</summary>
 internal static class ConfigurationTemplate
 {
+    /// <summary>It is only ever shown. No CA is contacted unless the operator names it.</summary>
+    public const string LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory";
+
     private const string CertificateExample =
         """// { "CertificateFile": "/etc/mailcluster/fullchain.pem", "KeyFile": "/etc/mailcluster/privkey.pem" }""";
 
     /// <param name="hasIPv6">Without IPv6 a node cannot listen on [::].</param>
     public static string Write(
-        string host, string dataDirectory, string masterKeyFile, CertificateFiles? certificate, bool hasIPv6)
+        InitRequest request, string dataDirectory, string masterKeyFile, CertificateFiles? certificate, bool hasIPv6)
     {
         var any = hasIPv6 ? "[::]" : "0.0.0.0";
         var certificates = certificate is null ? CertificateExample
             : $$"""{ "CertificateFile": {{Json(certificate.CertificateFile)}}, """
                 + $$""" "KeyFile": {{Json(certificate.KeyFile)}} }""".TrimStart();
+        var port80 = request.AcmeUrl is null ? "// " : "";
         return $$"""
             // Written by "mailcluster init". Every setting is described in configuration.md.
             // After a change, run "mailcluster doctor" and restart the node.
@@ -25,7 +29,7 @@ internal static class ConfigurationTemplate
               "MailCluster": {
                 "Node": {
                   // The name in SMTP greetings and EHLO. The PTR record of this machine's address must match it.
-                  "Name": {{Json(host)}},
+                  "Name": {{Json(request.Host)}},
                   "DataDirectory": {{Json(dataDirectory)}}
                 },
                 // This key encrypts the secrets in the store. Keep a copy of it apart from your backups.
@@ -36,6 +40,8 @@ internal static class ConfigurationTemplate
                     {{certificates}}
                   ]
                 },
+                // The directory URL of an ACME CA turns on automatic certificates (see tls.md).
+                "Acme": { "DirectoryUrl": {{Json(request.AcmeUrl)}}, "Email": {{Json(request.AcmeEmail)}} },
                 // [::] accepts IPv4 and IPv6; 0.0.0.0 accepts IPv4 only.
                 "Smtp": {
                   "Bindings": [
@@ -66,6 +72,8 @@ internal static class ConfigurationTemplate
                 // The console, the admin API for tokens, and the settings that mail clients look up.
                 "Web": {
                   "Bindings": [
+                    // Port 80 only answers ACME challenges and redirects to HTTPS.
+                    {{port80}}{ "Name": "redirect", "Endpoint": "{{any}}:80", "Tls": "None", "RedirectToHttps": true },
                     { "Name": "web", "Endpoint": "{{any}}:443", "Tls": "Implicit" }
                   ]
                 },
@@ -77,6 +85,6 @@ internal static class ConfigurationTemplate
             """.ReplaceLineEndings("\n");
     }
 
-    private static string Json(string text) =>
-        $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
+    private static string Json(string? text) =>
+        text is null ? "null" : $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 }

@@ -80,14 +80,14 @@ internal sealed class InitCommand
         using var target = new ConfigurationTarget(
             AdminTarget.ConfigurationOf(arguments.GetValue(_config)) ?? "mailcluster.json");
         var certificate = ReadCertificate(arguments);
-        var request = _questions.Read(arguments);
+        var request = _questions.Read(arguments, certificate is not null);
 
         // The rest takes about a second. It runs to its end, or a generated password would never be shown.
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, static got => got.Cancel = true);
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, static got => got.Cancel = true);
         var data = Path.GetFullPath(arguments.GetValue(_data) ?? target.DefaultDataDirectory);
         var options = ConfigurationLoader.Load(target.Stage(ConfigurationTemplate.Write(
-            request.Host, data, target.MasterKeyFile, certificate, Socket.OSSupportsIPv6))).Options;
+            request, data, target.MasterKeyFile, certificate, Socket.OSSupportsIPv6))).Options;
         RefuseOverrides(options, request, data);
         var owner = await ServiceAccount.OfAsync(data);
         await RequireReadableAsync(certificate, owner);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Options;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 
@@ -42,16 +43,28 @@ internal sealed class InitQuestions(Terminal terminal)
         Description = "Reads the password from the first line of standard input.",
     };
 
+    private readonly Option<string?> _acme = new("--acme")
+    {
+        HelpName = "url",
+        Description = "The directory URL of an ACME CA from which to get certificates automatically; you agree to its "
+            + $"terms of service. Let's Encrypt has {ConfigurationTemplate.LetsEncrypt}. Default: none.",
+    };
+
+    private readonly Option<string?> _acmeEmail = new("--acme-email")
+    {
+        Description = "The address at which the CA of --acme can contact you.",
+    };
+
     public void AddTo(Command command)
     {
-        foreach (var option in (Option[])[_host, _domain, _tenant, _user, _password, _passwordStdin])
+        foreach (var option in (Option[])[_host, _domain, _tenant, _user, _password, _passwordStdin, _acme, _acmeEmail])
         {
             command.Add(option);
         }
     }
 
     /// <exception cref="CommandException">An answer is missing or invalid.</exception>
-    public InitRequest Read(ParseResult arguments)
+    public InitRequest Read(ParseResult arguments, bool hasCertificate)
     {
         var missing = new[] { _host, _domain }.Where(option => arguments.GetValue(option) is null).ToList();
         if (missing.Count > 0 && !terminal.IsInteractive)
@@ -68,7 +81,29 @@ internal sealed class InitQuestions(Terminal terminal)
         var tenant = Answer(arguments, _tenant, null, domain, TenantFault);
         var user = Answer(arguments, _user, "First user", DefaultUser, text => UserFault(text, domain)).Split('@')[0];
         var password = ReadPassword(arguments, $"{user}@{domain}");
-        return new(host, domain, tenant, user, password ?? GeneratedPassword.Make(), password is null);
+        var acme = ReadAcme(arguments, asks: missing.Count > 0 && !hasCertificate);
+        var email = Answer(arguments, _acmeEmail, null, "", text => acme is null ? "it needs --acme"
+            : AcmeOptions.IsEmail(text) ? null : "give one mail address in ASCII");
+        return new(host, domain, tenant, user, password ?? GeneratedPassword.Make(), password is null)
+        {
+            AcmeUrl = acme, AcmeEmail = email.Length > 0 ? email : null,
+        };
+    }
+
+    /// <param name="asks">False if the options are complete, so that such a command gets no further prompt.</param>
+    private string? ReadAcme(ParseResult arguments, bool asks)
+    {
+        const string None = "none";
+        if (asks && arguments.GetValue(_acme) is null)
+        {
+            terminal.Line("The host can get its certificates automatically from a CA that supports ACME.");
+            terminal.Line("By naming one, you agree to its terms of service.");
+            terminal.Line($"The URL of Let's Encrypt is {ConfigurationTemplate.LetsEncrypt}");
+        }
+
+        var url = Answer(arguments, _acme, asks ? "ACME directory URL" : null, None, static text =>
+            text == None || AcmeOptions.IsDirectoryUrl(text) ? null : "give an https:// URL");
+        return url == None ? null : url;
     }
 
     /// <param name="question">The prompt, or null to use the default without asking.</param>

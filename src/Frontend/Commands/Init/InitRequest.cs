@@ -6,5 +6,10 @@ namespace MailCluster.Frontend.Commands.Init;
 internal sealed record InitRequest(
     string Host, string Domain, string Tenant, string User, string Password, bool IsPasswordGenerated)
 {
+    /// <summary>The directory URL of the ACME CA, or null to leave ACME off.</summary>
+    public string? AcmeUrl { get; init; }
+
+    public string? AcmeEmail { get; init; }
+
     public string Address => $"{User}@{Domain}";
 }

@@ -80,9 +80,15 @@ internal static class InitSummary
         yield return request.IsPasswordGenerated
             ? $"  Password   {request.Password}  (generated; it is not shown again)"
             : "  Password   the one that you gave";
-        if (options.Tls.Certificates.IsEmpty)
+        if (options.Acme.DirectoryUrl is not null)
+        {
+            yield return "The node gets its certificates once DNS points to it and port 80 or 443 can be reached.";
+            yield return "\"mailcluster certificate list\" shows their state.";
+        }
+        else if (options.Tls.Certificates.IsEmpty)
         {
             yield return "Mail clients will warn about the self-signed certificate until you set Tls.Certificates.";
+            yield return "To get certificates automatically instead, set Acme.DirectoryUrl (see tls.md).";
         }
     }
 

@@ -15,13 +15,15 @@ namespace MailCluster.Frontend.Edge.Tls;
 internal sealed record CertificateFiles(IReadOnlyList<string> Names, string CertificateFile, string KeyFile);
 
 /// <summary>
-/// Selects the server certificate by SNI. The first match wins, and the first certificate is the default. Renewed files
-/// are reloaded and used for new connections (<see cref="LoadedFiles{T}"/>).
+/// Selects the server certificate by SNI: the first matching file, then a certificate from the store. The default is
+/// the first file, then the host's stored certificate, then the self-signed one. Renewed files are reloaded and used
+/// for new connections (<see cref="LoadedFiles{T}"/>).
 /// </summary>
 internal sealed class CertificateCache : IDisposable
 {
     private readonly LoadedFiles<Entry>[] _entries;
     private readonly string[] _files;
+    private readonly bool _isSelfSigned;
 
     private sealed record Entry(IReadOnlyList<string> Names, X509Certificate2 Leaf, X509Certificate2Collection Chain)
     {
@@ -36,9 +38,14 @@ internal sealed class CertificateCache : IDisposable
         {
             lock (_gate)
             {
-                return _options is { IsFaulted: false } ? _options : _options = Task.Run(() => OptionsFor(Leaf, Chain));
+                return _options is { IsFaulted: false } ? _options : _options = Task.Run(CreateOptions);
             }
         }
+
+        // Reload through PKCS#12, because not every TLS back end can use the key from CreateFromPemFile.
+        private SslServerAuthenticationOptions CreateOptions() => OptionsFor(
+            X509CertificateLoader.LoadPkcs12(Leaf.Export(X509ContentType.Pkcs12), null),
+            Chain.Count > 1 ? Chain : null);
     }
 
     /// <param name="fallback">
@@ -52,6 +59,7 @@ internal sealed class CertificateCache : IDisposable
         {
             MakeSelfSigned(fallback, nodeName, time.GetUtcNow());
             files = [fallback];
+            _isSelfSigned = true;
         }
 
         _files = [.. files.Select(static pair => pair.CertificateFile)];
@@ -62,7 +70,9 @@ internal sealed class CertificateCache : IDisposable
                 () => EdgeLog.CertificateReloaded(log, pair.CertificateFile),
                 problem => EdgeLog.CertificateBroken(log, problem))),
         ];
-        Handshake = (_, hello, _, _) => new(Pick(hello.ServerName).GetOptionsAsync());
+        Handshake = (_, hello, _, _) => Stored is null
+            ? new((FindFile(hello.ServerName) ?? _entries[0].Value).GetOptionsAsync())
+            : PickAsync(Stored, hello.ServerName);
     }
 
     /// <summary>False if there is no certificate, so TLS cannot be offered.</summary>
@@ -70,7 +80,13 @@ internal sealed class CertificateCache : IDisposable
 
     public ServerOptionsSelectionCallback Handshake { get; }
 
-    /// <summary>The certificates that new connections currently get.</summary>
+    /// <summary>The certificates from an ACME CA, or null if none is configured.</summary>
+    public StoredCertificates? Stored { get; init; }
+
+    /// <summary>The names whose stored certificate can be the default, in order of preference.</summary>
+    public IReadOnlyList<string> HostNames { get; init; } = [];
+
+    /// <summary>The certificate files that new connections currently get.</summary>
     public IEnumerable<CertificateInUse> InUse => _files.Zip(_entries, static (file, entry) =>
         CertificateInUse.Of(file, entry.Value.Leaf));
 
@@ -90,9 +106,38 @@ internal sealed class CertificateCache : IDisposable
 
     public void Dispose() => Array.ForEach(_entries, static entry => entry.Dispose());
 
-    private Entry Pick(string name)
+    /// <summary>Returns whether a configured certificate file is selected for this name.</summary>
+    public bool HasFile(string name) => FindFile(name) is not null;
+
+    /// <param name="leaf">It must have its private key.</param>
+    public static SslServerAuthenticationOptions OptionsFor(X509Certificate2 leaf, X509Certificate2Collection? chain) =>
+        new()
+        {
+            ServerCertificateContext = SslStreamCertificateContext.Create(leaf, chain, offline: true),
+            EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+            ClientCertificateRequired = false,
+            AllowRenegotiation = false,
+        };
+
+    private async ValueTask<SslServerAuthenticationOptions> PickAsync(StoredCertificates stored, string name)
     {
-        foreach (var entry in _entries)
+        if (FindFile(name) is { } file)
+        {
+            return await file.GetOptionsAsync();
+        }
+
+        var found = name.Length > 0 ? await stored.FindAsync(name) : null;
+        for (var index = 0; found is null && _isSelfSigned && index < HostNames.Count; index++)
+        {
+            found = await stored.FindAsync(HostNames[index]);
+        }
+
+        return found ?? await _entries[0].Value.GetOptionsAsync();
+    }
+
+    private Entry? FindFile(string name)
+    {
+        foreach (var entry in _isSelfSigned ? [] : _entries)
         {
             if (entry.Value is var pair && pair.Names.Any(pattern => Covers(pattern, name)))
             {
@@ -100,7 +145,7 @@ internal sealed class CertificateCache : IDisposable
             }
         }
 
-        return _entries[0].Value;
+        return null;
     }
 
     private static bool Covers(string pattern, string name) =>
@@ -129,20 +174,6 @@ internal sealed class CertificateCache : IDisposable
             throw new CertificateException(
                 $"The certificate {files.CertificateFile} with the key {files.KeyFile} cannot be used: {e.Message}", e);
         }
-    }
-
-    private static SslServerAuthenticationOptions OptionsFor(X509Certificate2 leaf, X509Certificate2Collection chain)
-    {
-        // Reload through PKCS#12, because not every TLS back end can use the key from CreateFromPemFile.
-        var copy = X509CertificateLoader.LoadPkcs12(leaf.Export(X509ContentType.Pkcs12), null);
-        return new()
-        {
-            ServerCertificateContext =
-                SslStreamCertificateContext.Create(copy, chain.Count > 1 ? chain : null, offline: true),
-            EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
-            ClientCertificateRequired = false,
-            AllowRenegotiation = false,
-        };
     }
 
     private static IEnumerable<string> NamesIn(X509Certificate2 certificate) =>

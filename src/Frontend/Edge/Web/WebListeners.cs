@@ -13,7 +13,8 @@ namespace MailCluster.Frontend.Edge.Web;
 internal static class WebListeners
 {
     public static void AddWebListeners(this IServiceCollection services) =>
-        services.AddSingleton<WebMetrics>().AddSingleton<WebConnections>().AddSingleton<WebRequests>();
+        services.AddSingleton<WebMetrics>().AddSingleton<WebConnections>().AddSingleton<WebRequests>()
+            .AddSingleton(HttpsRedirect.AreaOf);
 
     /// <summary>Call before routing, so that public requests never reach metrics and health checks.</summary>
     public static void UseWebListeners(this WebApplication app)
@@ -39,6 +40,11 @@ internal static class WebListeners
                     listen.Use(next => services.GetRequiredService<WebConnections>().Admit(binding, next));
                     if (binding.Tls == WebTls.Implicit)
                     {
+                        if (services.GetService<AlpnChallenges>() is { } challenges)
+                        {
+                            listen.Use(next => connection => challenges.InvokeAsync(connection, next));
+                        }
+
                         var certificates = new Lazy<CertificateCache>(services.GetRequiredService<CertificateCache>);
                         listen.UseHttps(new TlsHandshakeCallbackOptions
                         {

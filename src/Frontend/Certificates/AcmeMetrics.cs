@@ -1,0 +1,74 @@
+using System.Diagnostics.Metrics;
+using MailCluster.Actors;
+using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Observability;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Certificates;
+
+internal enum OrderOutcome
+{
+    Placed,
+    Issued,
+    Rejected,
+    RateLimited,
+    Unavailable,
+    Failed,
+}
+
+internal sealed class AcmeMetrics
+{
+    private const int StuckSeriesMax = 100;
+    private const int PageRows = 1000;
+
+    private static readonly string[] Outcomes =
+        ["placed", "issued", "rejected", "rate_limited", "unavailable", "failed"];
+
+    private readonly Counter<long> _orders;
+    private volatile Measurement<long>[] _names = [];
+    private volatile Measurement<long>[] _stuck = [];
+
+    public AcmeMetrics(IMeterFactory meters)
+    {
+        var meter = meters.Create(PrometheusExporter.MeterName);
+        _orders = meter.CreateCounter<long>(
+            "mailcluster.acme.orders", "{order}",
+            "Results of this node's work on certificate orders, by outcome. The outcome rejected counts names that the "
+            + "CA could not validate, and unavailable means that the CA could not be reached.")
+            .WithSeries(("outcome", Outcomes));
+        _ = meter.CreateObservableGauge(
+            "mailcluster.acme.names", () => _names, "{name}",
+            "Names that can get a certificate by ACME, by state. Every node reports the whole cluster.");
+        _ = meter.CreateObservableGauge(
+            "mailcluster.acme.stuck", () => _stuck, "{name}",
+            "1 for each name in the state failed, expiring or expired, for at most 100 names.");
+    }
+
+    public void Count(OrderOutcome outcome) =>
+        _orders.Add(1, new KeyValuePair<string, object?>("outcome", Outcomes[(int)outcome]));
+
+    /// <summary>Reads the state of all names, for the next scrapes.</summary>
+    public async Task CountNamesAsync(
+        CertificateStore store, AcmeAccountStore accounts, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var states = new CertificateStates(await accounts.FindAsync(cancellationToken), time.GetUtcNow());
+        var counts = CertificateStates.All.ToDictionary(static state => state, static _ => 0L);
+        List<Measurement<long>> stuck = [];
+        for (var page = await store.ListAsync(default, null, PageRows, cancellationToken); !page.IsEmpty;
+            page = await store.ListAsync(default, page[^1].Id, PageRows, cancellationToken))
+        {
+            foreach (var name in page.SelectMany(states.Of))
+            {
+                counts[name.State]++;
+                if (CertificateStates.IsStuck(name.State) && stuck.Count < StuckSeriesMax)
+                {
+                    stuck.Add(new(1, new("name", name.Name), new("state", name.State)));
+                }
+            }
+        }
+
+        _names = [.. counts.Select(static count => new Measurement<long>(
+            count.Value, new KeyValuePair<string, object?>("state", count.Key)))];
+        _stuck = [.. stuck];
+    }
+}
