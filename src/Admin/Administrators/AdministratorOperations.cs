@@ -4,7 +4,9 @@ using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>Manages the people who log in to the console as host administrator, tenant administrator or help desk.</summary>
+/// <summary>
+/// Manages the people who log in to the console as host administrator, tenant administrator or help desk.
+/// </summary>
 internal sealed class AdministratorOperations(
     CallerDirectory lookup, AdministratorStore store, AccountOptions options, TimeProvider time)
 {
@@ -12,8 +14,8 @@ internal sealed class AdministratorOperations(
     public const int PasswordLengthMin = 8;
 
     /// <summary>
-    /// Finds an administrator whom the caller may change. The caller's role is never the weaker one, because only tenant
-    /// and host administrators pass, and a tenant cannot reach the staff of the host.
+    /// Finds an administrator whom the caller may change. The caller's role is never the weaker one, because only
+    /// tenant and host administrators pass, and a tenant cannot reach the staff of the host.
     /// </summary>
     public static async Task<Outcome<AdministratorRow>> FindToChangeAsync(
         Caller caller, string name, AdministratorStore store, CancellationToken cancellationToken) =>
@@ -104,7 +106,8 @@ internal sealed class AdministratorOperations(
 
     private static Refusal? Check(string password) =>
         password.Length >= PasswordLengthMin && PasswordText.TryPrepare(password, out _) ? null : Refusal.Invalid(
-            "The password", $"Use {PasswordLengthMin} to {PasswordText.LengthMax} characters and no control characters.");
+            "The password",
+            $"Use {PasswordLengthMin} to {PasswordText.LengthMax} characters and no control characters.");
 
     private static AdministratorView View(AdministratorRow row) =>
         new(row.Name, ((Role)row.Role).Name(), row.TenantName, row.HasSecondFactor, row.Created);

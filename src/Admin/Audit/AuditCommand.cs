@@ -16,7 +16,7 @@ internal static class AuditCommand
         Option<string?>[] filters =
         [
             new("--tenant") { Description = "Shows only the entries of this tenant" },
-            new("--actor") { Description = "Finds changes by administrators, users or tokens with this text in the name" },
+            new("--actor") { Description = "Finds changes by people or tokens with this text in the name" },
             new("--action") { Description = "Finds an action such as user.add, or all actions of a kind such as user" },
             new("--target") { Description = "Finds changes to objects with this text in the name" },
             new("--after") { Description = "Continues with the entries that are older than this id" },

@@ -28,6 +28,6 @@ internal sealed class AuditOperations(CallerDirectory lookup, AuditLog log)
     private static string? Given(string? text) => string.IsNullOrWhiteSpace(text) ? null : text.Trim();
 
     private static AuditView View(AuditRow row) => new(
-        row.Id, row.Time, row.Actor.Name, ((Role)row.Actor.Role).Name(), Given(row.Actor.Source), row.Action, row.Tenant,
-        row.Target, row.Changes);
+        row.Id, row.Time, row.Actor.Name, ((Role)row.Actor.Role).Name(), Given(row.Actor.Source), row.Action,
+        row.Tenant, row.Target, row.Changes);
 }

@@ -49,7 +49,8 @@ internal static class DomainClaimCommand
         {
             using var client = target.Connect(arguments);
             var domain = arguments.GetRequiredValue(name);
-            var path = new UrlQuery($"pending-domains/{AdminClient.Escape(domain)}{(verb == "reject" ? "" : $"/{verb}")}")
+            var suffix = verb == "reject" ? "" : $"/{verb}";
+            var path = new UrlQuery($"pending-domains/{AdminClient.Escape(domain)}{suffix}")
                 .Add("tenant", arguments.GetValue(tenant)).ToString();
             await (verb == "reject"
                 ? client.DeleteAsync(path, cancellationToken) : client.PostAsync(path, cancellationToken));

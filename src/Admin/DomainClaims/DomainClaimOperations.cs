@@ -23,7 +23,8 @@ internal sealed class DomainClaimOperations(
     public Task<Outcome<DomainClaimView>> FindAsync(
         Caller caller, string name, string? tenant, CancellationToken cancellationToken) =>
         WithClaimAsync(
-            caller, Permission.ReadTenant, name, tenant, static _ => Task.FromResult<Refusal?>(null), cancellationToken);
+            caller, Permission.ReadTenant, name, tenant, static _ => Task.FromResult<Refusal?>(null),
+            cancellationToken);
 
     /// <summary>Repeating a claim returns the same record.</summary>
     public async Task<Outcome<DomainClaimView>> AddAsync(
@@ -55,7 +56,8 @@ internal sealed class DomainClaimOperations(
         return await claims.AddAsync(new(tenant, tenantName, domain.Name, proof, time.GetUtcNow()), cancellationToken)
             == DirectoryChange.Conflict
             ? Refusal.Conflict(
-                "Too many pending domains", $"{DomainClaimStore.PerTenantMax} are pending. Verify or remove some first.")
+                "Too many pending domains",
+                $"{DomainClaimStore.PerTenantMax} are pending. Verify or remove some first.")
             : await FindAsync(caller, domain.Name, tenantName, cancellationToken);
     }
 
@@ -98,7 +100,8 @@ internal sealed class DomainClaimOperations(
                 $"Publish a TXT record at {claim.RecordName} with the text \"{claim.RecordText}\". A new record can "
                 + "take some time to appear."),
             null => new Refusal(
-                RefusalKind.Unavailable, "DNS did not answer", $"{claim.RecordName} could not be looked up. Try again."),
+                RefusalKind.Unavailable, "DNS did not answer",
+                $"{claim.RecordName} could not be looked up. Try again."),
         };
 
     private async Task<Refusal?> ActivateAsync(
@@ -125,7 +128,8 @@ internal sealed class DomainClaimOperations(
         {
             [] => Refusal.NotFound("pending domain", name),
             [var claim] => await action(claim) is { } refusal ? refusal : View(claim),
-            _ => Refusal.Conflict("Several tenants claim the domain", "Name the tenant (--tenant on the command line)."),
+            _ => Refusal.Conflict(
+                "Several tenants claim the domain", "Name the tenant (--tenant on the command line)."),
         };
     }
 }

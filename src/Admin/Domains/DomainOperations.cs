@@ -35,7 +35,8 @@ internal sealed class DomainOperations(
         caller.Require(Permission.ReadTenant) is { } denied ? denied
         : await lookup.FindDomainAsync(caller, name, cancellationToken) is { } found
             ? await ViewAsync(found, cancellationToken)
-        : caller.Tenant is not null && await claims.FindAsync(caller, name, null, cancellationToken) is { Value: { } claim }
+        : caller.Tenant is not null
+            && await claims.FindAsync(caller, name, null, cancellationToken) is { Value: { } claim }
             ? Pending(claim)
         : Refusal.NotFound("domain", name);
 

@@ -25,7 +25,8 @@ internal static class AdminDocument
             {
                 Type = SecuritySchemeType.Http,
                 Scheme = "bearer",
-                Description = "A token from addToken or, on Http.Endpoint, the content of Http.AdminTokenFile (RFC 6750).",
+                Description =
+                    "A token from addToken or, on Http.Endpoint, the content of Http.AdminTokenFile (RFC 6750).",
             };
             return Task.CompletedTask;
         });

@@ -34,7 +34,9 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     /// <summary>The client's IP address, or null for a job.</summary>
     public string? Source { get; init; }
 
-    /// <summary>True for the role, even if the token can only read. It does not replace <see cref="Require"/>.</summary>
+    /// <summary>
+    /// True for the role, even if the token can only read. It does not replace <see cref="Require"/>.
+    /// </summary>
     public bool IsHost => Role == Role.HostAdministrator;
 
     public AuditActor Actor => new(Name, (int)Role, Source ?? "");
@@ -83,5 +85,6 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     public AuditScope Audit(string action, DomainRecord domain) => Audit(action, domain.Tenant, domain.Name);
 
     /// <inheritdoc cref="Audit(string, TenantId?, string)"/>
-    public AuditScope Audit(string action, AccountRecord user) => new(Actor, action, user.Tenant, user.Address, user.Id);
+    public AuditScope Audit(string action, AccountRecord user) =>
+        new(Actor, action, user.Tenant, user.Address, user.Id);
 }

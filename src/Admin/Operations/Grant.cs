@@ -28,8 +28,10 @@ internal sealed record Grant(Role Role, TenantScope Tenant)
             switch
         {
             null => Refusal.Invalid("The role", $"Use {RoleText.Forms}."),
-            var wanted when wanted > caller.Role => Refusal.Forbidden("You cannot grant a stronger role than your own."),
-            Role.HostAdministrator when hasTenant => Refusal.Invalid("The tenant", "A host administrator has no tenant."),
+            var wanted when wanted > caller.Role =>
+                Refusal.Forbidden("You cannot grant a stronger role than your own."),
+            Role.HostAdministrator when hasTenant =>
+                Refusal.Invalid("The tenant", "A host administrator has no tenant."),
             Role.TenantAdministrator when !hasTenant =>
                 Refusal.Invalid("The tenant", "Name the tenant of a tenant administrator."),
             var wanted => new Grant(wanted.Value, scope.Value),

@@ -27,7 +27,9 @@ internal static class RoleText
         _ => "user",
     };
 
-    /// <summary>Parses the role of an administrator or token. Accepts "Help desk", "helpdesk", "host" and so on.</summary>
+    /// <summary>
+    /// Parses the role of an administrator or token. Accepts "Help desk", "helpdesk", "host" and so on.
+    /// </summary>
     public static Role? Parse(string text) => string.Concat(text.Where(char.IsLetter)).ToUpperInvariant() switch
     {
         "HOST" or "HOSTADMIN" or "HOSTADMINISTRATOR" => Role.HostAdministrator,

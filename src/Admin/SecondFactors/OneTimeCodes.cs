@@ -26,7 +26,9 @@ internal static class OneTimeCodes
         text.Length == SecretOctets * 8 / 5 && text.All(static one => one is (>= 'A' and <= 'Z') or (>= '2' and <= '7'))
             ? Base32Encoding.ToBytes(text) : null;
 
-    /// <summary>Returns the time step of the code, or null if it is wrong. One step of drift is allowed each way.</summary>
+    /// <summary>
+    /// Returns the time step of the code, or null if it is wrong. One step of drift is allowed each way.
+    /// </summary>
     public static long? FindStep(byte[] secret, string code, DateTimeOffset now) =>
         new Totp(secret).VerifyTotp(now.UtcDateTime, Normalize(code), out var step, new VerificationWindow(1, 1))
             ? step : null;

@@ -39,7 +39,8 @@ internal sealed class OwnFactorOperations(
         {
             Secret = protector.Protect(SecretColumns.TotpSecret, key), Counter = step,
         };
-        return await AddAsync(caller, row, "An authenticator app is already set up. Remove it first.", cancellationToken);
+        return await AddAsync(
+            caller, row, "An authenticator app is already set up. Remove it first.", cancellationToken);
     }
 
     /// <param name="passkey">A credential whose attestation has been verified.</param>
@@ -102,7 +103,8 @@ internal sealed class OwnFactorOperations(
         if (OneTimeCodes.Normalize(code).Length != OneTimeCodes.TotpDigits)
         {
             using var audit = Audit(caller, "second-factor.recover");
-            return await store.TryUseRecoveryCodeAsync(owner, OneTimeCodes.HashRecoveryCode(owner, code), cancellationToken)
+            return await store.TryUseRecoveryCodeAsync(
+                owner, OneTimeCodes.HashRecoveryCode(owner, code), cancellationToken)
                 ? null : Refusal.Invalid("The code", "This is neither a 6-digit code nor an unused recovery code.");
         }
 
@@ -140,7 +142,8 @@ internal sealed class OwnFactorOperations(
     private (NewRecoveryCodes Codes, ImmutableArray<FactorRow> Rows) MakeRecoveryCodes(long owner)
     {
         string[] codes =
-            [.. Enumerable.Range(0, OneTimeCodes.RecoveryCodeCount).Select(static _ => OneTimeCodes.MakeRecoveryCode())];
+            [.. Enumerable.Range(0, OneTimeCodes.RecoveryCodeCount)
+                .Select(static _ => OneTimeCodes.MakeRecoveryCode())];
         return (new(codes), [.. codes.Select(code => new FactorRow(
             OneTimeCodes.HashRecoveryCode(owner, code), FactorKind.RecoveryCode, "", time.GetUtcNow()))]);
     }

@@ -77,7 +77,8 @@ internal static class SecondFactorCommand
             if (isRequired)
             {
                 confirmation.Require(
-                    arguments, terminal, $"Mail clients of {name} will stop working without an app password. Continue?");
+                    arguments, terminal,
+                    $"Mail clients of {name} will stop working without an app password. Continue?");
             }
 
             await client.SendAsync(

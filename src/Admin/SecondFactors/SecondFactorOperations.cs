@@ -15,7 +15,8 @@ internal sealed class SecondFactorOperations(
         caller.Require(Permission.ReadMailbox) is { } denied ? denied
         : await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user
             ? Refusal.NotFound("user", address)
-        : SecondFactorsView.Of(await store.ListAsync(user.Id.Value, cancellationToken), user.TenantRequiresSecondFactor);
+        : SecondFactorsView.Of(
+            await store.ListAsync(user.Id.Value, cancellationToken), user.TenantRequiresSecondFactor);
 
     public async Task<Refusal?> ResetUserAsync(Caller caller, string address, CancellationToken cancellationToken)
     {

@@ -22,7 +22,8 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
 
         if (caller.Tenant is null)
         {
-            return page.Of(await tenants.ListAsync(page.After, page.RowsToRead, cancellationToken), View, row => row.Name);
+            return page.Of(
+                await tenants.ListAsync(page.After, page.RowsToRead, cancellationToken), View, row => row.Name);
         }
 
         return await lookup.FindScopeAsync(caller, null, cancellationToken) is { Value.Name: { } name }

@@ -27,7 +27,8 @@ internal static class TokenCommand
             Description = $"{RoleText.Forms}. Default: tenant-admin with --tenant, else host-admin",
         };
         var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
-        var command = new Command("add", "Creates a token and prints it once") { name, tenant, scope, expires, role, json };
+        var command =
+            new Command("add", "Creates a token and prints it once") { name, tenant, scope, expires, role, json };
         command.SetExamples("token add billing", "token add reports --tenant 'Example Ltd' --scope read --expires 90d");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -93,7 +94,8 @@ internal static class TokenCommand
             using var client = target.Connect(arguments);
             var token = arguments.GetRequiredValue(name);
             await client.DeleteAsync(
-                new UrlQuery($"tokens/{AdminClient.Escape(token)}").Add("tenant", arguments.GetValue(tenant)).ToString(),
+                new UrlQuery($"tokens/{AdminClient.Escape(token)}").Add("tenant", arguments.GetValue(tenant))
+                    .ToString(),
                 cancellationToken);
             terminal.Line($"The token {token} was revoked.");
         });

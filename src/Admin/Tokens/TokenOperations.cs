@@ -2,7 +2,9 @@ using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>Manages API tokens. A token never has a stronger role, a wider reach or a longer life than its creator.</summary>
+/// <summary>
+/// Manages API tokens. A token never has a stronger role, a wider reach or a longer life than its creator.
+/// </summary>
 internal sealed class TokenOperations(CallerDirectory lookup, TokenStore store, TimeProvider time)
 {
     public async Task<Outcome<Page<TokenView>>> ListAsync(
@@ -20,7 +22,8 @@ internal sealed class TokenOperations(CallerDirectory lookup, TokenStore store, 
     public async Task<Outcome<TokenView>> FindAsync(
         Caller caller, string name, string? tenant, CancellationToken cancellationToken)
     {
-        var found = caller.Require(Permission.ReadAccess) ?? await FindRowAsync(caller, name, tenant, cancellationToken);
+        var found =
+            caller.Require(Permission.ReadAccess) ?? await FindRowAsync(caller, name, tenant, cancellationToken);
         return found.IsRefused ? found.Refusal : View(found.Value);
     }
 

@@ -154,8 +154,8 @@ internal sealed class TraceOperations(
     }
 
     /// <summary>
-    /// Hides what belongs to other tenants (invariant I9). The envelope sender alone proves nothing, because anybody can
-    /// forge it. For mail to another tenant, the sender's tenant sees the recipient but not the mailbox behind it.
+    /// Hides what belongs to other tenants (invariant I9). The envelope sender alone proves nothing, because anybody
+    /// can forge it. For mail to another tenant, the sender's tenant sees the recipient but not the mailbox.
     /// </summary>
     private static TraceView? ForTenant(TraceView view, HashSet<string> domains)
     {

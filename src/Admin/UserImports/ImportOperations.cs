@@ -51,7 +51,8 @@ internal sealed class ImportOperations(
         var users = Users(import.Users, options.Iterations, faults);
         var aliases = Aliases(import.Aliases, faults);
         var owner = import.Tenant ?? await DefaultTenantAsync(caller, users, aliases, cancellationToken);
-        using var audit = caller.Audit("user.import", null, owner ?? "").Set("rows", null, users.Length + aliases.Length)
+        using var audit = caller.Audit("user.import", null, owner ?? "")
+            .Set("rows", null, users.Length + aliases.Length)
             .Set("users", null, users.Select(static user => $"{user.LocalPart}@{user.Domain}"))
             .Set("aliases", null, aliases.Select(static alias => $"{alias.LocalPart}@{alias.Domain}"));
         audit.NewTenant = owner;
@@ -156,7 +157,8 @@ internal sealed class ImportOperations(
         CancellationToken cancellationToken)
     {
         var first = users.Select(user => (user.Line, user.Domain))
-            .Concat(aliases.Select(alias => (alias.Line, alias.Domain))).OrderBy(row => row.Line).FirstOrDefault().Domain;
+            .Concat(aliases.Select(alias => (alias.Line, alias.Domain)))
+            .OrderBy(row => row.Line).FirstOrDefault().Domain;
         return first is not null && await lookup.FindDomainAsync(caller, first, cancellationToken) is { } domain
             ? (await lookup.FindScopeAsync(caller with { Tenant = domain.Tenant }, null, cancellationToken)).Value?.Name
             : first;

@@ -31,7 +31,9 @@ internal sealed class AuditLog(ISqlEngine engine, TimeProvider time)
     public Task RecordAsync(AuditScope audit, CancellationToken cancellationToken) =>
         engine.WriteAsync(session => audit.WriteAsync(session, time.GetUtcNow()), cancellationToken);
 
-    /// <summary>Lists entries, newest first. A short page can have a next one, if the search reached its limit.</summary>
+    /// <summary>
+    /// Lists entries, newest first. A short page can have a next one, if the search reached its limit.
+    /// </summary>
     /// <returns>The rows, and the value of <paramref name="before"/> for the next page.</returns>
     public ValueTask<(ImmutableArray<AuditRow> Rows, long? Next)> ListAsync(
         AuditFilter filter, long before, int limit, CancellationToken cancellationToken) => engine.ReadAsync(
@@ -86,7 +88,8 @@ internal sealed class AuditLog(ISqlEngine engine, TimeProvider time)
         async Task DeleteAsync(string condition, params object[] values)
         {
             var due = $"SELECT id FROM audit WHERE {condition} LIMIT $1";
-            while (await engine.ReadAsync(session => session.NumbersAsync(due, [TrimRows, .. values]), cancellationToken)
+            while (await engine.ReadAsync(
+                session => session.NumbersAsync(due, [TrimRows, .. values]), cancellationToken)
                 .ConfigureAwait(false) is { IsEmpty: false } ids)
             {
                 _ = await engine.WriteAsync(

@@ -59,20 +59,24 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> RemoveAsync(DomainClaim claim, CancellationToken cancellationToken) =>
         engine.WriteAsync(session => DeleteAsync(session, claim.Tenant, claim.Name), cancellationToken);
 
-    /// <summary>Replaces the claim with the domain. Returns AlreadyExists if either form of the name is hosted.</summary>
+    /// <summary>
+    /// Replaces the claim with the domain. Returns AlreadyExists if either form of the name is hosted.
+    /// </summary>
     public Task<DirectoryChange> ActivateAsync(DomainClaim claim, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             new ChangeNotice(claim.Name),
             async session =>
             {
-                if ((await session.FindDomainAsync(claim.Name).ConfigureAwait(false)
-                    ?? await session.FindDomainAsync(ImportPlan.OtherForm(claim.Name)).ConfigureAwait(false)) is not null)
+                var hosted = await session.FindDomainAsync(claim.Name).ConfigureAwait(false)
+                    ?? await session.FindDomainAsync(ImportPlan.OtherForm(claim.Name)).ConfigureAwait(false);
+                if (hosted is not null)
                 {
                     return DirectoryChange.AlreadyExists;
                 }
 
                 if (await session.FindTenantAsync(claim.Tenant).ConfigureAwait(false) is not { } tenant
-                    || await DeleteAsync(session, claim.Tenant, claim.Name).ConfigureAwait(false) != DirectoryChange.Done)
+                    || await DeleteAsync(session, claim.Tenant, claim.Name).ConfigureAwait(false)
+                        != DirectoryChange.Done)
                 {
                     return DirectoryChange.NotFound;
                 }

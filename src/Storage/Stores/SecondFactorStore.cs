@@ -42,7 +42,9 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
     public ValueTask<ImmutableArray<FactorRow>> ListAsync(long owner, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => session.ListAsync(List, Read, owner), cancellationToken);
 
-    /// <summary>Replaces the owner's factors in one transaction, and tells all nodes if the owner has a mailbox.</summary>
+    /// <summary>
+    /// Replaces the owner's factors in one transaction, and tells all nodes if the owner has a mailbox.
+    /// </summary>
     /// <param name="change">Returns the wanted rows for the current ones, or null to change nothing.</param>
     /// <returns>Conflict if <paramref name="change"/> returned null.</returns>
     public async Task<DirectoryChange> ChangeAsync(

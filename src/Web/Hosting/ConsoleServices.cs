@@ -16,6 +16,7 @@ internal sealed class ConsoleServices : IServiceProvider, IDisposable
         typeof(ConsoleSessions),
         typeof(ConsoleKeys),
         typeof(LoginAttempts),
+        typeof(Passkeys),
     ];
 
     private readonly IServiceProvider _node;

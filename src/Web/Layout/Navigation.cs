@@ -24,11 +24,16 @@ internal static class Navigation
         new("Manage", "Overview", "home", "/tenant", caller => ReadsTenant(caller) && !ReadsHost(caller)),
         new("Manage", "Tenants", "building", "/tenants", ReadsHost, "/tenant"),
         new("Manage", "Domains", "globe", "/domains", ReadsTenant, "/domain"),
+        new("Manage", "Pending domains", "clock", "/pending-domains", ReadsTenant),
         new("Manage", "Users", "users", "/users", ReadsTenant, "/user"),
         new("Manage", "Aliases", "alias", "/aliases", ReadsTenant, "/alias"),
         new("Manage", "Certificates", "certificate", "/certificates", ReadsTenant, "/certificate"),
         new("Manage", "Message trace", "search", "/trace", ReadsTenant),
         new("Manage", "Usage", "chart", "/usage", ReadsTenant),
+
+        new("Access", "Administrators", "user", "/administrators", caller => caller.May(Permission.ReadAccess)),
+        new("Access", "API tokens", "key", "/tokens", caller => caller.May(Permission.ReadAccess)),
+        new("Access", "Audit log", "list", "/audit", ReadsTenant),
 
         new("Mailbox", "Overview", "mail", "/user", IsUser),
         new("Mailbox", "Forwarding", "forward", "/user/forwarding", IsUser),
@@ -37,14 +42,17 @@ internal static class Navigation
         new("Mailbox", "Client settings", "settings", "/user/clients", IsUser),
 
         new("Account", "Password", "lock", "/account/password", _ => true),
+        new("Account", "Second factor", "shield", "/account/second-factor", _ => true),
         new("Account", "App passwords", "device", "/user/app-passwords", IsUser),
         new("Account", "Recent logins", "clock", "/user/logins", IsUser),
+        new("Account", "Account activity", "list", "/audit", IsUser),
     ];
 
     public static readonly Tab[] UserTabs =
     [
         new("Overview", "", Permission.ReadMailbox),
         new("Password", "/password", Permission.ResetPassword),
+        new("Second factor", "/second-factor", Permission.ReadMailbox),
         new("App passwords", "/app-passwords", Permission.ReadMailbox),
         new("Forwarding", "/forwarding", Permission.ReadMailbox),
         new("Out of office", "/reply", Permission.ReadMailbox),
@@ -64,6 +72,7 @@ internal static class Navigation
     [
         new("Overview", "", Permission.ReadTenant),
         new("Limits", "/limits", Permission.ChangeHost),
+        new("Security", "/security", Permission.ReadTenant),
     ];
 
     public static string StartOf(Caller caller) => Urls.To(Menu.First(entry => entry.IsShown(caller)).Path);

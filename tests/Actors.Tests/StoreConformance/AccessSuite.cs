@@ -28,7 +28,8 @@ public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)
         }
 
         var entry = Assert.Single(await ListAsync(s_all with { Action = "domain", Actor = "ROO", Target = "a." }));
-        Assert.Equal((s_actor, "Acme", new AuditChange("n", null, "\0")), (entry.Actor, entry.Tenant, entry.Changes[0]));
+        Assert.Equal(
+            (s_actor, "Acme", new AuditChange("n", null, "\0")), (entry.Actor, entry.Tenant, entry.Changes[0]));
 
         await Sql.WriteAsync(session => session.RunAsync("DROP TABLE audit"), Token);
         using (new AuditScope(s_actor, "domain.add", null, "b.test", null))
@@ -74,7 +75,8 @@ public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)
     {
         await Store.Tenants.AddAsync("Acme", new(), Token);
         var (tenant, now) = ((await Store.Tenants.FindAsync("Acme", Token))!.Id, Time.GetUtcNow());
-        var (people, tokens, claims) = (new AdministratorStore(Sql), new TokenStore(Sql), new DomainClaimStore(Sql, Time));
+        var (people, tokens, claims) =
+            (new AdministratorStore(Sql), new TokenStore(Sql), new DomainClaimStore(Sql, Time));
         await people.AddAsync(new(7, "Boss", tenant, 3, new ScramKeys([1], 4096, [2], [3]), now), Token);
         await tokens.AddAsync(new("Billing", tenant, 3, true, now, "root", null), [9], Token);
         await tokens.NoteUseAsync([9], now, Token);
@@ -96,10 +98,12 @@ public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)
     [Fact]
     public async Task A_time_step_and_a_challenge_are_taken_once_and_the_account_shows_the_factor()
     {
-        var (alice, now, factors) = ((await Store.AddUserAsync()).Value, Time.GetUtcNow(), new SecondFactorStore(Sql, Time));
+        var (alice, now, factors) =
+            ((await Store.AddUserAsync()).Value, Time.GetUtcNow(), new SecondFactorStore(Sql, Time));
         await factors.ChangeAsync(
             alice,
-            _ => [new("totp", FactorKind.AuthenticatorApp, "", now) { Secret = [1] }, new("k", FactorKind.Passkey, "", now)],
+            _ => [new("totp", FactorKind.AuthenticatorApp, "", now) { Secret = [1] },
+                new("k", FactorKind.Passkey, "", now)],
             Token);
 
         Assert.Single(await Task.WhenAll(Times(() => factors.TryTakeStepAsync(alice, "totp", 5, Token))), true);

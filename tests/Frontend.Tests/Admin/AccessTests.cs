@@ -125,7 +125,8 @@ public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>
         await node.Get<TenantOperations>().ChangeAsync(Caller.Host, "full.test", new(TotalStorage: "4K"), Cancelled);
 
         var removed = node.Get<RemovedOperations>();
-        Assert.Equal("The mail does not fit", (await removed.RestoreUserAsync(caller, "ann@full.test", Cancelled))?.Title);
+        Assert.Equal(
+            "The mail does not fit", (await removed.RestoreUserAsync(caller, "ann@full.test", Cancelled))?.Title);
         Assert.Null(await removed.RestoreUserAsync(Caller.Host, "ann@full.test", Cancelled));
     }
 
@@ -161,7 +162,8 @@ public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>
         foreach (var domain in (string[])["taken.test", "sub.taken.test", "free.test"])
         {
             Assert.Contains("is pending", await node.OkAsync($"domain add {domain}", own), StringComparison.Ordinal);
-            var import = await node.Get<ImportOperations>().ImportAsync(caller, new([new($"a@{domain}")], []), Cancelled);
+            var import =
+                await node.Get<ImportOperations>().ImportAsync(caller, new([new($"a@{domain}")], []), Cancelled);
             Assert.Equal(
                 $"{domain} is not one of your active domains; add and verify it first",
                 Assert.Single(import.Value!.Faults).Reason);
@@ -170,7 +172,8 @@ public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>
         Assert.IsType<RecipientVerdict.NotLocal>(await ResolveAsync("sub.taken.test"));
         await node.OkAsync("domain add free.test --tenant Hidden");
         await node.OkAsync("domain approve sub.taken.test");
-        Assert.Equal("curious.test\tcurious.test\nsub.taken.test\tcurious.test", await node.OkAsync("domain list", own));
+        Assert.Equal(
+            "curious.test\tcurious.test\nsub.taken.test\tcurious.test", await node.OkAsync("domain list", own));
     }
 
     [Fact]
@@ -187,7 +190,8 @@ public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>
         Assert.Equal("token own\t127.0.0.1\tuser.suspend\tlog.test\tann@log.test\tsuspended: false -> true", rows[1]);
         Assert.Equal(5, rows.Length);
         var first = await node.RunAsync("audit --action user --target ANN@log --limit 2");
-        var rest = await node.OkAsync($"audit --action user --target ann@log --after {first.Error.Split(' ')[^1][..^2]}");
+        var rest =
+            await node.OkAsync($"audit --action user --target ann@log --after {first.Error.Split(' ')[^1][..^2]}");
         Assert.Contains("user.add", Assert.Single(rest.Split('\n')), StringComparison.Ordinal);
         Assert.Equal("", await node.OkAsync("audit --target %"));
     }
@@ -199,7 +203,8 @@ public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>
         await node.AddTenantAsync("victim.test");
         var theirs = (await node.Get<IDirectoryStore>().FindAccountAsync("ann", "victim.test", Cancelled))!.Id.Mailbox;
         var trace = node.Get<Actors.Tracing.MailTrace>();
-        trace.Add(new(default, TraceKind.Delivered, new(1), theirs, Sender: "a@traced.test", Recipient: "x@victim.test"));
+        trace.Add(
+            new(default, TraceKind.Delivered, new(1), theirs, Sender: "a@traced.test", Recipient: "x@victim.test"));
         trace.Add(new(
             default, TraceKind.Delivered, new(2), theirs, Sender: "ann@traced.test", Recipient: "info@victim.test",
             User: "ann@traced.test"));

@@ -47,6 +47,7 @@ public sealed class CallerTests(RunningNode node) : IClassFixture<RunningNode>
     {
         await Get<DomainOperations>().AddAsync(Caller.Host, new(domain), Cancelled);
         return new Caller(
-            Role.TenantAdministrator, (await node.Node.Store.Directory.FindDomainAsync(domain, Cancelled))!.Tenant, "t");
+            Role.TenantAdministrator, (await node.Node.Store.Directory.FindDomainAsync(domain, Cancelled))!.Tenant,
+            "t");
     }
 }

@@ -29,7 +29,8 @@ public sealed partial class RoleTableTests(RoleTableTests.Api api) : IClassFixtu
     {
         var listed = RoleTable.Rows.Select(row => row.Route).ToArray();
 
-        Assert.True(!api.Routes.Except(listed).Any(), $"Add to RoleTable: {string.Join(", ", api.Routes.Except(listed))}");
+        Assert.True(
+            !api.Routes.Except(listed).Any(), $"Add to RoleTable: {string.Join(", ", api.Routes.Except(listed))}");
         Assert.Equal(api.Routes.Order(), listed.Order());
     }
 
@@ -89,7 +90,8 @@ public sealed partial class RoleTableTests(RoleTableTests.Api api) : IClassFixtu
         Assert.True(entry.Id > before.Id, $"{role} left no audit entry.");
         Assert.StartsWith(row.Audit, entry.Action, StringComparison.Ordinal);
         Assert.Equal((caller.Name, caller.Source), (entry.Actor, entry.Source));
-        Assert.True(role == Who.Host || entry.Tenant?.Contains(own.Tenant, StringComparison.Ordinal) == true, $"{entry}");
+        Assert.True(
+            role == Who.Host || entry.Tenant?.Contains(own.Tenant, StringComparison.Ordinal) == true, $"{entry}");
         Assert.DoesNotContain(RoleTable.Secret, $"{entry} {string.Join(' ', entry.Changes)}", StringComparison.Ordinal);
     }
 
@@ -107,7 +109,8 @@ public sealed partial class RoleTableTests(RoleTableTests.Api api) : IClassFixtu
             _ => new(Role.TenantAdministrator, Id, ""),
         }) with
         {
-            Name = who.ToString(), Source = "192.0.2.1", CanWrite = who is not (Who.HostReadToken or Who.TenantReadToken),
+            Name = who.ToString(), Source = "192.0.2.1",
+            CanWrite = who is not (Who.HostReadToken or Who.TenantReadToken),
         };
 
         public string Fill(string text) => Placeholder().Replace(text, match => match.Groups[1].Value switch

@@ -21,7 +21,8 @@ public sealed class SecondFactorTests(AccessNode node) : IClassFixture<AccessNod
     [InlineData(20000000000, "３５３１３０")]
     public void The_codes_of_the_rfc_are_accepted_as_people_type_them(long seconds, string code)
     {
-        var (secret, time) = (Encoding.ASCII.GetBytes("12345678901234567890"), DateTimeOffset.FromUnixTimeSeconds(seconds));
+        var (secret, time) =
+            (Encoding.ASCII.GetBytes("12345678901234567890"), DateTimeOffset.FromUnixTimeSeconds(seconds));
 
         Assert.Equal(seconds / 30, OneTimeCodes.FindStep(secret, code, time.AddSeconds(30)));
         Assert.Null(OneTimeCodes.FindStep(secret, code, time.AddSeconds(60)));
@@ -33,7 +34,8 @@ public sealed class SecondFactorTests(AccessNode node) : IClassFixture<AccessNod
         await node.AddTenantAsync("once.test");
         var (ann, secret) = ((await LogInAsync("ann@once.test")).Caller, OneTimeCodes.MakeSecret());
         var first = CodeOf(secret);
-        Assert.True((await Factors.AddAuthenticatorAppAsync(ann, OneTimeCodes.MakeSecret(), first, Cancelled)).IsRefused);
+        Assert.True(
+            (await Factors.AddAuthenticatorAppAsync(ann, OneTimeCodes.MakeSecret(), first, Cancelled)).IsRefused);
         var recovery = (await Factors.AddAuthenticatorAppAsync(ann, secret, first, Cancelled)).Value!.Codes;
         Assert.NotNull(await Factors.VerifyCodeAsync(ann, first, Cancelled));
         node.Move(TimeSpan.FromSeconds(30));

@@ -9,8 +9,8 @@ internal static class Chromium
     [
         // The sandbox does not start for root.
         "--no-sandbox", "--disable-gpu", "--no-first-run",
-        // The rule applies to addresses as well as to names.
-        "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--no-proxy-server",
+        // The rule applies to addresses as well as to names. Passkeys need a name, so localhost means 127.0.0.1.
+        "--host-resolver-rules=MAP localhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--no-proxy-server",
         "--disable-background-networking", "--disable-component-update", "--disable-sync",
     ];
 

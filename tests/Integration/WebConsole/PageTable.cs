@@ -33,6 +33,7 @@ internal static partial class PageTable
     [
         .. LoginPages,
         .. CertificatePages,
+        .. AccessPages,
     ];
 
     /// <summary>The rows whose path contains a word of MAILCLUSTER_PAGES, or all rows if it is not set.</summary>

@@ -1,0 +1,30 @@
+// Asks the browser for a passkey when a form with a PasskeyFields component is sent.
+"use strict";
+
+async function askForPasskey(form, field) {
+  const problem = form.querySelector("[data-passkey-problem]");
+  const options = JSON.parse(field.dataset.options);
+  problem.hidden = true;
+  try {
+    const credential = await (options.user
+      ? navigator.credentials.create({ publicKey: PublicKeyCredential.parseCreationOptionsFromJSON(options) })
+      : navigator.credentials.get({ publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(options) }));
+    field.value = JSON.stringify(credential);
+    form.submit();
+  } catch (error) {
+    problem.textContent = {
+      NotAllowedError: "The request was cancelled, or no matching passkey was found. Try again.",
+      InvalidStateError: "This device already has a passkey for your login.",
+      SecurityError: "Passkeys need a host name. Open the console by its name instead of an IP address.",
+    }[error.name] ?? "Passkeys need HTTPS and a recent browser.";
+    problem.hidden = false;
+  }
+}
+
+document.addEventListener("submit", (event) => {
+  const field = event.target.querySelector("input[data-options]");
+  if (field) {
+    event.preventDefault();
+    askForPasskey(event.target, field);
+  }
+});
