@@ -27,7 +27,7 @@ needs() {
       echo smtp-source:postfix node:nodejs /usr/share/nodejs/nodemailer:node-nodemailer
       echo krb5kdc:krb5-kdc kadmin.local:krb5-admin-server kinit:krb5-user gsasl:gsasl
       echo "${dovecot[@]}" ;;
-    certificates) echo "${basics[@]}" pebble:pebble ;;
+    certificates) echo "${basics[@]}" pebble:pebble thunderbird:thunderbird ;;
     crashes) echo "${basics[@]}" eatmydata:eatmydata ;;
     imports) echo "${basics[@]}" "${dovecot[@]}" "${readers[@]}" mpop:mpop fetchmail:fetchmail ;;
     cluster) echo "${basics[@]}" faketime:faketime ;;

@@ -147,6 +147,8 @@ internal static class Composition
         services.AddWebListeners();
         services.AddConsole();
         services.AddAcme(options);
+        services.AddDiscovery(options);
+        services.AddHostedService<DkimRotation>();
         services.AddSingleton<IResourceShortage>(provider => provider.GetRequiredService<ResourceWatch>());
         services.AddSingleton(options.Accounts).AddAdmin(options.Http.AdminTokenFile);
         services.AddSingleton(options.Audit).AddHostedService<AuditRetention>();

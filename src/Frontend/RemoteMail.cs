@@ -105,7 +105,7 @@ internal static class RemoteMail
             provider.GetRequiredService<SenderStatusCheck>()));
         services.AddSingleton<UnsentMailWatch>();
         services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
-        services.AddSingleton(RecordsOf).AddSingleton(HostsOf(options));
+        services.AddSingleton(RecordsOf).AddSingleton(_ => HostsOf(options));
     }
 
     /// <summary>The name that the node gives in EHLO, with A-labels.</summary>
@@ -113,12 +113,7 @@ internal static class RemoteMail
         DomainName.ToAscii(options.Outbound.HostName ?? options.Node.Name);
 
     /// <summary>The hosts and services that the DNS records of hosted domains should name.</summary>
-    public static MailHosts HostsOf(MailClusterOptions options) => new(
-        options.Outbound.Exchangers.IsEmpty
-            ? [HostNameOf(options)] : [.. options.Outbound.Exchangers.Select(DomainName.ToAscii)], [])
-    {
-        Services = [.. ServicesOf(options)],
-    };
+    public static MailHosts HostsOf(MailClusterOptions options) => PublicServices.HostsOf(options);
 
     /// <summary>Disables DNS caching, because administrators check again right after publishing a record.</summary>
     private static DomainRecords RecordsOf(IServiceProvider provider)
@@ -162,28 +157,6 @@ internal static class RemoteMail
         {
             // A sandbox may forbid listing addresses. A mail loop is still detected by our name in the EHLO reply.
             return [];
-        }
-    }
-
-    /// <summary>
-    /// The services to advertise to mail clients: only those with implicit TLS, as RFC 8314 recommends.
-    /// </summary>
-    private static IEnumerable<MailService> ServicesOf(MailClusterOptions options)
-    {
-        if (options.Smtp.Bindings.Any(
-            static binding => binding is { Role: SmtpRole.Submission, Tls: BindingTls.Implicit }))
-        {
-            yield return new("submissions", 465);
-        }
-
-        if (options.Imap.Bindings.Any(static binding => binding.Tls == BindingTls.Implicit))
-        {
-            yield return new("imaps", 993);
-        }
-
-        if (options.Pop3.Bindings.Any(static binding => binding.Tls == BindingTls.Implicit))
-        {
-            yield return new("pop3s", 995);
         }
     }
 

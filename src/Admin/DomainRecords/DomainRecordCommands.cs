@@ -49,7 +49,9 @@ internal static class DomainRecordCommands
         var command = new Command("key", "Manages the DKIM keys of a domain");
         command.Add(List(terminal, target));
         command.Add(Add(terminal, target));
+        command.Add(DkimCommands.Import(terminal, target));
         command.Add(Remove(terminal, target));
+        command.Add(DkimCommands.Settings(terminal, target));
         return command;
     }
 
@@ -108,13 +110,15 @@ internal static class DomainRecordCommands
         return command;
     }
 
+    /// <summary>Scripts get the four columns that were released, and find the state in --json.</summary>
     private static void Print(Terminal terminal, SigningKeysView found) => terminal.Table(
-        ["Selector", "Algorithm", "Created", "Signs"],
+        ["Selector", "Algorithm", "Created", "State"],
         [
-            .. found.Keys.Select(static key => new[]
+            .. found.Keys.Select(key => new[]
             {
                 key.Selector, key.Algorithm, key.Made.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
-                key.Signs ? "yes" : "not yet",
+                terminal.IsInteractive && key.State is not null ? key.State
+                : key.Signs ? "yes" : key.State == DkimKeyState.Unused ? "no" : "not yet",
             }),
         ],
         "The domain has no DKIM keys. 'mailcluster domain dns' creates the first ones.");

@@ -1,13 +1,14 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>Manages the DKIM keys of a domain and checks the DNS records that it should publish.</summary>
 internal sealed class DomainRecordOperations(
-    CallerDirectory lookup, ISigningKeyStore store, DomainRecords records, MailHosts hosts, TimeProvider time,
-    CertificateOperations certificates)
+    CallerDirectory lookup, ISigningKeyStore store, DomainRecords records, MailHosts hosts, DkimKeyring keyring,
+    DomainSettingStore settings, PublicEndpoints endpoints, CertificateOperations certificates)
 {
     /// <summary>
     /// Compares the domain's DNS records with the expected ones. It also creates the domain's first DKIM keys, and
@@ -26,22 +27,19 @@ internal sealed class DomainRecordOperations(
             return Refusal.NotFound("domain", domain);
         }
 
-        var name = DomainName.ToAscii(domain);
         var mayChange = caller.May(Permission.ChangeTenant);
-        var keys = await store.ListAsync(name, cancellationToken);
-        if (keys.IsEmpty && mayChange)
+        if (mayChange)
         {
-            using var audit = caller.Audit("dkim.add", owned);
-            await MakeKeysAsync(name, store, time, cancellationToken);
-            keys = await store.ListAsync(name, cancellationToken);
+            await keyring.AddMissingAsync(caller, owned, cancellationToken);
         }
 
-        var found = await records.CheckAsync(domain, hosts, keys, cancellationToken);
-        foreach (var key in keys.Where(key => mayChange && !key.IsActive && found.Any(record =>
-            record.Name == SigningKeys.RecordName(key) && record.State == RecordState.Right)))
+        var chosen = await settings.FindAsync(owned.Name, cancellationToken);
+        var found = await records.CheckAsync(
+            domain, hosts with { StsId = endpoints.StsPolicyOf(chosen.MtaStsMode).Id },
+            chosen.ToPublish(await store.ListAsync(domain, cancellationToken)), cancellationToken);
+        if (mayChange)
         {
-            using var audit = caller.Audit("dkim.activate", owned).Set("selector", null, key.Selector);
-            await store.SetActiveAsync(name, key.Selector, isActive: true, cancellationToken);
+            _ = await keyring.ActivatePublishedAsync(caller, owned, found, cancellationToken);
         }
 
         return new DomainRecordsView(
@@ -58,8 +56,9 @@ internal sealed class DomainRecordOperations(
     public async Task<Outcome<SigningKeysView>> ListKeysAsync(
         Caller caller, string domain, CancellationToken cancellationToken) =>
         caller.Require(Permission.ReadTenant) is { } denied ? denied
-        : await lookup.FindDomainAsync(caller, domain, cancellationToken) is null ? Refusal.NotFound("domain", domain)
-        : await ViewAsync(DomainName.ToAscii(domain), cancellationToken);
+        : await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned
+            ? Refusal.NotFound("domain", domain)
+        : await keyring.ViewAsync(owned, cancellationToken);
 
     public async Task<Outcome<SigningKeysView>> AddKeysAsync(
         Caller caller, string domain, CancellationToken cancellationToken)
@@ -75,10 +74,11 @@ internal sealed class DomainRecordOperations(
         }
 
         var name = DomainName.ToAscii(domain);
-        using var audit = caller.Audit("dkim.add", owned);
-        var change = await MakeKeysAsync(name, store, time, cancellationToken);
+        var chosen = await settings.FindAsync(owned.Name, cancellationToken);
+        var change = await keyring.AddAsync(
+            caller, owned, DkimKeyring.Algorithms.Where(chosen.Allows), cancellationToken);
         return Refusal.From(change, "key", name, "The domain has too many keys; remove old ones.") is { } refusal
-            ? refusal : await ViewAsync(name, cancellationToken);
+            ? refusal : await keyring.ViewAsync(owned, cancellationToken);
     }
 
     public async Task<Refusal?> RemoveKeyAsync(
@@ -101,7 +101,7 @@ internal sealed class DomainRecordOperations(
     public static async Task<DirectoryChange> MakeKeysAsync(
         string domain, ISigningKeyStore store, TimeProvider time, CancellationToken cancellationToken)
     {
-        foreach (var algorithm in (string[])[SigningKeys.Rsa, SigningKeys.Ed25519])
+        foreach (var algorithm in DkimKeyring.Algorithms)
         {
             var change = await store.AddAsync(
                 SigningKeys.Make(domain, algorithm, time.GetUtcNow()), cancellationToken);
@@ -113,11 +113,4 @@ internal sealed class DomainRecordOperations(
 
         return DirectoryChange.Done;
     }
-
-    private async Task<SigningKeysView> ViewAsync(string domain, CancellationToken cancellationToken) =>
-        new([
-            .. (await store.ListAsync(domain, cancellationToken)).Select(static key => new SigningKeyView(
-                key.Selector, key.Algorithm, key.Made, key.IsActive, SigningKeys.RecordName(key),
-                SigningKeys.RecordText(key))),
-        ]);
 }

@@ -35,7 +35,7 @@ internal sealed record AcmeSettings(
 
         string[] names =
         [
-            .. RemoteMail.HostsOf(options).Names.Append(RemoteMail.HostNameOf(options)).Append(options.Node.Name)
+            .. PublicServices.Of(options).HostNames.Append(RemoteMail.HostNameOf(options)).Append(options.Node.Name)
                 .Concat(acme.Names).Select(AcmeOptions.Normalized).Where(AcmeOptions.IsCertifiable).Distinct(),
         ];
         var isCluster = options.Store.Kind == StoreKind.PostgreSql;

@@ -8,9 +8,10 @@ internal static class ZoneRecords
     /// <summary>The longest string in a TXT record (RFC 1035 §3.3). Receivers join the strings of a record.</summary>
     private const int StringLengthMax = 255;
 
-    /// <summary>Mail is delivered without MTA-STS, TLS reports and SRV records.</summary>
+    /// <summary>Mail is delivered without MTA-STS, TLS reports and the records for mail clients.</summary>
     public static bool IsOptional(this PublishedRecord record) =>
-        record.Type == "SRV" || record.IsMtaSts() || record.Name.StartsWith("_smtp._tls.", StringComparison.Ordinal);
+        record.Type is "SRV" or "CNAME" || record.IsMtaSts()
+        || record.Name.StartsWith("_smtp._tls.", StringComparison.Ordinal);
 
     public static bool IsMtaSts(this PublishedRecord record) =>
         record.Name.StartsWith("_mta-sts.", StringComparison.Ordinal);

@@ -2,6 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Options;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Frontend.Observability;
 
@@ -10,7 +11,7 @@ namespace MailCluster.Frontend.Observability;
 /// </summary>
 internal sealed class NodeStatus(
     IMailStore store, ResourceWatch resources, OverloadGate overload, CertificateWatch certificates,
-    ClusterNode? cluster = null, UnsentMailWatch? unsent = null)
+    ClusterNode? cluster = null, UnsentMailWatch? unsent = null, StoreEncryption? encryption = null)
 {
     private volatile bool _isServing;
     private volatile bool _isDraining;
@@ -62,8 +63,8 @@ internal sealed class NodeStatus(
         .. certificates.Advice,
     ];
 
-    /// <summary>Reported whether the node is ready or degraded: mail waits while outbound delivery is off.</summary>
-    public IReadOnlyList<string> Warnings => unsent?.Warning is { } warning ? [warning] : [];
+    /// <summary>Reported whether the node is ready or degraded: waiting mail, and a missing master key.</summary>
+    public IReadOnlyList<string> Warnings => [.. new[] { unsent?.Warning, encryption?.Warning }.OfType<string>()];
 
     /// <summary>True if a listener now serves clients whose cluster-wide limits cannot be checked.</summary>
     public bool AdmitsUnchecked(SourceRules listener) => listener.WhenUnreachable == LimitFallback.Admit

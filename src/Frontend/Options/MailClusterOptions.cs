@@ -40,6 +40,8 @@ public sealed record MailClusterOptions
 
     public required HttpOptions Http { get; init; }
 
+    internal DiscoveryOptions Discovery { get; init; } = new();
+
     internal WebOptions Web { get; init; } = new();
 
     internal ConsoleOptions Console { get; init; } = new();
@@ -130,6 +132,8 @@ public sealed record MailClusterOptions
             Acme = reader.Section("Acme",
                 "Obtaining and renewing certificates automatically. Use the same settings on all nodes.",
                 AcmeOptions.Read),
+            Discovery = reader.Section("Discovery",
+                "The public names and ports that are announced to mail clients and in DNS.", DiscoveryOptions.Read),
             Web = reader.Section("Web",
                 "The public web listeners for the console, the admin API and client discovery.", WebOptions.Read),
             Console = reader.Section("Console", "The web console's name, logo and sessions.", ConsoleOptions.Read),

@@ -10,10 +10,10 @@ namespace MailCluster.Remote.Signing;
 
 /// <summary>
 /// Lists the DNS records that a hosted domain should publish, and checks them: MX, SPF, DKIM for each key, DMARC,
-/// MTA-STS, TLS reporting, and SRV records for mail clients. Records are compared by meaning, so order, white space and
-/// additional terms do not matter.
+/// MTA-STS, TLS reporting, and the records by which mail clients find their settings. Records are compared by meaning,
+/// so order, white space and additional terms do not matter.
 /// </summary>
-public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
+public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
 {
     /// <param name="keys">
     /// All DKIM keys of the domain. Inactive ones are included, because they are published before use.
@@ -30,7 +30,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         records.Add(await SpfAsync(domain, hosts, senders, cancellationToken).ConfigureAwait(false));
         foreach (var key in keys)
         {
-            records.Add(await KeyAsync(key, cancellationToken).ConfigureAwait(false));
+            records.Add(await CheckKeyAsync(key, cancellationToken).ConfigureAwait(false));
         }
 
         records.Add(await PolicyAsync(domain, cancellationToken).ConfigureAwait(false));
@@ -47,6 +47,11 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         {
             records.Add(await ServiceAsync(domain, service, hosts.Names, addresses, cancellationToken)
                 .ConfigureAwait(false));
+        }
+
+        if (hosts.Web is { } web)
+        {
+            await AddWebAsync(records, domain, hosts, web, cancellationToken).ConfigureAwait(false);
         }
 
         return records.ToImmutable();
@@ -152,7 +157,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         return record;
     }
 
-    private async ValueTask<PublishedRecord> KeyAsync(SigningKey key, CancellationToken cancellationToken)
+    internal async ValueTask<PublishedRecord> CheckKeyAsync(SigningKey key, CancellationToken cancellationToken)
     {
         var name = SigningKeys.RecordName(key);
         var (record, found) = await TextAsync(
@@ -174,7 +179,8 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
             found.Length > 1 ? "There are several records at this name, and receivers may use any of them."
             : (Tag("v") ?? "DKIM1") != "DKIM1" ? "This is not a DKIM record: it must begin with v=DKIM1."
             : published.Length == 0 ? "The record revokes the key (p= is empty)."
-            : published != SigningKeys.PublicKey(key) || (Tag("k") ?? "rsa") != kind ? "The record has another key."
+            : !SigningKeys.IsPublicKeyOf(key, published) || (Tag("k") ?? "rsa") != kind
+                ? "The record has another key."
             : !Allows(Tag("h"), "sha256") ? "The record does not allow SHA-256 signatures (h=)."
             : !Allows(Tag("s"), "email") ? "The record does not allow the key to be used for email (s=)."
             : Allows(Tag("t") ?? "", "y") ? "The record is in test mode (t=y), so receivers may ignore signatures."
@@ -263,7 +269,7 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         ImmutableArray<ServiceHost> found =
             answer.Records.IsDefault ? [] : [.. answer.Records.OrderBy(static each => each.Priority)];
         var record = new PublishedRecord(
-            name, "SRV", FormattableString.Invariant($"0 1 {service.Port} {names[0]}."),
+            name, "SRV", FormattableString.Invariant($"0 1 {service.Port} {service.Host ?? names[0]}."),
             string.Join(" | ", found.Select(static each => FormattableString.Invariant(
                 $"{each.Priority} {each.Weight} {each.Port} {each.Host}."))),
             RecordState.Right, "Mail clients use this record to find the server.");
@@ -271,11 +277,14 @@ public sealed class DomainRecords(IDnsLookup dns, TimeProvider time)
         {
             return answer.Status == DnsStatus.Unavailable ? Unknown(record) : record with
             {
-                State = RecordState.Missing, Why = "Optional. Mail clients use it to find the server (RFC 6186).",
+                State = RecordState.Missing,
+                Why = "Optional. Mail clients use it to find the server"
+                    + (service.Name == AutodiscoverService ? "." : " (RFC 6186)."),
             };
         }
 
-        var isOurs = await IsOursAsync(found[0].Host, names, ours, cancellationToken).ConfigureAwait(false);
+        var isOurs = await IsOursAsync(found[0].Host, [.. names, service.Host ?? names[0]], ours, cancellationToken)
+            .ConfigureAwait(false);
         return isOurs is null ? Unknown(record) : isOurs.Value ? record : record with
         {
             State = RecordState.Different,

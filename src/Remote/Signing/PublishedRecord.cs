@@ -16,7 +16,7 @@ public enum RecordState
 }
 
 /// <summary>A DNS record that a domain should publish, and what was actually found.</summary>
-/// <param name="Type">"MX", "TXT" or "SRV".</param>
+/// <param name="Type">"MX", "TXT", "SRV" or "CNAME".</param>
 /// <param name="Wanted">The expected value in zone file syntax, except that TXT is unquoted and not split.</param>
 /// <param name="Found">The published values, separated by " | ". Empty if there are none.</param>
 /// <param name="Why">A short explanation for the owner of the domain.</param>
@@ -32,8 +32,18 @@ public sealed record MailHosts(ImmutableArray<string> Names, ImmutableArray<IPAd
 {
     /// <summary>The services that mail clients can discover through SRV records.</summary>
     public ImmutableArray<MailService> Services { get; init; } = [];
+
+    /// <summary>The web listener that serves client settings and MTA-STS policies, if there is one.</summary>
+    internal MailService? Web { get; init; }
+
+    /// <summary>The id of the MTA-STS policy that the web listener serves for the domain.</summary>
+    internal string? StsId { get; init; }
 }
 
 /// <param name="Name">The SRV service name: "submissions", "imaps" or "pop3s" (RFC 8314 §7).</param>
 /// <param name="Port">The standard port to which clients connect.</param>
-public readonly record struct MailService(string Name, int Port);
+public readonly record struct MailService(string Name, int Port)
+{
+    /// <summary>The host to which clients connect. Null means the first of <see cref="MailHosts.Names"/>.</summary>
+    internal string? Host { get; init; }
+}

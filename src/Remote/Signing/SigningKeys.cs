@@ -34,7 +34,7 @@ public static class SigningKeys
         var (kind, key) = algorithm switch
         {
             Rsa => ("rsa", MakeRsa()),
-            Ed25519 => ("ed", MakeEd25519()),
+            Ed25519 => ("ed", EncodeEd25519(RandomNumberGenerator.GetBytes(Ed25519PrivateKeyParameters.KeySize))),
             _ => throw new ArgumentException($"Unknown DKIM algorithm: {algorithm}.", nameof(algorithm)),
         };
         var selector = string.Create(CultureInfo.InvariantCulture, $"{kind}{now.UtcDateTime:yyyyMMdd-HHmmss}");
@@ -70,6 +70,20 @@ public static class SigningKeys
         return Convert.ToBase64String(rsa.ExportSubjectPublicKeyInfo());
     }
 
+    /// <summary>An RSA key may also be published as a bare RSAPublicKey, as RFC 6376 §3.6.1 describes it.</summary>
+    /// <param name="published">The value of a p= tag, without white space.</param>
+    internal static bool IsPublicKeyOf(SigningKey key, string published)
+    {
+        if (key.Algorithm == Ed25519)
+        {
+            return published == PublicKey(key);
+        }
+
+        using var rsa = ReadRsa(key);
+        return published == Convert.ToBase64String(rsa.ExportSubjectPublicKeyInfo())
+            || published == Convert.ToBase64String(rsa.ExportRSAPublicKey());
+    }
+
     /// <exception cref="CryptographicException">The key is not a valid RSA key.</exception>
     internal static RSA ReadRsa(SigningKey key)
     {
@@ -99,10 +113,6 @@ public static class SigningKeys
     }
 
     /// <summary>Uses the format without the public key (RFC 8410 §7), which all software can read.</summary>
-    private static byte[] MakeEd25519()
-    {
-        var seed = RandomNumberGenerator.GetBytes(Ed25519PrivateKeyParameters.KeySize);
-        return new PrivateKeyInfo(
-            new AlgorithmIdentifier(EdECObjectIdentifiers.id_Ed25519), new DerOctetString(seed)).GetDerEncoded();
-    }
+    internal static byte[] EncodeEd25519(byte[] seed) => new PrivateKeyInfo(
+        new AlgorithmIdentifier(EdECObjectIdentifiers.id_Ed25519), new DerOctetString(seed)).GetDerEncoded();
 }

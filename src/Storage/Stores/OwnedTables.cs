@@ -62,6 +62,7 @@ internal static class OwnedTables
     [
         new("alias_target", "folded", IsAddress: true),
         new("alias", "folded", IsAddress: true),
+        new("domain_setting", "name"),
         new("signing_key", "selector", IsByName: true),
         new("certificate", "subject"),
         new("certificate_key", "subject"),

@@ -16,7 +16,8 @@ internal static class LaterMigrations
 
     private const string UndoDirectories = "";
 
-    private const string UndoDkimRotation = "";
+    private const string UndoDkimRotation =
+        "DROP TABLE domain_setting; ALTER TABLE signing_key DROP COLUMN activated; ";
 
     private const string UndoCertificates =
         "DROP TABLE certificate; DROP TABLE certificate_key; DROP TABLE acme_account; DROP TABLE acme_order; "

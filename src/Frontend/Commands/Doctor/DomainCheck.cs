@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 
@@ -26,6 +28,7 @@ internal sealed class DomainCheck(DoctorContext context, IDnsLookup dns, DoctorR
 
     private readonly DomainRecords _records = new(dns, context.Time);
     private readonly MailHosts _hosts = RemoteMail.HostsOf(context.Options);
+    private readonly PublicEndpoints _endpoints = PublicServices.Of(context.Options);
     private int _checked;
     private int _correct;
     private int _failuresInRow;
@@ -131,8 +134,10 @@ internal sealed class DomainCheck(DoctorContext context, IDnsLookup dns, DoctorR
         }
 
         Volatile.Write(ref _failuresInRow, 0);
-        var keys = await store.ListKeysAsync(domain, cancellationToken);
-        var records = await _records.CheckAsync(domain, _hosts, keys, cancellationToken);
+        var chosen = await new DomainSettingStore(store).FindAsync(domain, cancellationToken);
+        var keys = chosen.ToPublish(await store.ListKeysAsync(domain, cancellationToken));
+        var records = await _records.CheckAsync(
+            domain, _hosts with { StsId = _endpoints.StsPolicyOf(chosen.MtaStsMode).Id }, keys, cancellationToken);
         var command = context.Hints.Command($"domain dns {domain}");
         List<Finding> findings = [.. records.Select(record => Judge(record, keys, command)).OfType<Finding>()];
         if (keys.IsEmpty)

@@ -58,10 +58,9 @@ internal static class InitSummary
         }
 
         yield return "";
-        yield return "; Optional: TLS reports, and automatic setup of mail clients";
+        yield return "; Optional: MTA-STS, TLS reports, and automatic setup of mail clients";
 
-        // An MTA-STS record is of no use without a web server for its policy.
-        foreach (var record in records.Where(static record => record.IsOptional() && !record.IsMtaSts()))
+        foreach (var record in records.Where(static record => record.IsOptional()))
         {
             yield return record.ToZoneLines();
         }

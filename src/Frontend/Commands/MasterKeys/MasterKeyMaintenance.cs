@@ -1,4 +1,5 @@
 using System.Globalization;
+using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage;
 using MailCluster.Storage.Inspection;
@@ -113,7 +114,7 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
             throw new CommandException(ExitCode.Refused, "Nothing was changed. To delete them, add --yes.");
         }
 
-        _ = await ChangeAsync(session => DiscardAsync(session, key), cancellationToken);
+        _ = await ChangeAsync("discard", "unreadable secrets", session => DiscardAsync(session, key), cancellationToken);
         terminal.Line("The unreadable secrets were discarded. Mail and passwords were not changed.");
         terminal.Line(KeyFile is null || File.Exists(KeyFile) ? "You can now start the nodes."
             : $"Before you start the nodes, run: mailcluster master-key create {CommandHints.Quote(KeyFile)}");
@@ -135,15 +136,23 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
     }
 
     private Task<int> AddCopyAsync(DataKey key, MasterKey master, CancellationToken cancellationToken) => ChangeAsync(
-        session => DataKeyStore.AddCopyAsync(session, key, master, time.GetUtcNow()), cancellationToken);
+        "add", master.Id, session => DataKeyStore.AddCopyAsync(session, key, master, time.GetUtcNow()),
+        cancellationToken);
 
-    private Task<int> RetireOthersAsync(MasterKey master, CancellationToken cancellationToken) =>
-        ChangeAsync(session => DataKeyStore.RetireOthersAsync(session, master), cancellationToken);
+    private Task<int> RetireOthersAsync(MasterKey master, CancellationToken cancellationToken) => ChangeAsync(
+        "retire", $"all but {master.Id}", session => DataKeyStore.RetireOthersAsync(session, master),
+        cancellationToken);
 
-    private async Task<T> ChangeAsync<T>(Func<ISqlSession, ValueTask<T>> change, CancellationToken cancellationToken) =>
-        IsCluster
-            ? await MaintenanceWriter.OnPostgresAsync(options.Store.ConnectionString, change, time, cancellationToken)
-            : MaintenanceWriter.OnSqlite(options.Node.DataDirectory, change);
+    private async Task<int> ChangeAsync(
+        string verb, string target, Func<ISqlSession, ValueTask<int>> change, CancellationToken cancellationToken)
+    {
+        using var audit = Caller.Job($"{Environment.UserName} on {options.Node.Name}")
+            .Audit($"master-key.{verb}", null, target);
+        var audited = AuditScope.Join(change, time);
+        return IsCluster
+            ? await MaintenanceWriter.OnPostgresAsync(options.Store.ConnectionString, audited, time, cancellationToken)
+            : MaintenanceWriter.OnSqlite(options.Node.DataDirectory, audited);
+    }
 
     private async Task<(MasterKey Master, DataKey Data)> UnlockAsync(CancellationToken cancellationToken) =>
         StoreEncryption.Check((await ReadAsync(cancellationToken)).State, KeyFile) is ({ } master, { } data)

@@ -21,7 +21,7 @@ internal static class HttpsRedirect
             .Select(static binding => binding.Name).ToHashSet();
         return new(
             "redirect", context => names.Contains(WebListener.Of(context)!.Name),
-            _ => context => RedirectAsync(context, HttpsPort))
+            _ => context => RedirectAsync(context, options.Discovery.Web.Port ?? HttpsPort))
         {
             Order = Order,
         };

@@ -1,0 +1,30 @@
+using System.Xml.Linq;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Thunderbird's "config-v1.1.xml" (draft-ietf-mailmaint-autoconfig).</summary>
+internal static class AutoconfigDocument
+{
+    /// <summary>The client fills in the address, so the document is the same for every user of a domain.</summary>
+    /// <param name="domain">With A-labels.</param>
+    public static XDocument Of(string domain, IEnumerable<ClientServer> servers) => new(
+        new XElement(
+            "clientConfig", new XAttribute("version", "1.1"),
+            new XElement(
+                "emailProvider", new XAttribute("id", domain), new XElement("domain", domain),
+                new XElement("displayName", DomainName.ToUnicode(domain)),
+                new XElement("displayShortName", DomainName.ToUnicode(domain)),
+                servers.Select(ServerOf))));
+
+    private static XElement ServerOf(ClientServer server) => new(
+        server.Protocol == ClientProtocol.Smtp ? "outgoingServer" : "incomingServer",
+        new XAttribute("type", server.Protocol.ToString().ToLowerInvariant()),
+        new XElement("hostname", server.HostName),
+        new XElement("port", server.Port),
+        new XElement(
+            "socketType",
+            server.Tls switch { ClientTls.Implicit => "SSL", ClientTls.StartTls => "STARTTLS", _ => "plain" }),
+        new XElement("username", "%EMAILADDRESS%"),
+        new XElement("authentication", "password-cleartext"));
+}

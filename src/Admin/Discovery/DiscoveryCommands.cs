@@ -1,0 +1,79 @@
+using System.CommandLine;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Frontend.Commands;
+
+/// <summary>The "user client-settings" and "domain mta-sts" commands.</summary>
+internal static class DiscoveryCommands
+{
+    public static void AddTo(AdminCommands commands)
+    {
+        commands.AddToGroup("user", ClientSettings);
+        commands.AddToGroup("domain", MtaSts);
+    }
+
+    private static Command ClientSettings(Terminal terminal, AdminTarget target)
+    {
+        var address = new Argument<string>("address") { Description = "The user, such as ann@example.test" };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var command = new Command("client-settings", "Shows the settings for a user's mail client") { address, json };
+        command.SetExamples("user client-settings ann@example.test");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var settings = await client.GetAsync(
+                $"users/{AdminClient.Escape(arguments.GetRequiredValue(address))}/client-settings",
+                DiscoveryJson.Default.ClientSettingsView, cancellationToken);
+            if (arguments.GetValue(json))
+            {
+                terminal.Json(settings, DiscoveryJson.Default.ClientSettingsView);
+                return;
+            }
+
+            terminal.Table(
+                ["Protocol", "Server", "Port", "Security"],
+                [.. settings.Servers.Select(static one => new[] { one.Protocol, one.HostName, $"{one.Port}", one.Security })],
+                "The node has no listeners for mail clients.");
+            terminal.Line($"User name: {settings.UserName}");
+            if (settings.AppleProfileUrl is { } url)
+            {
+                terminal.Line($"Apple profile: {url}");
+            }
+        });
+        return command;
+    }
+
+    private static Command MtaSts(Terminal terminal, AdminTarget target)
+    {
+        var name = new Argument<string>("domain") { Description = "The domain, such as example.test" };
+        var mode = new Option<string?>("--mode")
+        {
+            Description = "Sets the mode: testing, enforce, none, or default for Discovery.MtaStsMode",
+        };
+        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var command = new Command("mta-sts", "Shows a domain's MTA-STS policy, or sets its mode") { name, mode, json };
+        command.SetExamples("domain mta-sts example.test", "domain mta-sts example.test --mode enforce");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var domain = arguments.GetRequiredValue(name);
+            var (path, type) = ($"domains/{AdminClient.Escape(domain)}/mta-sts", DiscoveryJson.Default.MtaStsView);
+            var policy = arguments.GetValue(mode) is { } chosen
+                ? await client.PutAsync(
+                    path, new(chosen.Equals("default", StringComparison.OrdinalIgnoreCase) ? null : chosen),
+                    DiscoveryJson.Default.MtaStsRequest, type, cancellationToken)
+                : await client.GetAsync(path, type, cancellationToken);
+            if (arguments.GetValue(json))
+            {
+                terminal.Json(policy, type);
+                return;
+            }
+
+            terminal.Line(policy.Policy.ReplaceLineEndings());
+            terminal.Line(policy.IsServed
+                ? $"Senders fetch this policy when _mta-sts.{domain} has the TXT record: {policy.RecordText}"
+                : "The node does not serve this policy, because Web.Bindings is empty.");
+        });
+        return command;
+    }
+}

@@ -1,0 +1,58 @@
+using MailCluster.Remote.Signing;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Manages the mode of the MTA-STS policy that the host serves for a domain (RFC 8461 §5).</summary>
+internal sealed class MtaStsOperations(
+    CallerDirectory lookup, DomainSettingStore settings, PublicEndpoints endpoints, DomainRecords records)
+{
+    public async Task<Outcome<MtaStsView>> GetAsync(Caller caller, string domain, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadTenant) is { } denied ? denied
+        : await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned
+            ? Refusal.NotFound("domain", domain)
+        : View((await settings.FindAsync(owned.Name, cancellationToken)).MtaStsMode);
+
+    public async Task<Outcome<MtaStsView>> SetAsync(
+        Caller caller, string domain, MtaStsRequest request, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var mode = request.Mode?.ToLowerInvariant();
+        if (mode is not (null or "testing" or "enforce" or "none"))
+        {
+            return Refusal.Invalid("The mode", "Use testing, enforce or none.");
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        if (mode == "enforce" && await records.FindUnlistedExchangerAsync(
+            DomainName.ToAscii(owned.Name), endpoints.Exchangers, cancellationToken) is { } other)
+        {
+            return Refusal.Conflict(
+                "The policy would block mail",
+                $"{owned.Name} has the MX host {other}, but the policy allows only "
+                + $"{string.Join(", ", endpoints.Exchangers)}. Change the MX record first.");
+        }
+
+        var old = await settings.FindAsync(owned.Name, cancellationToken);
+        using var audit = caller.Audit("domain.mta-sts", owned).Set("mode", old.MtaStsMode, mode);
+        await settings.SetMtaStsAsync(owned.Id, mode, cancellationToken);
+        return View(mode);
+    }
+
+    private MtaStsView View(string? chosenMode)
+    {
+        var hosted = endpoints.StsPolicyOf(chosenMode);
+        return new(
+            hosted.Policy.Mode.ToString().ToLowerInvariant(), chosenMode is null, hosted.Text,
+            $"v=STSv1; id={hosted.Id}", endpoints.WebHostName is not null);
+    }
+}

@@ -1,0 +1,56 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+using MailCluster.Remote.Policy;
+
+namespace MailCluster.Frontend.Admin;
+
+internal enum ClientProtocol
+{
+    Imap,
+    Pop3,
+    Smtp,
+}
+
+/// <summary>In the order of preference (RFC 8314 §3).</summary>
+internal enum ClientTls
+{
+    Implicit,
+    StartTls,
+    None,
+}
+
+/// <param name="HostName">With A-labels.</param>
+internal sealed record ClientServer(ClientProtocol Protocol, string HostName, int Port, ClientTls Tls);
+
+/// <summary>Where clients and other servers reach this host from outside. All names have A-labels.</summary>
+/// <param name="Servers">By protocol, and then the preferred one first.</param>
+/// <param name="WebHostName">Null if there is no web listener.</param>
+/// <param name="Exchangers">The names in the MX records of hosted domains.</param>
+internal sealed record PublicEndpoints(
+    ImmutableArray<ClientServer> Servers, string? WebHostName, int WebPort, ImmutableArray<string> Exchangers,
+    StsMode DefaultStsMode, TimeSpan StsMaxAge)
+{
+    /// <summary>The names for which the host needs a certificate.</summary>
+    public IEnumerable<string> HostNames => Exchangers.Concat(Servers.Select(static server => server.HostName))
+        .Append(WebHostName).OfType<string>().Distinct();
+
+    /// <summary>The scheme and authority of the web listener, without a slash at the end.</summary>
+    public string? WebOrigin => WebHostName is null ? null
+        : WebPort == 443 ? $"https://{WebHostName}" : FormattableString.Invariant($"https://{WebHostName}:{WebPort}");
+
+    /// <param name="chosenMode">The domain's own mode, or null.</param>
+    public HostedStsPolicy StsPolicyOf(string? chosenMode) => new(new(
+        Enum.TryParse<StsMode>(chosenMode, ignoreCase: true, out var mode) ? mode : DefaultStsMode, StsMaxAge,
+        Exchangers));
+}
+
+/// <summary>The MTA-STS policy of a hosted domain.</summary>
+internal sealed record HostedStsPolicy(StsPolicy Policy)
+{
+    /// <summary>The policy file (RFC 8461 §3.2).</summary>
+    public string Text => Policy.ToText().ReplaceLineEndings("\r\n") + "\r\n";
+
+    /// <summary>The id for the TXT record. It changes with the policy and is the same on all nodes.</summary>
+    public string Id => Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(Text)).AsSpan(0, 8));
+}

@@ -1,0 +1,23 @@
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>The routes of <see cref="DkimOperations"/>.</summary>
+internal static class DkimEndpoints
+{
+    public static void Map(RouteGroupBuilder admin)
+    {
+        var api = admin.Tagged("Domains");
+        api.MapPut("/domains/{domain}/keys/{selector}",
+                (string domain, string selector, DkimKeyImport key, Caller caller, DkimOperations dkim,
+                    CancellationToken cancel) => dkim.ImportAsync(caller, domain, selector, key, cancel).OkAsync())
+            .Describe("importSigningKey", "Imports a DKIM key, which signs once its record is published", 404, 409);
+        api.MapGet("/domains/{domain}/dkim",
+                (string domain, Caller caller, DkimOperations dkim, CancellationToken cancel) =>
+                    dkim.GetSettingsAsync(caller, domain, cancel).OkAsync())
+            .Describe("getDkimSettings", "Shows a domain's DKIM algorithms and rotation schedule", 404);
+        api.MapPut("/domains/{domain}/dkim",
+                (string domain, DkimSettings settings, Caller caller, DkimOperations dkim, CancellationToken cancel) =>
+                    dkim.SetSettingsAsync(caller, domain, settings, cancel).OkAsync())
+            .Describe("setDkimSettings", "Sets a domain's DKIM algorithms and rotation schedule", 404)
+            .WithDescription("An algorithm that is no longer chosen keeps signing until a key of a chosen one signs.");
+    }
+}

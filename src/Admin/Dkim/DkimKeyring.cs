@@ -1,0 +1,135 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.Signing;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>
+/// Moves a domain's DKIM keys through their life: pending until DNS shows the record, signing, and replaced by a newer
+/// key. The caller has been authorized, and is only named in the audit log.
+/// </summary>
+internal sealed class DkimKeyring(
+    ISigningKeyStore store, DomainSettingStore settings, DkimRotationStore rotations, DomainRecords records,
+    TimeProvider time)
+{
+    /// <summary>A domain has both by default, because not all receivers support Ed25519 (RFC 8463).</summary>
+    public static readonly string[] Algorithms = [SigningKeys.Rsa, SigningKeys.Ed25519];
+
+    /// <summary>Longer than signed mail waits in other servers' queues (RFC 5321 §4.5.4.1).</summary>
+    private static readonly TimeSpan KeepReplaced = TimeSpan.FromDays(7);
+
+    /// <summary>Creates the first keys of a domain, and a key for each chosen algorithm that has none.</summary>
+    public async Task AddMissingAsync(Caller caller, DomainRecord domain, CancellationToken cancellationToken)
+    {
+        var (chosen, keys) = await ReadAsync(domain, cancellationToken);
+        var wanted = chosen.DkimAlgorithms ?? (keys.IsEmpty ? Algorithms : []);
+        _ = await AddAsync(caller, domain, wanted.Except(keys.Select(static key => key.Algorithm)), cancellationToken);
+    }
+
+    /// <summary>Creates one pending key of each algorithm.</summary>
+    public async Task<DirectoryChange> AddAsync(
+        Caller caller, DomainRecord domain, IEnumerable<string> algorithms, CancellationToken cancellationToken)
+    {
+        foreach (var algorithm in algorithms)
+        {
+            // Generating an RSA key takes a tenth of a second, and this thread may also serve mail clients.
+            var key = await Task.Run(
+                () => SigningKeys.Make(domain.Name, algorithm, time.GetUtcNow()), cancellationToken);
+            using var audit = caller.Audit("dkim.add", domain).Set("selector", null, key.Selector);
+            if (await store.AddAsync(key, cancellationToken) is not DirectoryChange.Done and var failure)
+            {
+                return failure;
+            }
+        }
+
+        return DirectoryChange.Done;
+    }
+
+    /// <summary>
+    /// Activates the keys whose records are published. Keys of an algorithm that is no longer chosen stop signing only
+    /// when a chosen one signs, so that mail is never left unsigned.
+    /// </summary>
+    /// <param name="found">Records that were just checked, or null to look them up.</param>
+    /// <returns>The number of keys that were activated.</returns>
+    public async Task<int> ActivatePublishedAsync(
+        Caller caller, DomainRecord domain, ImmutableArray<PublishedRecord>? found, CancellationToken cancellationToken)
+    {
+        var (chosen, keys) = await ReadAsync(domain, cancellationToken);
+        var activated = 0;
+        foreach (var key in keys.Where(key => !key.IsActive && chosen.Allows(key.Algorithm)))
+        {
+            var record = found is null ? await records.CheckKeyAsync(key, cancellationToken)
+                : found.Value.FirstOrDefault(record => record.Name == SigningKeys.RecordName(key));
+            if (record?.State == RecordState.Right)
+            {
+                using var audit = caller.Audit("dkim.activate", domain).Set("selector", null, key.Selector);
+                activated += await rotations.ActivateAsync(
+                    key.Domain, key.Selector, time.GetUtcNow(), cancellationToken) ? 1 : 0;
+            }
+        }
+
+        if (activated > 0 || keys.Any(key => key.IsActive && chosen.Allows(key.Algorithm)))
+        {
+            foreach (var key in keys.Where(key => key.IsActive && !chosen.Allows(key.Algorithm)))
+            {
+                using var audit = caller.Audit("dkim.deactivate", domain).Set("selector", key.Selector, null);
+                _ = await store.SetActiveAsync(key.Domain, key.Selector, isActive: false, cancellationToken);
+            }
+        }
+
+        return activated;
+    }
+
+    /// <summary>Takes the steps of a scheduled rotation that are due. Repeating it changes nothing.</summary>
+    public async Task RotateAsync(Caller caller, DomainRecord domain, CancellationToken cancellationToken)
+    {
+        await AddMissingAsync(caller, domain, cancellationToken);
+        _ = await ActivatePublishedAsync(caller, domain, null, cancellationToken);
+        var keys = (await ViewAsync(domain, cancellationToken)).Keys;
+        var now = time.GetUtcNow();
+        foreach (var key in keys.Where(key => key.State == DkimKeyState.Replaced && key.Next <= now))
+        {
+            using var audit = caller.Audit("dkim.remove", domain).Set("selector", key.Selector, null);
+            _ = await store.RemoveAsync(DomainName.ToAscii(domain.Name), key.Selector, cancellationToken);
+        }
+
+        _ = await AddAsync(
+            caller, domain,
+            keys.Where(key => key.State == DkimKeyState.Signing && key.Next <= now).Select(static key => key.Algorithm),
+            cancellationToken);
+    }
+
+    public async Task<SigningKeysView> ViewAsync(DomainRecord domain, CancellationToken cancellationToken)
+    {
+        var (chosen, keys) = await ReadAsync(domain, cancellationToken);
+        var since = await rotations.ListActivationsAsync(DomainName.ToAscii(domain.Name), cancellationToken);
+        return new([.. keys.Select(View)]);
+
+        // The list is newest first, and the newest active key of each algorithm signs.
+        SigningKeyView View(SigningKey key)
+        {
+            var siblings = keys.Where(other => other.Algorithm == key.Algorithm).ToList();
+            var (signer, own) = (siblings.FindIndex(static other => other.IsActive), siblings.IndexOf(key));
+            var state = own == signer ? DkimKeyState.Signing
+                : !chosen.Allows(key.Algorithm) ? DkimKeyState.Unused
+                : signer < 0 || own < signer ? DkimKeyState.Pending : DkimKeyState.Replaced;
+            return new(
+                key.Selector, key.Algorithm, key.Made, key.IsActive, SigningKeys.RecordName(key),
+                SigningKeys.RecordText(key))
+            {
+                State = state,
+                Next = chosen.DkimRotationDays is not { } days || signer < 0 || !chosen.Allows(key.Algorithm)
+                    || !since.TryGetValue(siblings[signer].Selector, out var start) ? null
+                    : state == DkimKeyState.Replaced ? start + KeepReplaced
+                    : signer == 0 ? start.AddDays(days) : null,
+            };
+        }
+    }
+
+    private async Task<(DomainSettings Chosen, ImmutableArray<SigningKey> Keys)> ReadAsync(
+        DomainRecord domain, CancellationToken cancellationToken) =>
+        (await settings.FindAsync(domain.Name, cancellationToken),
+            await store.ListAsync(domain.Name, cancellationToken));
+}

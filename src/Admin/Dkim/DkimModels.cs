@@ -1,0 +1,36 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>The values of <see cref="SigningKeyView.State"/>.</summary>
+internal static class DkimKeyState
+{
+    public const string Pending = "pending";
+    public const string Signing = "signing";
+    public const string Replaced = "replaced";
+
+    /// <summary>The key's algorithm is not chosen for the domain.</summary>
+    public const string Unused = "unused";
+}
+
+internal sealed record DkimSettings(
+    [property: Description("The algorithms that sign: rsa-sha256, ed25519-sha256 or both. Null means the default: "
+        + "every algorithm for which the domain has a key")]
+    IReadOnlyList<string>? Algorithms = null,
+    [property: Description("A new key is created when the current one has signed for this many days. Null means "
+        + "never")]
+    int? RotationDays = null);
+
+internal sealed record DkimKeyImport(
+    [property: Description("An RSA or Ed25519 private key, in PEM or base64")] string PrivateKey);
+
+internal sealed record ImportedDkimKey(
+    SigningKeyView Key, [property: Description("Says whether the key signs, and if not, why")] string Why);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(DkimSettings))]
+[JsonSerializable(typeof(DkimKeyImport))]
+[JsonSerializable(typeof(ImportedDkimKey))]
+internal sealed partial class DkimJson : JsonSerializerContext;

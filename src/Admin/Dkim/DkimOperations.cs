@@ -1,0 +1,151 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.Signing;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Imports DKIM keys, and manages a domain's algorithms and rotation schedule.</summary>
+internal sealed class DkimOperations(
+    CallerDirectory lookup, ISigningKeyStore store, DomainSettingStore settings, DkimKeyring keyring,
+    DomainRecords records, TimeProvider time)
+{
+    /// <summary>A replaced key is kept for a week, so a shorter period would pile up keys.</summary>
+    public const int RotationDaysMin = 7;
+
+    public const int RotationDaysMax = 3650;
+
+    public async Task<Outcome<DkimSettings>> GetSettingsAsync(
+        Caller caller, string domain, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        var stored = await settings.FindAsync(owned.Name, cancellationToken);
+        return new DkimSettings(stored.DkimAlgorithms, stored.DkimRotationDays);
+    }
+
+    /// <summary>Replaces both settings, and creates a key for a chosen algorithm that has none.</summary>
+    public async Task<Outcome<DkimSettings>> SetSettingsAsync(
+        Caller caller, string domain, DkimSettings request, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(Permission.ChangeTenant) ?? Check(request)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        var old = await settings.FindAsync(owned.Name, cancellationToken);
+        var algorithms = request.Algorithms is { } named
+            ? DkimKeyring.Algorithms.Intersect(named.Select(AlgorithmOf).OfType<string>()).ToArray() : null;
+        using (caller.Audit("dkim.settings", owned).Set("algorithms", old.DkimAlgorithms, algorithms)
+            .Set("rotationDays", old.DkimRotationDays, request.RotationDays))
+        {
+            await settings.SetDkimAsync(owned.Id, algorithms, request.RotationDays, cancellationToken);
+        }
+
+        // With a schedule, the rotation job is due now, and would create the same keys a second time.
+        if (request.RotationDays is null)
+        {
+            await keyring.AddMissingAsync(caller, owned, cancellationToken);
+        }
+
+        _ = await keyring.ActivatePublishedAsync(caller, owned, null, cancellationToken);
+        return new DkimSettings(algorithms, request.RotationDays);
+    }
+
+    /// <summary>The key signs at once if DNS already shows it. Importing the same key again changes nothing.</summary>
+    public async Task<Outcome<ImportedDkimKey>> ImportAsync(
+        Caller caller, string domain, string selector, DkimKeyImport request, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(Permission.ChangeTenant) ?? CheckSelector(selector, domain)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        var (parsed, problem) = await Task.Run(
+            () => (DkimKeyText.Parse(request.PrivateKey, out var why), why), cancellationToken);
+        if (parsed is null)
+        {
+            return Refusal.Invalid("The private key", problem);
+        }
+
+        var key = new SigningKey(
+            DomainName.ToAscii(owned.Name), selector.ToLowerInvariant(), parsed.Algorithm, parsed.PrivateKey,
+            time.GetUtcNow(), IsActive: false);
+        if (await AddAsync(caller, owned, key, cancellationToken) is { } conflict)
+        {
+            return conflict;
+        }
+
+        var record = await records.CheckKeyAsync(key, cancellationToken);
+        _ = await keyring.ActivatePublishedAsync(caller, owned, [record], cancellationToken);
+        return (await keyring.ViewAsync(owned, cancellationToken)).Keys
+            .FirstOrDefault(view => view.Selector == key.Selector) is { } imported
+            ? new ImportedDkimKey(imported, Explain(imported, record)) : Refusal.NotFound("key", selector);
+    }
+
+    private static string Explain(SigningKeyView key, PublishedRecord record) => key.State switch
+    {
+        DkimKeyState.Signing => "DNS shows the key, so it signs the domain's mail.",
+        DkimKeyState.Replaced => "The key does not sign, because the domain has a newer one.",
+        DkimKeyState.Unused => $"The key does not sign, because {key.Algorithm} is not chosen for the domain.",
+        _ => $"The key does not sign yet. {record.Why}",
+    };
+
+    /// <summary>Also accepts the short names of the k= tag.</summary>
+    private static string? AlgorithmOf(string name) => Array.Find(DkimKeyring.Algorithms, known =>
+        known.Equals(name, StringComparison.OrdinalIgnoreCase)
+        || known.Equals($"{name}-sha256", StringComparison.OrdinalIgnoreCase));
+
+    private static Refusal? Check(DkimSettings request) =>
+        request.Algorithms is { } named && (named.Count == 0 || named.Any(static name => AlgorithmOf(name) is null))
+            ? Refusal.Invalid("The list of algorithms", "Choose rsa-sha256, ed25519-sha256 or both.")
+        : request.RotationDays is < RotationDaysMin or > RotationDaysMax
+            ? Refusal.Invalid("The rotation period", $"Use {RotationDaysMin} to {RotationDaysMax} days.")
+        : null;
+
+    /// <summary>RFC 6376 §3.1. Underscores are accepted too, because published selectors contain them.</summary>
+    private static Refusal? CheckSelector(string selector, string domain) =>
+        selector.Contains("_domainkey", StringComparison.OrdinalIgnoreCase)
+            ? Refusal.Invalid("The selector", "Give only the part of the record's name before \"._domainkey\".")
+        : $"{selector}._domainkey.{DomainName.ToAscii(domain)}".Length > 253 || !selector.Split('.').All(
+            static label => label is { Length: > 0 and <= 63 } and not (['-', ..] or [.., '-'])
+                && label.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
+            ? Refusal.Invalid("The selector", "Use labels of up to 63 letters, digits and hyphens, such as \"mail\".")
+        : null;
+
+    private async Task<Refusal?> AddAsync(
+        Caller caller, DomainRecord domain, SigningKey key, CancellationToken cancellationToken)
+    {
+        using var audit = caller.Audit("dkim.import", domain).Set("selector", null, key.Selector)
+            .Set("algorithm", null, key.Algorithm);
+        var change = await store.AddAsync(key, cancellationToken);
+        if (change != DirectoryChange.AlreadyExists)
+        {
+            return Refusal.From(change, "key", key.Selector, "The domain has too many keys; remove old ones.");
+        }
+
+        return (await store.ListAsync(key.Domain, cancellationToken)).Any(
+            old => old.Selector == key.Selector && old.PrivateKey.Span.SequenceEqual(key.PrivateKey.Span))
+            ? null
+            : Refusal.Conflict(
+                "The selector is in use", $"{domain.Name} has another key named {key.Selector}. Remove it first.");
+    }
+}

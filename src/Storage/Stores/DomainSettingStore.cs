@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>A domain's choices. Null means the default.</summary>
+/// <param name="DkimAlgorithms">The algorithms that may sign.</param>
+/// <param name="DkimRotationDays">How long a key signs before its successor is created.</param>
+internal sealed record DomainSettings(string[]? DkimAlgorithms, int? DkimRotationDays, string? MtaStsMode)
+{
+    public bool Allows(string algorithm) => DkimAlgorithms?.Contains(algorithm) ?? true;
+
+    /// <summary>Returns the keys whose records the domain should publish.</summary>
+    public ImmutableArray<SigningKey> ToPublish(ImmutableArray<SigningKey> keys) =>
+        [.. keys.Where(key => key.IsActive || Allows(key.Algorithm))];
+}
+
+/// <summary>Stores <see cref="DomainSettings"/>. All nodes are notified of a change.</summary>
+internal sealed class DomainSettingStore(ISqlEngine engine)
+{
+    public const string DkimRotationDays = "dkim_rotation_days";
+
+    private const string DkimAlgorithms = "dkim_algorithms";
+    private const string MtaStsMode = "mta_sts_mode";
+
+    private const string Find =
+        "SELECT s.name, s.value FROM domain d JOIN domain_setting s ON s.domain = d.id WHERE d.folded IN ($1, $2)";
+
+    private const string Set =
+        "INSERT INTO domain_setting (domain, name, value) SELECT id, $2, $3 FROM domain WHERE id = $1 "
+        + "ON CONFLICT (domain, name) DO UPDATE SET value = excluded.value "
+        + "WHERE domain_setting.value <> excluded.value";
+
+    private static readonly ChangeNotice s_notice = new("");
+
+    /// <summary>Returns the defaults for an unknown domain.</summary>
+    public async ValueTask<DomainSettings> FindAsync(string domain, CancellationToken cancellationToken)
+    {
+        var folded = DomainName.Fold(domain);
+        var rows = await engine.ReadAsync(
+            session => session.ListAsync(
+                Find, static row => (Name: row.Text(0), Value: row.Text(1)), folded,
+                DomainName.OtherForm(folded) ?? folded),
+            cancellationToken).ConfigureAwait(false);
+        string? Value(string name) => rows.FirstOrDefault(row => row.Name == name).Value;
+        return new(
+            Value(DkimAlgorithms)?.Split(','),
+            Value(DkimRotationDays) is { } days ? int.Parse(days, CultureInfo.InvariantCulture) : null,
+            Value(MtaStsMode));
+    }
+
+    /// <summary>A changed rotation is due at once.</summary>
+    public Task SetDkimAsync(
+        DomainId domain, string[]? algorithms, int? rotationDays, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            async session =>
+            {
+                var list = algorithms is null ? null : string.Join(',', algorithms);
+                var days = rotationDays?.ToString(CultureInfo.InvariantCulture);
+                var changed = await SetAsync(session, domain, DkimAlgorithms, list).ConfigureAwait(false)
+                    + await SetAsync(session, domain, DkimRotationDays, days).ConfigureAwait(false);
+                return changed == 0 ? 0 : changed + await session.RunAsync(
+                    "UPDATE domain_setting SET due = 0 WHERE domain = $1 AND name = $2", domain.Value, DkimRotationDays)
+                    .ConfigureAwait(false);
+            },
+            static changed => changed > 0 ? s_notice : default, cancellationToken);
+
+    public Task SetMtaStsAsync(DomainId domain, string? mode, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            session => SetAsync(session, domain, MtaStsMode, mode),
+            static changed => changed > 0 ? s_notice : default, cancellationToken);
+
+    private static ValueTask<int> SetAsync(ISqlSession session, DomainId domain, string name, string? value) =>
+        value is null
+            ? session.RunAsync("DELETE FROM domain_setting WHERE domain = $1 AND name = $2", domain.Value, name)
+            : session.RunAsync(Set, domain.Value, name, value);
+}
