@@ -64,6 +64,8 @@ internal static class Navigation
     public static readonly Tab[] DomainTabs =
     [
         new("DNS records", "", Permission.ReadTenant),
+        new("DKIM keys", "/keys", Permission.ReadTenant),
+        new("MTA-STS", "/mta-sts", Permission.ReadTenant),
         new("Settings", "/settings", Permission.ReadTenant),
         new("Removed users", "/removed", Permission.ReadTenant),
     ];

@@ -32,6 +32,7 @@ internal static partial class PageTable
     public static IReadOnlyList<PageRow> All =>
     [
         .. LoginPages,
+        .. DkimPages,
         .. CertificatePages,
         .. AccessPages,
     ];
