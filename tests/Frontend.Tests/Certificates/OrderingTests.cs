@@ -222,6 +222,7 @@ public sealed class OrderingTests
         Assert.Null(await operations.RenewAsync(tenant, "mail.xn--bcher-kva.test.", Token));
         await rig.RunAsync();
         Assert.Equal(2, rig.OrdersFor("mail.xn--bcher-kva.test").Count);
+        Assert.True((await rig.ServedAsync("mail.bücher.test")).MatchesHostname("mail.xn--bcher-kva.test"));
 
         var first = (await operations.ListAsync(Caller.Host, null, false, new(null, 2), Token)).Value!;
         var second = (await operations.ListAsync(Caller.Host, null, false, new(first.Next, 2), Token)).Value!;

@@ -70,9 +70,14 @@ internal sealed class CertificateCache : IDisposable
                 () => EdgeLog.CertificateReloaded(log, pair.CertificateFile),
                 problem => EdgeLog.CertificateBroken(log, problem))),
         ];
-        Handshake = (_, hello, _, _) => Stored is null
-            ? new((FindFile(hello.ServerName) ?? _entries[0].Value).GetOptionsAsync())
-            : PickAsync(Stored, hello.ServerName);
+        Handshake = (_, hello, _, _) =>
+        {
+            // Clients send A-labels (RFC 6066 §3), which .NET decodes to Unicode.
+            var name = DomainName.ToAscii(hello.ServerName);
+            return Stored is null
+                ? new((FindFile(name) ?? _entries[0].Value).GetOptionsAsync())
+                : PickAsync(Stored, name);
+        };
     }
 
     /// <summary>False if there is no certificate, so TLS cannot be offered.</summary>
@@ -163,7 +168,6 @@ internal sealed class CertificateCache : IDisposable
             chain.ImportFromPemFile(files.CertificateFile);
             using var key = (AsymmetricAlgorithm?)leaf.GetRSAPrivateKey() ?? leaf.GetECDsaPrivateKey()
                 ?? throw new CryptographicException("Its key is neither RSA nor ECDSA.");
-            // Clients send A-labels in SNI (RFC 6066 §3).
             IReadOnlyList<string> names =
                 [.. (files.Names.Count > 0 ? files.Names : NamesIn(leaf)).Select(DomainName.ToAscii)];
             return new Entry(names, leaf, chain);
