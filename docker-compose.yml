@@ -1,6 +1,6 @@
 # A cluster on one machine: three nodes behind HAProxy, with PostgreSQL, Prometheus and Grafana.
 #
-#   deploy/compose/secrets.sh       # generate the passwords, once
+#   deploy/compose/secrets.sh       # generate the passwords and the master key, once
 #   docker compose up --detach --build
 #   docker compose exec node1 mailcluster domain add example.test
 #
@@ -30,6 +30,7 @@ x-node: &node
       condition: service_healthy
   secrets:
     - pgpass
+    - master_key
   configs:
     - source: mailcluster
       target: /etc/mailcluster/mailcluster.json
@@ -45,6 +46,14 @@ x-node-environment: &node-environment
   # The driver reads the password from Passfile, which has the format of ~/.pgpass.
   MailCluster__Store__ConnectionString: >-
     Host=postgres;Port=5432;Database=mailcluster;Username=mailcluster;Passfile=/run/secrets/pgpass;Target Session Attributes=read-write
+  # secrets.sh sets MAILCLUSTER_MASTER_KEY in .env. Without it, the secrets in the database are not encrypted.
+  MailCluster__Store__MasterKeyFile: ${MAILCLUSTER_MASTER_KEY:+/run/secrets/master_key}
+  # The public name of this machine, for mail clients and MX records (docs/discovery.md).
+  # MailCluster__Discovery__HostName: mail.example.org
+  # MailCluster__Outbound__Exchangers__0: mail.example.org
+  # Certificates by ACME (docs/tls.md).
+  # MailCluster__Acme__DirectoryUrl: https://acme-v02.api.letsencrypt.org/directory
+  # MailCluster__Acme__Email: hostmaster@example.org
   # Outbound.Enabled is false, so outbound mail is accepted from users and stays in the queue. To send it,
   # uncomment these lines and give the name in the PTR record of this machine's address (docs/outbound.md).
   # MailCluster__Outbound__Enabled: "true"
@@ -108,6 +117,8 @@ services:
       - "995:2995"
       - "143:2143"
       - "993:2993"
+      - "443:8443"
+      - "80:8081"
     # The nodes accept the PROXY protocol only from this fixed address. Do not add HAProxy to another network of the
     # nodes, or it could connect from a different address.
     networks:
@@ -224,5 +235,7 @@ secrets:
     file: ./deploy/compose/secrets/postgres_password
   pgpass:
     file: ./deploy/compose/secrets/pgpass
+  master_key:
+    file: ${MAILCLUSTER_MASTER_KEY:-/dev/null}
   grafana_password:
     file: ./deploy/compose/secrets/grafana_password

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes the passwords of docker-compose.yml where there are none yet. Run it once, before the first `docker compose up`.
-#   secrets.sh [DIRECTORY]     deploy/compose/secrets unless told
+# Creates the passwords and the master key of docker-compose.yml unless they exist. Run it before `docker compose up`.
+#   secrets.sh [DIRECTORY [ENV_FILE]]     the defaults are deploy/compose/secrets and the .env beside docker-compose.yml
 set -euo pipefail
 directory=${1:-$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/secrets}
 umask 077
@@ -18,4 +18,13 @@ keep grafana_password "$(password)"
 # host:port:database:user:password, as PostgreSQL's clients read it
 keep pgpass "postgres:5432:mailcluster:mailcluster:$(cat "$directory/postgres_password")
 "
+keep master_key "$(od -An -vtx1 -N32 /dev/urandom | tr -d ' \n')"
 echo "Passwords are in $directory"
+
+# Compose uses the key only if .env names it, so that an installation without a key still starts.
+if [ $# -eq 0 ]; then env_file=$directory/../../../.env key=./deploy/compose/secrets/master_key
+else env_file=${2:-} key=$(readlink -f "$directory/master_key"); fi
+if [ -n "$env_file" ] && ! grep -qs '^MAILCLUSTER_MASTER_KEY=' "$env_file"; then
+  printf '\nMAILCLUSTER_MASTER_KEY=%s\n' "$key" >>"$env_file"
+fi
+echo "Keep a copy of $directory/master_key on another machine. A backup cannot be decrypted without it."

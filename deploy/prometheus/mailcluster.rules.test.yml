@@ -211,3 +211,35 @@ tests:
             exp_annotations:
               summary: "600 messages are queued, and no remote server has accepted any for an hour"
               description: "Run `mailcluster queue why` to see the replies of remote servers. Outbound port 25 may be blocked, DNS may be down, or your IP address may be on a blocklist."
+  - name: certificates and directories stay stuck
+    interval: 1m
+    input_series:
+      - { series: 'mailcluster_acme_names{instance="node1:8080",state="failed"}', values: "2x400" }
+      - { series: 'mailcluster_acme_names{instance="node1:8080",state="expiring"}', values: "2x400" }
+      - { series: 'mailcluster_directory_failing{instance="node1:8080"}', values: "2x400" }
+      - { series: 'mailcluster_acme_names{instance="node1:8080",state="valid"}', values: "900x400" }
+    alert_rule_test:
+      - { eval_time: 5h, alertname: MailClusterCertificatesStuck, exp_alerts: [] }
+      - eval_time: 6h5m
+        alertname: MailClusterCertificatesStuck
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "The CA has refused certificates for 2 names for six hours"
+              description: "Run `mailcluster certificate list` to see why."
+      - { eval_time: 30m, alertname: MailClusterCertificatesNotRenewed, exp_alerts: [] }
+      - eval_time: 1h5m
+        alertname: MailClusterCertificatesNotRenewed
+        exp_alerts:
+          - exp_labels: { severity: warning, state: expiring }
+            exp_annotations:
+              summary: "The certificates of 2 names are expiring"
+              description: "Their renewal keeps failing. Run `mailcluster certificate list` to see why."
+      - { eval_time: 30m, alertname: MailClusterDirectorySyncFails, exp_alerts: [] }
+      - eval_time: 1h5m
+        alertname: MailClusterDirectorySyncFails
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "The LDAP sync of 2 tenants has failed or stopped"
+              description: "New and disabled users are not copied. Run `mailcluster directory show` for the tenant to see why."

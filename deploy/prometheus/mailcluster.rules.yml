@@ -144,3 +144,26 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has repeatedly failed to renew its cluster lease"
           description: A node that cannot renew its lease for 2.5 seconds gives up its mailboxes. Check CPU load, the network and PostgreSQL.
+  - name: mailcluster-domains
+    rules:
+      - alert: MailClusterCertificatesStuck
+        expr: max(mailcluster_acme_names{state="failed"}) > 0
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "The CA has refused certificates for {{ $value }} names for six hours"
+          description: "Run `mailcluster certificate list` to see why."
+      - alert: MailClusterCertificatesNotRenewed
+        expr: max by (state) (mailcluster_acme_names{state=~"expiring|expired"}) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificates of {{ $value }} names are {{ $labels.state }}"
+          description: "Their renewal keeps failing. Run `mailcluster certificate list` to see why."
+      - alert: MailClusterDirectorySyncFails
+        expr: max(mailcluster_directory_failing) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The LDAP sync of {{ $value }} tenants has failed or stopped"
+          description: "New and disabled users are not copied. Run `mailcluster directory show` for the tenant to see why."

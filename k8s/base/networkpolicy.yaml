@@ -19,6 +19,8 @@ spec:
         - port: pop3s
         - port: imap
         - port: imaps
+        - port: web
+        - port: redirect
     # Node to node.
     - from:
         - podSelector:

@@ -1,4 +1,4 @@
-# The service for mail clients: submission, IMAP and POP3.
+# The service for mail clients: submission, IMAP, POP3 and the web.
 apiVersion: v1
 kind: Service
 metadata:
@@ -28,3 +28,9 @@ spec:
     - name: imaps
       port: 993
       targetPort: imaps
+    - name: web
+      port: 443
+      targetPort: web
+    - name: redirect
+      port: 80
+      targetPort: redirect

@@ -75,6 +75,10 @@ spec:
               containerPort: 2143
             - name: imaps
               containerPort: 2993
+            - name: web
+              containerPort: 8443
+            - name: redirect
+              containerPort: 8081
             - name: links
               containerPort: 7000
             - name: http

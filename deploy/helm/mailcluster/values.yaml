@@ -35,6 +35,23 @@ links:
   # nodes must be stopped to turn this on or off.
   secretName: ""
 
+masterKey:
+  # A secret with the key under which DKIM keys, certificates and other secrets in the database are encrypted. If empty,
+  # they are stored unencrypted. Keep a copy outside the cluster, because a backup cannot be decrypted without it.
+  secretName: ""
+  secretKey: master.key
+
+# An Ingress for the console and the API, in addition to ports 443 and 80 of the clients' service.
+ingress:
+  enabled: false
+  className: ""
+  hosts: []
+  # A secret with the certificate for these hosts. If empty, the controller's default certificate is used.
+  tlsSecretName: ""
+  annotations: {}
+  # The networks of the controller's pods, such as [10.244.0.0/16]. Their X-Forwarded-For headers are trusted.
+  trustedProxies: []
+
 autoscaling:
   # Scales by the number of connections, which prometheus-adapter must provide (deploy/prometheus/adapter.yml). Without
   # the adapter, the number of nodes is only kept between minReplicas and maxReplicas.
@@ -111,6 +128,11 @@ networkPolicy:
       podSelector:
         matchLabels:
           k8s-app: kube-dns
+  # The ingress controller, if ingress.enabled is true.
+  ingressController:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: ingress-nginx
   # The destinations allowed for outbound mail (ports 25, 465 and 587), MTA-STS policies and ACME (443), and tenants' LDAP
   # servers (389 and 636). Private networks are excluded.
   otherHosts:
@@ -156,6 +178,16 @@ configuration:
     Bindings:
       - { Name: imap, Endpoint: "0.0.0.0:2143", Tls: StartTls }
       - { Name: imaps, Endpoint: "0.0.0.0:2993", Tls: Implicit }
+  # The listener "web" serves the console, the API and client discovery on port 443 of the clients' service. "redirect"
+  # serves ACME challenges and redirects on port 80. Remove a listener to close its port.
+  Web:
+    Bindings:
+      - { Name: web, Endpoint: "0.0.0.0:8443", Tls: Implicit }
+      - { Name: redirect, Endpoint: "0.0.0.0:8081", Tls: None, RedirectToHttps: true }
+  # The ports that mail clients are told to use. Add HostName, the name of the clients' service in your DNS.
+  Discovery: { Imap: { Port: 993 }, Pop3: { Port: 995 }, Submission: { Port: 465 } }
+  # For certificates by ACME (docs/tls.md), add:
+  # Acme: { DirectoryUrl: "https://acme-v02.api.letsencrypt.org/directory", Email: hostmaster@example.net }
   # The volume is small and holds no mail, so it would never have the default of 1 GiB free.
   BackPressure: { MinFreeDisk: 67108864 }
   Cluster: { Endpoint: "0.0.0.0:7000" }

@@ -31,6 +31,10 @@ spec:
               value: "[::]:2143"
             - name: MailCluster__Imap__Bindings__1__Endpoint
               value: "[::]:2993"
+            - name: MailCluster__Web__Bindings__0__Endpoint
+              value: "[::]:8443"
+            - name: MailCluster__Web__Bindings__1__Endpoint
+              value: "[::]:8081"
             - name: MailCluster__Cluster__Endpoint
               value: "[::]:7000"
             - name: MailCluster__Http__Endpoint

@@ -5,6 +5,11 @@ kind: Kustomization
 namespace: mailcluster
 resources:
   - ../../base
+# Optional parts; see docs/deployment.md. A new cluster should have a master key.
+# components:
+#   - ../../components/master-key
+#   - ../../components/acme
+#   - ../../components/ipv6
 images:
   - name: mailcluster
     newName: registry.example.net/mail/mailcluster

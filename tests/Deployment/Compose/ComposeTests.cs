@@ -78,7 +78,8 @@ public sealed class ComposeTests
             Assert.All(
                 options.Smtp.Bindings.Select(binding => binding.ProxyProtocolFrom)
                     .Concat(options.Pop3.Bindings.Select(binding => binding.ProxyProtocolFrom))
-                    .Concat(options.Imap.Bindings.Select(binding => binding.ProxyProtocolFrom)),
+                    .Concat(options.Imap.Bindings.Select(binding => binding.ProxyProtocolFrom))
+                    .Concat(options.Web.Bindings.Select(binding => binding.ProxyProtocolFrom)),
                 ranges => Assert.Equal($"{balancer}/32", Assert.Single(ranges).ToString()));
             Assert.Equal("12m", service["stop_grace_period"].Text());
             Assert.True(options.Node.DrainTimeout < TimeSpan.FromMinutes(12));
@@ -121,8 +122,10 @@ public sealed class ComposeTests
             var made = Directory.GetFiles(directory.FullName).ToDictionary(path =>
                 Path.GetFileName(path)!, System.IO.File.ReadAllText);
 
-            Assert.Equal(File["secrets"]!.AsObject().Select(pair =>
-                Path.GetFileName(pair.Value!["file"].Text())).Order(), made.Keys.Order());
+            Assert.Equal(File["secrets"].Keys().Order(), made.Keys.Order());
+            Assert.All(File["secrets"]!.AsObject().Where(pair => pair.Key != "master_key"),
+                pair => Assert.Equal($"./deploy/compose/secrets/{pair.Key}", pair.Value!["file"].Text()));
+            Assert.Matches("^[0-9a-f]{64}$", made["master_key"]);
             Assert.Matches("^[A-Za-z0-9]{40}$", made["postgres_password"]);
             Assert.Equal($"postgres:5432:mailcluster:mailcluster:{made["postgres_password"]}\n", made["pgpass"]);
             Assert.NotEqual(made["postgres_password"], made["grafana_password"]);
@@ -139,6 +142,37 @@ public sealed class ComposeTests
 
         // The secrets must never be committed.
         Assert.Contains("/deploy/compose/secrets/\n", Repository.Read(".gitignore"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_script_names_the_master_key_in_the_env_file_once_and_keeps_its_other_lines()
+    {
+        var directory = Directory.CreateTempSubdirectory("mailcluster-deploy-");
+        try
+        {
+            var env = Path.Combine(directory.FullName, ".env");
+            System.IO.File.WriteAllText(env, "OTHER=1");
+            await Tool.RunAsync("bash", "deploy/compose/secrets.sh", directory.FullName, env);
+            await Tool.RunAsync("bash", "deploy/compose/secrets.sh", directory.FullName, env);
+
+            Assert.Equal(
+                ["OTHER=1", $"MAILCLUSTER_MASTER_KEY={directory.FullName}/master_key"],
+                System.IO.File.ReadAllLines(env));
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
+
+    [Fact]
+    public void Without_the_env_file_a_node_gets_an_empty_variable_and_has_no_master_key()
+    {
+        const string Name = "MailCluster__Store__MasterKeyFile";
+
+        Assert.All(Nodes, pair => Assert.Equal(
+            "${MAILCLUSTER_MASTER_KEY:+/run/secrets/master_key}", pair.Service["environment"]![Name].Text()));
+        Assert.Null(ProgramOptions.Load("{}", [new(Name, "")]).Store.MasterKeyFile);
     }
 
     [Fact]

@@ -28,7 +28,7 @@ public sealed class RunningNodeTests : IAsyncLifetime
         environment.AddRange(Enumerable.Range(0, 3).Select(
             index => KeyValuePair.Create($"MailCluster__Smtp__Bindings__{index}__Endpoint", "127.0.0.1:0")));
         environment.AddRange(
-            from protocol in new[] { "Pop3", "Imap" }
+            from protocol in new[] { "Pop3", "Imap", "Web" }
             from index in Enumerable.Range(0, 2)
             select KeyValuePair.Create($"MailCluster__{protocol}__Bindings__{index}__Endpoint", "127.0.0.1:0"));
         _node = await Composition.OpenAsync(

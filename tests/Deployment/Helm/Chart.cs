@@ -17,6 +17,15 @@ internal static class Chart
         database: { secretName: "1234", port: 6432 }
         tls: { secretName: "true" }
         links: { secretName: links }
+        masterKey: { secretName: master }
+        ingress:
+          enabled: true
+          className: nginx
+          hosts: [mail.example.net, "*.example.org"]
+          tlsSecretName: console
+          annotations: { nginx.ingress.kubernetes.io/proxy-body-size: 0 }
+          trustedProxies: [10.244.0.0/16]
+        configuration: { Acme: { DirectoryUrl: "https://ca.example.net/directory" } }
         autoscaling: { connectionsPerNode: 1000000 }
         oneNodePerHost: true
         nodeSelector: { mail: true }

@@ -46,6 +46,31 @@ public sealed partial class ChartTests
         AssertSame(expected, (await Chart.RenderAsync(values)).Objects);
     }
 
+    [Fact]
+    public async Task It_gives_the_settings_and_ports_of_the_components()
+    {
+        var expected = new Manifests(await Kustomization.BuildAsync("tests/Deployment/Kubernetes/AllComponents"));
+        var theirs = expected.Options("fd00::5");
+        var found = await Chart.RenderAsync($$"""
+            {{Prod}}
+            ipFamilies: [IPv6]
+            masterKey: { secretName: mailcluster-master-key }
+            configuration: { Acme: { DirectoryUrl: "{{theirs.Acme.DirectoryUrl}}" } }
+            """);
+        var ours = found.Options("fd00::5");
+
+        Assert.NotNull(theirs.Store.MasterKeyFile);
+        Assert.Equal((theirs.Node, theirs.Store), (ours.Node, ours.Store));
+        Assert.Equal(PortsOf(expected), PortsOf(found));
+        Assert.Contains("mailcluster-mx 80", PortsOf(found));
+        Assert.Equal(
+            Sorted(expected.Container["volumeMounts"]!.AsArray()).ToJsonString(),
+            Sorted(found.Container["volumeMounts"]!.AsArray()).ToJsonString());
+
+        static IEnumerable<string> PortsOf(Manifests manifests) => manifests.Of("Service").SelectMany(service =>
+            service["spec"]!["ports"].Items().Select(port => $"{Manifests.NameOf(service)} {port["port"]}")).Order();
+    }
+
     [Theory]
     [InlineData("PodMonitor", "pods")]
     [InlineData("ServiceMonitor", "service")]

@@ -91,6 +91,41 @@ public sealed class ChartValueTests
     }
 
     [Fact]
+    public async Task An_ingress_reaches_a_listener_that_only_its_controller_may_use()
+    {
+        var manifests = await Chart.RenderAsync("""
+            ingress: { enabled: true, hosts: [mail.example.net], trustedProxies: [10.244.0.0/16] }
+            configuration: { Web: { Bindings: [] } }
+            """);
+        var listener = Assert.Single(manifests.Options().Web.Bindings);
+        var backend = Assert.Single(manifests.Of("Ingress"))["spec"]!["rules"]![0]!["http"]!["paths"]![0]!["backend"]!;
+        var service = manifests.Of("Service")
+            .Single(one => Manifests.NameOf(one) == backend["service"]!["name"].Text());
+        var target = Assert.Single(service["spec"]!["ports"].Items())["targetPort"].Text();
+        var rule = Assert.Single(manifests.Of("NetworkPolicy"))["spec"]!["ingress"].Items()
+            .Single(one => one["ports"]![0]!["port"].Text() == target);
+
+        Assert.Equal(listener.Endpoints[0].Port, manifests.Ports[target]);
+        Assert.Equal("10.244.0.0/16", Assert.Single(listener.ForwardedHeadersFrom).ToString());
+        Assert.NotEmpty(rule["from"].Items());
+        Assert.All(manifests.Of("Service").SelectMany(one => one["spec"]!["ports"].Items()),
+            port => Assert.Contains(port["targetPort"].Text(), manifests.Ports.Keys));
+    }
+
+    /// <summary>An upgrade with --reuse-values has none of the values that a later chart added.</summary>
+    [Fact]
+    public async Task The_values_of_an_earlier_chart_give_a_node_without_web_listeners_and_master_key()
+    {
+        var options = (await Chart.RenderAsync("""
+            { masterKey: null, ingress: null, ipFamilies: null, podLabels: null, affinity: null,
+              database: { port: null }, configuration: { Web: null, Discovery: null } }
+            """)).Options();
+
+        Assert.Empty(options.Web.Bindings);
+        Assert.Null(options.Store.MasterKeyFile);
+    }
+
+    [Fact]
     public async Task Optional_values_reach_their_objects()
     {
         var manifests = await Chart.RenderAsync(Chart.Everything);
@@ -118,6 +153,7 @@ public sealed class ChartValueTests
     [InlineData("terminationGracePeriodSeconds: 30", "Node.DrainTimeout")]
     [InlineData("configuration: { Node: { DrainTimeout: 600 } }", "Node.DrainTimeout must be a duration")]
     [InlineData("environment: { NAME: { value: 1 } }", "valueFrom")]
+    [InlineData("ingress: { enabled: true, hosts: [a.example.net] }", "ingress.trustedProxies")]
     [InlineData("ipFamilies: [ipv6]", "IPv6")]
     public async Task A_wrong_value_is_refused_by_its_name(string values, string expected)
     {

@@ -1,6 +1,18 @@
+{{/* The value "configuration" as JSON, with a web listener for the Ingress if there is one. */}}
+{{- define "mailcluster.settings" -}}
+{{- $settings := deepCopy .Values.configuration }}
+{{- if (.Values.ingress).enabled }}
+{{- $web := $settings.Web | default dict }}
+{{- $listener := dict "Name" "ingress" "Endpoint" "0.0.0.0:8082" "Tls" "None"
+  "ForwardedHeadersFrom" .Values.ingress.trustedProxies }}
+{{- $_ := set $settings "Web" (set $web "Bindings" (append ($web.Bindings | default list) $listener)) }}
+{{- end }}
+{{- toJson $settings }}
+{{- end }}
+
 {{/* The nodes' configuration file. With IPv6, each listener on 0.0.0.0 moves to [::], which accepts both families. */}}
 {{- define "mailcluster.configuration" -}}
-{{- $json := dict "MailCluster" .Values.configuration | toPrettyJson }}
+{{- $json := dict "MailCluster" (include "mailcluster.settings" . | fromJson) | toPrettyJson }}
 {{- if has "IPv6" (.Values.ipFamilies | default list) }}
 {{- $json = regexReplaceAll `("Endpoint": ")0\.0\.0\.0(:[0-9]+")` $json "${1}[::]${2}" }}
 {{- end }}
@@ -35,15 +47,18 @@ overrides the file, and names ignore case. The result is empty if the setting is
   "links" 7000 "http" 8080 }}
 {{- $endpoints := dict "links" (include "mailcluster.setting" (list . "Cluster" "Endpoint"))
   "http" (include "mailcluster.setting" (list . "Http" "Endpoint")) }}
-{{- range $section := list "Smtp" "Pop3" "Imap" }}
-{{- range (index $.Values.configuration $section | default dict).Bindings }}
+{{- $settings := include "mailcluster.settings" . | fromJson }}
+{{- range $section := list "Smtp" "Pop3" "Imap" "Web" }}
+{{- range (index $settings $section | default dict).Bindings }}
 {{- $name := toString .Name }}
 {{- $_ := set $endpoints (eq $name "gateway" | ternary "smtp" $name) (toString .Endpoint) }}
 {{- end }}
 {{- end }}
 {{- range $name, $endpoint := $endpoints }}
 {{- $port := splitList "," $endpoint | first | trim | regexFind "[0-9]+$" }}
-{{- if and (hasKey $ports $name) $port }}{{ $_ := set $ports $name (atoi $port) }}{{ end }}
+{{- if and $port (or (hasKey $ports $name) (has $name (list "web" "redirect" "ingress"))) }}
+{{- $_ := set $ports $name (atoi $port) }}
+{{- end }}
 {{- end }}
 {{- toJson $ports }}
 {{- end }}

@@ -20,6 +20,10 @@ env:
       secretKeyRef:
         name: {{ required "database.secretName must name the secret with the connection string." .Values.database.secretName | quote }}
         key: {{ .Values.database.secretKey | quote }}
+  {{- if (.Values.masterKey).secretName }}
+  - name: MailCluster__Store__MasterKeyFile
+    value: /run/mailcluster/master-key/{{ .Values.masterKey.secretKey | default "master.key" }}
+  {{- end }}
   {{- if .Values.tls.secretName }}
   - name: MailCluster__Tls__SelfSignedFallback
     value: "false"

@@ -1,5 +1,6 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- $policy := .Values.networkPolicy }}
+{{- $ports := include "mailcluster.ports" . | fromJson }}
 # All traffic that is not listed here is denied, in both directions. The policy does not affect the kubelet's probes.
 # A rule without peers is left out, because an empty "from" or "to" would allow everybody.
 apiVersion: networking.k8s.io/v1
@@ -23,6 +24,12 @@ spec:
         - port: pop3s
         - port: imap
         - port: imaps
+        {{- if $ports.web }}
+        - port: web
+        {{- end }}
+        {{- if $ports.redirect }}
+        - port: redirect
+        {{- end }}
     # Node to node.
     - from:
         - podSelector:
@@ -36,6 +43,13 @@ spec:
         {{- toYaml . | nindent 8 }}
       ports:
         - port: http
+    {{- end }}
+    {{- if and $ports.ingress $policy.ingressController }}
+    # This listener trusts forwarding headers, so only the ingress controller may connect.
+    - from:
+        {{- toYaml $policy.ingressController | nindent 8 }}
+      ports:
+        - port: ingress
     {{- end }}
     {{- with $policy.extraIngress }}
     {{- toYaml . | nindent 4 }}

@@ -1,3 +1,4 @@
+{{- $ports := include "mailcluster.ports" . | fromJson }}
 # Gives each pod a DNS name. Nodes connect to each other by IP address.
 apiVersion: v1
 kind: Service
@@ -12,7 +13,7 @@ spec:
     {{- include "mailcluster.selector" . | nindent 4 }}
   ports:
     - name: links
-      port: {{ (include "mailcluster.ports" . | fromJson).links }}
+      port: {{ $ports.links }}
       targetPort: links
 ---
 # The service for incoming mail. MX records point to its address.
@@ -32,8 +33,14 @@ spec:
     - name: smtp
       port: 25
       targetPort: smtp
+    {{- if and $ports.redirect (include "mailcluster.setting" (list . "Acme" "DirectoryUrl")) }}
+    # The CA validates the names in the MX records at this address.
+    - name: redirect
+      port: 80
+      targetPort: redirect
+    {{- end }}
 ---
-# The service for mail clients: submission, IMAP and POP3.
+# The service for mail clients: submission, IMAP, POP3 and the web.
 apiVersion: v1
 kind: Service
 metadata:
@@ -65,3 +72,13 @@ spec:
     - name: imaps
       port: 993
       targetPort: imaps
+    {{- if $ports.web }}
+    - name: web
+      port: 443
+      targetPort: web
+    {{- end }}
+    {{- if $ports.redirect }}
+    - name: redirect
+      port: 80
+      targetPort: redirect
+    {{- end }}

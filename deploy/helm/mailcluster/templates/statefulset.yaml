@@ -149,6 +149,11 @@ spec:
               readOnly: true
             - name: tmp
               mountPath: /tmp
+            {{- if (.Values.masterKey).secretName }}
+            - name: master-key
+              mountPath: /run/mailcluster/master-key
+              readOnly: true
+            {{- end }}
             {{- if .Values.tls.secretName }}
             - name: tls
               mountPath: /run/mailcluster/tls
@@ -169,6 +174,12 @@ spec:
         - name: tmp
           emptyDir:
             sizeLimit: 64Mi
+        {{- with (.Values.masterKey).secretName }}
+        - name: master-key
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 0440
+        {{- end }}
         {{- with .Values.tls.secretName }}
         - name: tls
           secret:

@@ -5,4 +5,6 @@ namespace: components
 resources:
   - ../../../../k8s/overlays/prod
 components:
+  - ../../../../k8s/components/master-key
+  - ../../../../k8s/components/acme
   - ../../../../k8s/components/ipv6
