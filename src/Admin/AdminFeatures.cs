@@ -1,5 +1,7 @@
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Commands;
+using MailCluster.Storage.Backups;
+using MailCluster.Storage.Renames;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
@@ -40,7 +42,17 @@ internal static class AdminFeatures
         new([typeof(MailboxOperations)], MailboxEndpoints.Map, () => MailboxJson.Default, MailboxCommand.AddTo),
         new([typeof(RemovedOperations), typeof(MessageRestorer), typeof(RestoreRoom)], RemovedEndpoints.Map,
             () => RemovedJson.Default, RemovedCommands.AddTo),
-        new([typeof(ImportOperations)], ImportEndpoints.Map, () => UserImportJson.Default, null),
+        new([typeof(RenameOperations), typeof(RenameStore), typeof(DomainMove)], RenameEndpoints.Map,
+            () => RenameJson.Default, RenameCommands.AddTo),
+        new([typeof(SessionOperations)], SessionEndpoints.Map, () => SessionJson.Default, SessionCommand.AddTo),
+        new([typeof(ExportOperations), typeof(ExportStore)], ExportEndpoints.Map, () => ExportJson.Default,
+            ExportCommand.AddTo),
+        new([typeof(RestoreOperations), typeof(RestoreJobs), typeof(RestoreJobStore)], RestoreEndpoints.Map,
+            () => RestoreJson.Default, RestoreCommand.AddTo),
+        new([typeof(ProvisioningOperations), typeof(AliasChanges), typeof(AliasStore)], ProvisioningEndpoints.Map,
+            () => ProvisioningJson.Default, null),
+        new([typeof(ImportOperations), typeof(ImportTenants), typeof(ImportQuotas)], ImportEndpoints.Map,
+            () => UserImportJson.Default, null),
         new([typeof(UploadOperations), typeof(FolderOperations), typeof(MessageUpload)], UploadEndpoints.Map,
             () => UploadJson.Default, null),
         new([typeof(QueueOperations), typeof(QueueWrites), typeof(QueueFailures)], QueueEndpoints.Map,
@@ -53,10 +65,11 @@ internal static class AdminFeatures
         new([typeof(SecondFactorOperations), typeof(OwnFactorOperations), typeof(Storage.Stores.SecondFactorStore)],
             SecondFactorEndpoints.Map, () => SecondFactorJson.Default, SecondFactorCommand.AddTo),
         new([typeof(AuditOperations)], AuditEndpoints.Map, () => AuditJson.Default, AuditCommand.AddTo),
-        new([typeof(TraceOperations)], TraceEndpoints.Map, () => TraceJson.Default, TraceCommand.AddTo),
         new([typeof(ActivityOperations)], ActivityEndpoints.Map, () => ActivityJson.Default, ActivityCommand.AddTo),
         new([typeof(SearchOperations), typeof(DirectorySearch)], SearchEndpoints.Map, () => SearchJson.Default,
             SearchCommand.AddTo),
+        new([typeof(TraceOperations), typeof(DomainOwners)], TraceEndpoints.Map, () => TraceJson.Default,
+            TraceCommand.AddTo),
         new([typeof(ClusterOperations)], ClusterEndpoints.Map, () => ClusterJson.Default, ClusterCommand.AddTo),
     ];
 }

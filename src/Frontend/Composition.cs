@@ -149,6 +149,7 @@ internal static class Composition
         services.AddAcme(options);
         services.AddDiscovery(options);
         services.AddHostedService<DkimRotation>();
+        services.AddManagement(options);
         services.AddSingleton<IResourceShortage>(provider => provider.GetRequiredService<ResourceWatch>());
         services.AddSingleton(options.Accounts).AddAdmin(options.Http.AdminTokenFile);
         services.AddSingleton(options.Audit).AddHostedService<AuditRetention>();

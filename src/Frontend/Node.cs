@@ -98,6 +98,7 @@ internal sealed class Node(
         {
             // Register the handler for requests from other nodes before the first link opens.
             _ = app.Services.GetRequiredService<MessageImporter>();
+            _ = app.Services.GetRequiredService<Admin.NodeQuestions>();
             await cluster.StartAsync(
                 app.Services.GetRequiredService<ShardAsks>(), app.Services.GetRequiredService<IShardResidents>(),
                 foundation.Loggers, foundation.Meters, app.Lifetime.StopApplication, cancellationToken);

@@ -26,10 +26,9 @@ internal static class MaildirFolders
         {
             var claims =
                 from folder in Find(root, "", 0).OrderBy(static folder => folder.Name, StringComparer.Ordinal)
-                let use = SourceFolder.UseOf(folder.Name)
-                select (
-                    new SourceFolder(folder.Name, use, true, new MaildirSource(root, null, folder.Path)), false,
-                    use is not null && HasMessages(Path.Combine(root, folder.Path)));
+                let messages = new MaildirSource(root, null, folder.Path)
+                let source = messages.Details.ApplyTo(new(folder.Name, SourceFolder.UseOf(folder.Name), true, messages))
+                select (source, false, source.SpecialUse is not null && HasMessages(Path.Combine(root, folder.Path)));
             return [inbox, .. SourceFolder.WithBestUses([.. claims])];
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)

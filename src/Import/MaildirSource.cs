@@ -1,3 +1,4 @@
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
@@ -37,6 +38,7 @@ internal sealed class MaildirSource : IMessageSource
         }
 
         _keywords = DovecotKeywords.Read(_folder);
+        Details = FolderDetails.Read(Path.Combine(_folder, ExportNames.FolderDetails));
         _uids = ReadUids(Path.Combine(_folder, DovecotUidList.FileName), isNeeded: format is not null);
 
         foreach (var (place, file) in List())
@@ -58,6 +60,8 @@ internal sealed class MaildirSource : IMessageSource
         _ambiguousNames = [.. _entries.Select(entry => entry.Name).DistinctBy(name => name.Unique)
             .GroupBy(name => name.Lasting).Where(same => same.Skip(1).Any()).Select(same => same.Key)];
     }
+
+    public FolderDetails Details { get; }
 
     public long Total => _entries.Count;
 
@@ -118,7 +122,7 @@ internal sealed class MaildirSource : IMessageSource
                     : [.. MaildirName.EarlierNames(entry.File).Where(earlier => earlier != name).Select(KeyOf)],
                 LacksUniqueId = _format is not null && !isValid,
                 Uid = entry.Dovecot?.Uid ?? 0,
-                Keywords = keywords,
+                Keywords = [.. keywords, .. Details.KeywordsOf(entry.Name.Unique)],
                 LosesFlags = !isComplete,
             };
         }

@@ -34,7 +34,8 @@ internal static class MboxFields
 
     private static byte[] Unread(byte[] line)
     {
-        var colon = Array.IndexOf(line, (byte)':');
+        // A line that continues a folded field has no name.
+        var colon = Math.Max(Array.IndexOf(line, (byte)':'), 0);
         return [.. line[..colon], .. line[colon..].Where(octet => octet is not ((byte)'R' or (byte)'A' or (byte)'F'))];
     }
 

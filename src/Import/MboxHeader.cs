@@ -1,7 +1,9 @@
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 using MimeKit.Utils;
 
 namespace MailCluster.Import;
@@ -20,12 +22,16 @@ internal sealed class MboxHeader
     /// <summary>A Content-Length of this size or more is implausible and is ignored.</summary>
     private const long ContentLengthMax = 1L << 50;
 
+    private bool _isInKeywords;
     private bool _hasFolderData;
     private bool _isNamedFolderData;
 
     public string? UniqueId { get; private set; }
 
     public MessageAttributes Flags { get; private set; }
+
+    /// <summary>The keywords in the field X-Keywords.</summary>
+    public List<string> Keywords { get; } = [];
 
     /// <summary>The body size in bytes, according to the Content-Length field.</summary>
     public long? ContentLength { get; private set; }
@@ -45,6 +51,14 @@ internal sealed class MboxHeader
     public void Take(ReadOnlySpan<byte> line)
     {
         var name = HeaderLine.NameOf(line);
+        _isInKeywords = name.IsEmpty ? _isInKeywords : Ascii.EqualsIgnoreCase(name, "X-Keywords"u8);
+        if (_isInKeywords)
+        {
+            var text = Encoding.Latin1.GetString(name.IsEmpty ? line : line[(line.IndexOf((byte)':') + 1)..]);
+            Keywords.AddRange(
+                text.Split(' ', '\t').Where(UploadHeaders.IsKeyword).Take(KeywordSet.Capacity - Keywords.Count));
+        }
+
         if (name.IsEmpty)
         {
             return;

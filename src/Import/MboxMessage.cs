@@ -19,6 +19,8 @@ internal sealed record MboxMessage(long Mark, long Start, long Body, long End)
 
     public MessageAttributes Flags { get; init; }
 
+    public IReadOnlyList<string> Keywords { get; init; } = [];
+
     /// <summary>True for a deleted message or a metadata entry, which are not imported.</summary>
     public bool IsLeftOut { get; init; }
 

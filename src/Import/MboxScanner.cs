@@ -52,6 +52,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
             Date = date ?? header.Date,
             UniqueId = header.UniqueId,
             Flags = header.Flags,
+            Keywords = header.Keywords,
             IsLeftOut = header.IsDeleted || header.IsFolderData,
             IsUnquoted = isUnquoted,
             Doubt = _doubt,

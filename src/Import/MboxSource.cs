@@ -36,6 +36,14 @@ internal sealed class MboxSource : IMessageSource
 
     public long Total { get; }
 
+    /// <summary>
+    /// Set if the file is one folder of an export. X-Keywords is then read, and the name becomes part of each key, so
+    /// that a message is imported into every folder that has a copy.
+    /// </summary>
+    public string? ExportedFolder { get; init; }
+
+    public bool HasPlaces => ExportedFolder is not null;
+
     public IEnumerable<SourceMessage> Read()
     {
         using var handle = OpenFile();
@@ -53,6 +61,15 @@ internal sealed class MboxSource : IMessageSource
 
             var identity = Try(() => MboxIdentity.Of(read, message));
             var key = KeyOf(copies, identity.Digest);
+            if (ExportedFolder is { } folder)
+            {
+                yield return MessageOf(message, number, SourceKey.Of("mbox", $"{folder}/{key}")) with
+                {
+                    Keywords = message.Keywords,
+                };
+                continue;
+            }
+
             yield return MessageOf(message, number, key) with
             {
                 EarlierKeys = [.. identity.Earlier.Select(digest => KeyOf(earlierCopies, digest))],

@@ -44,4 +44,7 @@ public enum ConnectionEndReason
 
     /// <summary>The logged-in user, or the user's domain or tenant, was suspended or removed.</summary>
     AccountDisabled,
+
+    /// <summary>The session was ended through the command line, the admin API or the console.</summary>
+    EndedByAdministrator,
 }

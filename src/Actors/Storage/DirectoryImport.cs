@@ -19,13 +19,20 @@ public sealed record DirectoryImport(
 
     /// <summary>If set, every domain must already belong to this tenant. No domain is created.</summary>
     internal Shared.TenantId? ConfinedTo { get; init; }
+
+    /// <summary>The tenants of domains by their ASCII names. These take precedence over <see cref="Tenant"/>.</summary>
+    internal IReadOnlyDictionary<string, string>? Owners { get; init; }
 }
 
 /// <param name="Line">The line number in the import file. Several users may share a line.</param>
 /// <param name="Keys">The SCRAM credentials. If both these and the hash are null, the user cannot log in.</param>
 /// <param name="ForeignHash">An imported password hash, given instead of SCRAM credentials.</param>
 public sealed record ImportedUser(
-    int Line, string LocalPart, string Domain, ScramKeys? Keys, string? ForeignHash, bool Suspended = false);
+    int Line, string LocalPart, string Domain, ScramKeys? Keys, string? ForeignHash, bool Suspended = false)
+{
+    /// <summary>The mailbox's own quota: null to inherit it, and -1 for none.</summary>
+    internal long? StorageOctets { get; init; }
+}
 
 public sealed record ImportedAlias(int Line, string LocalPart, string Domain, ImmutableArray<string> Targets);
 

@@ -9,7 +9,7 @@ internal static class AliasCommand
     private const string CatchAll = AliasRecord.CatchAll + "@";
 
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
-        "alias", "Manages aliases and catch-all addresses", Add, List, Remove);
+        "alias", "Manages aliases and catch-all addresses", Add, Set, List, Remove);
 
     private static Command Add(Terminal terminal, AdminTarget target)
     {
@@ -36,12 +36,45 @@ internal static class AliasCommand
             terminal.Line(alias.Address.StartsWith(CatchAll, StringComparison.Ordinal)
                 ? $"Alias {alias.Address} was added: it catches mail for addresses that are not a user or another alias."
                 : $"Alias {alias.Address} was added.");
-            foreach (var warning in added.Warnings ?? [])
-            {
-                terminal.Error.WriteLine($"Warning: {warning}. Mail to this target will not be delivered.");
-            }
+            Warn(terminal, added);
         });
         return command;
+    }
+
+    private static Command Set(Terminal terminal, AdminTarget target)
+    {
+        var address = new Argument<string>("address") { Description = "The alias address" };
+        var targets = new Argument<string[]>("target")
+        {
+            Description = "All addresses that get the mail from now on",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var command = new Command("set", "Replaces the targets of an alias in one step") { address, targets };
+        command.SetExamples("alias set info@example.test ann@example.test carol@example.test");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var path = $"aliases/{AdminClient.Escape(Spell(arguments.GetRequiredValue(address)))}";
+
+            // PUT would add a misspelled alias.
+            var before = await client.GetAsync(path, AliasJson.Default.AliasView, cancellationToken);
+            var after = await client.PutAsync(
+                path, new AliasDefinition([.. arguments.GetRequiredValue(targets).Select(Spell)]),
+                ProvisioningJson.Default.AliasDefinition, AliasJson.Default.AliasView, cancellationToken);
+            terminal.Line(
+                $"Alias {after.Address} now leads to {NameList.Write(after.Targets)}, "
+                + $"instead of {NameList.Write(before.Targets)}.");
+            Warn(terminal, after);
+        });
+        return command;
+    }
+
+    private static void Warn(Terminal terminal, AliasView alias)
+    {
+        foreach (var warning in alias.Warnings ?? [])
+        {
+            terminal.Error.WriteLine($"Warning: {warning}. Mail to this target will not be delivered.");
+        }
     }
 
     /// <summary>Accepts "@domain", which is how Postfix writes a catch-all.</summary>

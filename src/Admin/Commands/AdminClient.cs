@@ -113,11 +113,15 @@ internal sealed class AdminClient : IDisposable
 
     /// <summary>Posts a large body, with a timeout that grows with its size.</summary>
     /// <param name="octets">The approximate size of the content.</param>
+    public Task<T> PostAsync<T>(
+        string path, HttpContent content, long octets, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        PostAsync(
+            path, content, Patience + TimeSpan.FromSeconds(octets / UploadOctetsPerSecondMin), type, cancellationToken);
+
     public async Task<T> PostAsync<T>(
-        string path, HttpContent content, long octets, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        string path, HttpContent content, TimeSpan patience, JsonTypeInfo<T> type, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, Url(path)) { Content = content };
-        var patience = Patience + TimeSpan.FromSeconds(octets / UploadOctetsPerSecondMin);
         using var answer = await SendAsync(request, patience, cancellationToken);
         return await ReadAsync(answer, type, cancellationToken);
     }
@@ -127,6 +131,17 @@ internal sealed class AdminClient : IDisposable
         using var answer =
             await SendAsync(new HttpRequestMessage(HttpMethod.Delete, Url(path)), Patience, cancellationToken);
     }
+
+    public async Task<T> DeleteAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+    {
+        using var answer =
+            await SendAsync(new HttpRequestMessage(HttpMethod.Delete, Url(path)), Patience, cancellationToken);
+        return await ReadAsync(answer, type, cancellationToken);
+    }
+
+    /// <summary>Returns when the header has arrived. The caller reads the content as a stream.</summary>
+    public Task<HttpResponseMessage> DownloadAsync(UrlQuery query, CancellationToken cancellationToken) => SendAsync(
+        new HttpRequestMessage(HttpMethod.Get, Url(query.ToString())), Patience, cancellationToken, isStreamed: true);
 
     private static async Task<T> ReadAsync<T>(
         HttpResponseMessage answer, JsonTypeInfo<T> type, CancellationToken cancellationToken)
@@ -147,14 +162,15 @@ internal sealed class AdminClient : IDisposable
     private static string Url(string path) => $"{AdminEndpoints.Prefix}/{path}";
 
     private async Task<HttpResponseMessage> SendAsync(
-        HttpRequestMessage request, TimeSpan patience, CancellationToken cancellationToken)
+        HttpRequestMessage request, TimeSpan patience, CancellationToken cancellationToken, bool isStreamed = false)
     {
         HttpResponseMessage answer;
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(patience);
         try
         {
-            answer = await _http.SendAsync(request, deadline.Token);
+            answer = await _http.SendAsync(
+                request, isStreamed ? HttpCompletionOption.ResponseHeadersRead : default, deadline.Token);
         }
         catch (HttpRequestException exception)
         {

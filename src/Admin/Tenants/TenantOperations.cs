@@ -119,7 +119,7 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
         .Set("maxUsers", old?.UsersMax, now?.UsersMax).Set("searchIndex", old?.HasSearchIndex, now?.HasSearchIndex)
         .Set("dmarc", old is null ? null : TextOf(old.Dmarc), now is null ? null : TextOf(now.Dmarc));
 
-    private static Outcome<TenantTerms> Apply(TenantTerms terms, TenantChange change)
+    internal static Outcome<TenantTerms> Apply(TenantTerms terms, TenantChange change)
     {
         terms = terms with
         {

@@ -6,12 +6,14 @@ using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 using MailCluster.Shared.Tracing;
+using MailCluster.Storage.Renames;
 
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>Searches and summarizes the message trace of all nodes.</summary>
 internal sealed class TraceOperations(
-    CallerDirectory lookup, TraceSearch trace, ITenantStore tenants, MailboxQuotas mailboxes, TimeProvider time)
+    CallerDirectory lookup, TraceSearch trace, ITenantStore tenants, MailboxQuotas mailboxes, DomainOwners owners,
+    TimeProvider time)
 {
     private const int DomainsMax = 10_000;
     private const int TopCount = 10;
@@ -47,7 +49,7 @@ internal sealed class TraceOperations(
         var found = await trace.FindAsync(
             filter.Value, page.After is null ? null : before, page.Rows, cancellationToken);
         var views = new List<TraceView>(found.Events.Length);
-        HashSet<string> own = [.. (filter.Value.Domains ?? []).Select(static name => DomainName.ToAscii(name))];
+        var own = caller.Tenant is { } tenant ? await owners.ListAsync(tenant, cancellationToken) : [];
         foreach (var what in found.Events)
         {
             var mailbox = what.Mailbox == default ? null : await mailboxes.FindAsync(what.Mailbox, cancellationToken);
@@ -155,9 +157,10 @@ internal sealed class TraceOperations(
 
     /// <summary>
     /// Hides what belongs to other tenants (invariant I9). The envelope sender alone proves nothing, because anybody
-    /// can forge it. For mail to another tenant, the sender's tenant sees the recipient but not the mailbox.
+    /// can forge it. For mail to another tenant, the sender's tenant sees the recipient but not the mailbox. A domain
+    /// counts only for events from the time at which the tenant got it.
     /// </summary>
-    private static TraceView? ForTenant(TraceView view, HashSet<string> domains)
+    private static TraceView? ForTenant(TraceView view, Dictionary<string, DateTimeOffset> domains)
     {
         var (isOwnUser, isOwnRecipient) = (IsOwn(view.User), IsOwn(view.Recipient));
         if (view.Mailbox is not null && !IsOwn(view.Mailbox))
@@ -170,7 +173,9 @@ internal sealed class TraceOperations(
             ? view with { User = isOwnUser ? view.User : null } : null;
 
         bool IsOwn(string? address) =>
-            address is not null && domains.Contains(DomainName.ToAscii(address[(address.LastIndexOf('@') + 1)..]));
+            address is not null
+            && domains.TryGetValue(DomainName.ToAscii(address[(address.LastIndexOf('@') + 1)..]), out var since)
+            && view.Time >= since;
     }
 
     private static string? Given(string text) => text.Length == 0 ? null : text;

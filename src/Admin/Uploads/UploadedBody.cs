@@ -39,11 +39,21 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
     /// </summary>
     public async ValueTask<bool> TryReadAsync(Stream content, CancellationToken cancellationToken)
     {
+        await ReadHeadAsync(content, cancellationToken);
+        return await TryReadRestAsync(content, cancellationToken);
+    }
+
+    /// <summary>The first step of <see cref="TryReadAsync"/>, which writes nothing.</summary>
+    public async ValueTask ReadHeadAsync(Stream content, CancellationToken cancellationToken)
+    {
         _headLength = await content.ReadAtLeastAsync(
             _head.AsMemory(0, headOctetsMax), headOctetsMax, throwOnEndOfStream: false, cancellationToken);
         Count(_head.AsSpan(0, _headLength));
-        return _headLength < headOctetsMax || await TryReadRestAsync(content, cancellationToken);
     }
+
+    /// <summary>The second step of <see cref="TryReadAsync"/>.</summary>
+    public async ValueTask<bool> TryReadRestAsync(Stream content, CancellationToken cancellationToken) =>
+        _headLength < headOctetsMax || await TryStageAsync(content, cancellationToken);
 
     /// <summary>Deletes the staged chunks.</summary>
     public void Discard() => staging.Discard();
@@ -55,7 +65,7 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
         _headLength = 0;
     }
 
-    private async ValueTask<bool> TryReadRestAsync(Stream content, CancellationToken cancellationToken)
+    private async ValueTask<bool> TryStageAsync(Stream content, CancellationToken cancellationToken)
     {
         var chunk = ArrayPool<byte>.Shared.Rent(BodyLayout.ChunkOctets);
         try

@@ -10,9 +10,23 @@ public sealed record ImportedUserRow(
         "Dovecot's {SCHEME}value, crypt(3)'s $…, or {PLAIN} and a password. If null, the user cannot log in")]
     string? Password = null,
     bool Suspended = false,
-    [property: Description("The line in the source file, for error messages")] int Line = 0);
+    [property: Description("The line in the source file, for error messages")] int Line = 0)
+{
+    [Description("The storage quota of the mailbox. " + LimitText.SizeForms + ", none or inherit")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Quota { get; init; }
 
-public sealed record ImportedAliasRow(string Address, IReadOnlyList<string> Targets, int Line = 0);
+    [Description("The tenant of the row's domain, unless the request names one; created if it does not exist")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Tenant { get; init; }
+}
+
+public sealed record ImportedAliasRow(string Address, IReadOnlyList<string> Targets, int Line = 0)
+{
+    [Description("The tenant of the row's domain, unless the request names one; created if it does not exist")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Tenant { get; init; }
+}
 
 public sealed record NewImport(
     IReadOnlyList<ImportedUserRow> Users,

@@ -3,13 +3,14 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>Adds the users and aliases of another server in one commit.</summary>
 internal sealed class ImportOperations(
     CallerDirectory lookup, IPasswordStore store, ITenantStore tenants, AliasTargets aliasTargets,
-    AccountOptions options)
+    ImportTenants importTenants, ImportQuotas quotas, AccountOptions options)
 {
     /// <summary>A commit of this many rows delays other writes by less than a second.</summary>
     public const int RowsMax = 20_000;
@@ -50,16 +51,17 @@ internal sealed class ImportOperations(
         var faults = new List<ImportNote>();
         var users = Users(import.Users, options.Iterations, faults);
         var aliases = Aliases(import.Aliases, faults);
-        var owner = import.Tenant ?? await DefaultTenantAsync(caller, users, aliases, cancellationToken);
-        using var audit = caller.Audit("user.import", null, owner ?? "")
-            .Set("rows", null, users.Length + aliases.Length)
-            .Set("users", null, users.Select(static user => $"{user.LocalPart}@{user.Domain}"))
-            .Set("aliases", null, aliases.Select(static alias => $"{alias.LocalPart}@{alias.Domain}"));
-        audit.NewTenant = owner;
+        var warnings = new List<ImportNote>();
+        var owners = await importTenants.ResolveAsync(import, faults, warnings, cancellationToken);
+        await quotas.CheckAsync(caller, users, faults, cancellationToken);
+        var owner = import.Tenant ?? await DefaultTenantAsync(caller, users, aliases, cancellationToken) ?? "";
+        using var audit = Audit(
+            caller, users, aliases, domain => owners?.GetValueOrDefault(DomainName.ToAscii(domain)) ?? owner);
         var result = await store.ImportAsync(
             new DirectoryImport(import.Tenant, users, aliases)
             {
                 ConfinedTo = caller.Tenant,
+                Owners = owners,
                 KeepsExisting = import.KeepsExisting,
                 IsDryRun = import.DryRun || faults.Count > 0,
             },
@@ -67,10 +69,30 @@ internal sealed class ImportOperations(
         faults.AddRange(result.Faults.Select(fault => new ImportNote(fault.Line, fault.Reason)));
         return new ImportView(
             result.Domains, result.Users, result.Aliases, result.Kept, [.. faults.OrderBy(fault => fault.Line)],
-            await WarningsAsync(caller, users, aliases, cancellationToken))
+            [.. warnings, .. await WarningsAsync(caller, users, aliases, cancellationToken)])
         {
             CreatedTenant = isNewTenant && result.Domains > 0 && faults.Count == 0 ? import.Tenant : null,
         };
+    }
+
+    /// <summary>Each tenant gets an entry with its own addresses.</summary>
+    private static AuditScope? Audit(
+        Caller caller, ImmutableArray<ImportedUser> users, ImmutableArray<ImportedAlias> aliases,
+        Func<string, string> tenantOf)
+    {
+        AuditScope? audit = null;
+        foreach (var rows in users.Select(static user => (IsUser: true, user.LocalPart, user.Domain))
+            .Concat(aliases.Select(static alias => (IsUser: false, alias.LocalPart, alias.Domain)))
+            .GroupBy(row => tenantOf(row.Domain), StringComparer.OrdinalIgnoreCase))
+        {
+            var names = rows.ToLookup(static row => row.IsUser, static row => $"{row.LocalPart}@{row.Domain}");
+            var entry = audit?.Add("user.import", null, rows.Key)
+                ?? (audit = caller.Audit("user.import", null, rows.Key));
+            entry.Set("rows", null, rows.Count()).Set("users", null, names[true]).Set("aliases", null, names[false])
+                .NewTenant = rows.Key;
+        }
+
+        return audit;
     }
 
     private static ImmutableArray<ImportedUser> Users(
@@ -93,6 +115,12 @@ internal sealed class ImportOperations(
                 continue;
             }
 
+            if (!LimitText.TryStorage(row.Quota ?? "inherit", out var quota))
+            {
+                faults.Add(new ImportNote(row.Line, $"the quota of {row.Address} is not a size such as 500M, or none"));
+                continue;
+            }
+
             if (password is ForeignPassword.Clear && ++clear > ClearMax)
             {
                 faults.Add(new ImportNote(row.Line, $"more than {ClearMax} passwords in clear text; send hashes"));
@@ -107,7 +135,10 @@ internal sealed class ImportOperations(
                     ForeignPassword.Keys given => given.Value,
                     _ => null,
                 },
-                (password as ForeignPassword.Hash)?.Value.Text, row.Suspended));
+                (password as ForeignPassword.Hash)?.Value.Text, row.Suspended)
+            {
+                StorageOctets = quota,
+            });
         }
 
         return users.ToImmutable();

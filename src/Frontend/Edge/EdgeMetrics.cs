@@ -200,6 +200,7 @@ internal sealed class EdgeMetrics
         ConnectionEndReason.NotAllowed => "not_allowed",
         ConnectionEndReason.Draining => "draining",
         ConnectionEndReason.AccountDisabled => "account_disabled",
+        ConnectionEndReason.EndedByAdministrator => "ended_by_administrator",
         _ => "server_fault",
     };
 }

@@ -34,6 +34,8 @@ public sealed record MailClusterOptions
 
     internal Admin.AuditLimits Audit { get; init; } = Admin.AuditLimits.Default;
 
+    internal RestoreOptions Restore { get; init; } = RestoreOptions.None;
+
     public required BackPressureOptions BackPressure { get; init; }
 
     public required ClusterOptions Cluster { get; init; }
@@ -121,6 +123,9 @@ public sealed record MailClusterOptions
             Trace = reader.Section("Trace",
                 "The message trace, which records what happened to each message.", TraceOptions.Read),
             Audit = reader.Section("Audit", "The audit log, which records who changed what.", AuditOptions.Read),
+            Restore = reader.Section("Restore",
+                "The backups from which the admin API and the console can restore a tenant or a mailbox.",
+                RestoreOptions.Read),
             BackPressure = reader.Section("BackPressure",
                 "The thresholds at which an overloaded node rejects new mail or new "
                 + "connections.", BackPressureOptions.Read),

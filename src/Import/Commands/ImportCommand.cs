@@ -14,12 +14,14 @@ internal static class ImportCommand
     public static Command Make(Terminal terminal)
     {
         var command = new Command(
-            "import", "Imports users and mail from another server into a running node; skips mail that is already imported")
+            "import",
+            "Imports users and mail from another server into a running node; skips mail that is already imported")
         {
             Maildir(terminal),
             Mbox(terminal),
             ImportImapCommand.Make(terminal),
             ImportUsersCommand.Make(terminal),
+            ImportUsersCommand.MakeAliases(terminal), ImportExportCommand.Make(terminal),
         };
         return command;
     }

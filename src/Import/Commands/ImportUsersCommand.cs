@@ -8,7 +8,7 @@ using MailCluster.Import.Users;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>The "import users" command, which imports users, passwords and aliases, either all or none.</summary>
+/// <summary>The commands "import users" and "import aliases", which import either all rows or none.</summary>
 internal sealed class ImportUsersCommand
 {
     private const string Csv = "csv";
@@ -21,7 +21,7 @@ internal sealed class ImportUsersCommand
     private readonly Argument<string> _path = new("file")
     {
         Description = "The list of users: a Dovecot passwd-file, or a CSV file with a header row that names its "
-            + "columns, such as address, password, aliases and targets",
+            + "columns, such as address, password, aliases, targets, quota and tenant",
     };
 
     private readonly Option<string?> _format = new("--format")
@@ -44,7 +44,8 @@ internal sealed class ImportUsersCommand
 
     private readonly Option<string?> _tenant = new("--tenant")
     {
-        Description = "The tenant that owns all imported domains. Default: the first domain's tenant, or a tenant named after that domain",
+        Description = "The tenant that owns all imported domains. Default: the column \"tenant\", else the first "
+            + "domain's tenant, or a tenant named after that domain",
     };
 
     private readonly Option<bool> _skip = new("--skip-existing")
@@ -76,7 +77,22 @@ internal sealed class ImportUsersCommand
         return command;
     }
 
-    private async Task RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    public static Command MakeAliases(Terminal terminal)
+    {
+        var made = new ImportUsersCommand(terminal);
+        made._path.Description = "The aliases, in virtual(5) or aliases(5) format, or as CSV with the columns address "
+            + "and targets";
+        var command = new Command("aliases", "Imports aliases without users; imports nothing if any line is invalid")
+        {
+            made._path, made._domain, made._tenant, made._skip, made._dryRun, made._json,
+        };
+        made._target.AddTo(command);
+        command.SetExamples("import aliases /etc/postfix/virtual", "import aliases /etc/aliases --domain example.test");
+        command.SetAction(made.RunAliasesAsync);
+        return command;
+    }
+
+    private Task RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         var files = new SourceFiles(arguments.GetRequiredValue(_path), arguments.GetValue(_aliases));
         var list = new UserList(arguments.GetValue(_domain)?.TrimStart('@'))
@@ -84,6 +100,22 @@ internal sealed class ImportUsersCommand
             PasswordScheme = arguments.GetValue(_scheme)?.Trim('{', '}').ToUpperInvariant(),
         };
         ReadInto(list, files, arguments.GetValue(_format));
+        return SendAsync(arguments, files, list, cancellationToken);
+    }
+
+    private Task RunAliasesAsync(ParseResult arguments, CancellationToken cancellationToken)
+    {
+        var files = new SourceFiles(arguments.GetRequiredValue(_path), null);
+        var list = new UserList(arguments.GetValue(_domain)?.TrimStart('@'));
+        ReadAliases(Read(files.Users), list);
+        list.Faults.AddRange(list.Users.Select(static user => new ImportNote(
+            user.Line, $"{user.Address} has no target or has a password; add users with \"import users\"")));
+        return SendAsync(arguments, files, list, cancellationToken);
+    }
+
+    private async Task SendAsync(
+        ParseResult arguments, SourceFiles files, UserList list, CancellationToken cancellationToken)
+    {
         var clear = ClearPasswords(list);
         Refuse(files, list.Faults);
 
@@ -118,7 +150,7 @@ internal sealed class ImportUsersCommand
         Refuse(files, result.Faults);
     }
 
-    private static void ReadInto(UserList list, SourceFiles files, string? format)
+    internal static void ReadInto(UserList list, SourceFiles files, string? format)
     {
         var text = Read(files.Users);
         if (format == Passwd || (format is null && PasswdFile.IsOne(text)))
@@ -133,10 +165,12 @@ internal sealed class ImportUsersCommand
         if (files.Aliases is not null)
         {
             list.LineOffset = SourceFiles.AliasOffset;
-            text = Read(files.Aliases);
-            (CsvUsers.HasTargets(text) ? (Action<string, UserList>)CsvUsers.Read : VirtualAliases.Read)(text, list);
+            ReadAliases(Read(files.Aliases), list);
         }
     }
+
+    private static void ReadAliases(string text, UserList list) =>
+        (CsvUsers.HasTargets(text) ? (Action<string, UserList>)CsvUsers.Read : VirtualAliases.Read)(text, list);
 
     private static string Read(string path)
     {
@@ -151,7 +185,7 @@ internal sealed class ImportUsersCommand
     }
 
     /// <summary>Checks all passwords, and returns those in clear text with the index of their user.</summary>
-    private static List<(int Index, string Password)> ClearPasswords(UserList list)
+    internal static List<(int Index, string Password)> ClearPasswords(UserList list)
     {
         var clear = new List<(int Index, string Password)>();
         foreach (var (index, row) in list.Users.Index().Where(user => user.Item.Password is not null))
@@ -173,7 +207,7 @@ internal sealed class ImportUsersCommand
     /// <summary>
     /// Converts clear-text passwords to SCRAM credentials locally, so that they never cross the network.
     /// </summary>
-    private static List<ImportedUserRow> WithKeys(
+    internal static List<ImportedUserRow> WithKeys(
         List<ImportedUserRow> users, List<(int Index, string Password)> clear, int iterations,
         CancellationToken cancellationToken)
     {
@@ -189,7 +223,8 @@ internal sealed class ImportUsersCommand
     }
 
     /// <exception cref="CommandException">There are errors. The message lists them by file and line.</exception>
-    private static void Refuse(SourceFiles files, IReadOnlyCollection<ImportNote> faults)
+    internal static void Refuse(
+        SourceFiles files, IReadOnlyCollection<ImportNote> faults, string result = "Nothing was imported.")
     {
         if (faults.Count == 0)
         {
@@ -200,7 +235,7 @@ internal sealed class ImportUsersCommand
         var rest = faults.Count > ShownMax ? $"{Environment.NewLine}and {Number(faults.Count - ShownMax)} more" : "";
         throw new CommandException(
             ExitCode.NoInput,
-            $"{string.Join(Environment.NewLine, lines)}{rest}{Environment.NewLine}Nothing was imported.");
+            $"{string.Join(Environment.NewLine, lines)}{rest}{Environment.NewLine}{result}");
     }
 
     private void Show(ImportView result, UserList list, bool isDryRun)

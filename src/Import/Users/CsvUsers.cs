@@ -27,7 +27,8 @@ internal static class CsvUsers
 
         var columns = new UserColumns(Array.ConvertAll(table.Header, static cell => cell.Text.Trim()));
         var addresses = columns.Find(UserColumns.Address);
-        if (addresses.Concat(columns.Find(UserColumns.Password)).GroupBy(columns.Name)
+        if (addresses.Concat(columns.Find(UserColumns.Password)).Concat(columns.Find(UserColumns.Tenant))
+            .Concat(columns.Find(QuotaCell.Columns)).GroupBy(columns.Name)
             .FirstOrDefault(static same => same.Count() > 1) is { } twice)
         {
             list.Fault(table.HeaderLine, $"two columns are called {columns.Heading(twice.First())}; rename one");
@@ -48,6 +49,8 @@ internal static class CsvUsers
         }
 
         _ = columns.Use(addresses[0]);
+        _ = columns.Use(UserColumns.Tenant);
+        _ = columns.Find(QuotaCell.Columns) is [var quota, ..] ? columns.Use(quota) : 0;
         foreach (var names in (string[][])
             [UserColumns.Password, UserColumns.Aliases, UserColumns.Targets, AccountStatus.Columns])
         {

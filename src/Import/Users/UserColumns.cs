@@ -31,7 +31,9 @@ internal sealed partial class UserColumns(string[] headings)
         .. MailboxForwarding,
     ];
 
-    private readonly string[] _names = Array.ConvertAll(headings, NameOf);
+    public static readonly string[] Tenant = ["tenant", "tenantname"];
+
+    private readonly string[] _names = NamesOf(headings);
     private readonly Dictionary<string[], int[]> _found = [];
     private readonly HashSet<int> _used = [];
 
@@ -43,10 +45,11 @@ internal sealed partial class UserColumns(string[] headings)
     /// <summary>Returns how many columns have a known name, or 0 if these cells cannot be the column names.</summary>
     public static int Score(string[] cells)
     {
-        var names = Array.ConvertAll(cells, NameOf);
+        var names = NamesOf(cells);
         return !names.Any(Address.Contains) || cells.Any(static cell => cell.Contains('@') || cell.Count(':') > 1) ? 0
             : names.Count(static name => Address.Contains(name) || Password.Contains(name) || Aliases.Contains(name)
-                || Targets.Contains(name) || AccountStatus.Columns.Contains(name));
+                || Targets.Contains(name) || AccountStatus.Columns.Contains(name) || Tenant.Contains(name)
+                || QuotaCell.Columns.Contains(name));
     }
 
     public string Heading(int column) => headings[column];
@@ -68,6 +71,19 @@ internal sealed partial class UserColumns(string[] headings)
     {
         _used.Add(column);
         return column;
+    }
+
+    /// <summary>In a table of aliases with the columns "alias" and "target", the alias is the address.</summary>
+    private static string[] NamesOf(string[] headings)
+    {
+        var names = Array.ConvertAll(headings, NameOf);
+        if (!names.Any(Address.Contains) && names.Any(Targets.Contains)
+            && Array.IndexOf(names, "alias") is >= 0 and var at)
+        {
+            names[at] = "address";
+        }
+
+        return names;
     }
 
     /// <summary>Ignores case, punctuation, remarks such as "[Required]", and the number in "Alias 2".</summary>

@@ -32,12 +32,19 @@ internal sealed class UserList(string? defaultDomain)
     /// <summary>The offset added to the line numbers of the file being read (see <see cref="SourceFiles"/>).</summary>
     public int LineOffset { get; set; }
 
+    /// <summary>The tenant that the row being read names, or null.</summary>
+    public string? Tenant { get; set; }
+
     /// <param name="password">The password in the form of <see cref="ImportedUserRow.Password"/>, or null.</param>
-    public void AddUser(int line, string name, string? password, bool suspended = false)
+    public void AddUser(int line, string name, string? password, bool suspended = false, string? quota = null)
     {
         if (Complete(line, name) is { } address)
         {
-            Users.Add(new ImportedUserRow(address, password, suspended, LineOffset + line));
+            Users.Add(new ImportedUserRow(address, password, suspended, LineOffset + line)
+            {
+                Quota = quota,
+                Tenant = Tenant,
+            });
             _userLines.TryAdd(DomainName.FoldAddress(address), line);
         }
     }
@@ -55,9 +62,10 @@ internal sealed class UserList(string? defaultDomain)
 
         List<string> spelled = [.. complete.Select(static target => Spell(target!))];
         var key = DomainName.FoldAddress(Spell(address));
+        var row = new ImportedAliasRow(Spell(address), spelled, LineOffset + line) { Tenant = Tenant };
         if (_aliases.TryAdd(key, Aliases.Count))
         {
-            Aliases.Add(new ImportedAliasRow(Spell(address), spelled, LineOffset + line));
+            Aliases.Add(row);
             return;
         }
 
@@ -69,7 +77,7 @@ internal sealed class UserList(string? defaultDomain)
         }
         else if (known.Targets.All(target => DomainName.FoldAddress(target) == key))
         {
-            Aliases[_aliases[key]] = new ImportedAliasRow(Spell(address), spelled, LineOffset + line);
+            Aliases[_aliases[key]] = row;
         }
         else if (!spelled.TrueForAll(target => DomainName.FoldAddress(target) == key)
             && !spelled.SequenceEqual(known.Targets, StringComparer.OrdinalIgnoreCase))

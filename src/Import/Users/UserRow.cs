@@ -1,3 +1,4 @@
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Import.Users;
@@ -24,15 +25,19 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
 
         var (isDisabled, targets, further) = (IsDisabled(address), Targets(address), FurtherAddresses(address));
         var password = Password(address);
+        var quota = columns.Find(QuotaCell.Columns) is [var at, ..]
+            ? QuotaCell.Read(Value(at), columns.Heading(at), line, list)
+            : null;
         if (list.Faults.Count > faults)
         {
             return;
         }
 
         var isUser = targets.Count == 0 || Filled(UserColumns.Password).Any() || columns.Find(OfMailbox).Length > 0;
+        list.Tenant = Filled(UserColumns.Tenant).Select(Value).FirstOrDefault();
         if (isUser)
         {
-            list.AddUser(line, address, password, isDisabled);
+            list.AddUser(line, address, password, isDisabled, quota);
         }
 
         if (targets.Count > 0 && isDisabled)
@@ -48,9 +53,11 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
         {
             list.AddFurtherAddress(line, other, address);
         }
+
+        list.Tenant = null;
     }
 
-    private string Value(int column) => cells[column].Text.Trim();
+    private string Value(int column) => SpreadsheetText.Unescape(cells[column].Text.Trim());
 
     private IEnumerable<int> Filled(string[] names) =>
         columns.Find(names).Where(column => !AddressList.IsAbsent(Value(column)));

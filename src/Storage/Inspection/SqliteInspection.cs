@@ -20,9 +20,13 @@ internal sealed class SqliteInspection : StoreInspection
 
     /// <summary>Returns null if the directory has no database.</summary>
     /// <exception cref="StoreOpenException">The database cannot be read, or belongs to another program.</exception>
-    public static SqliteInspection? Open(string dataDirectory)
+    public static SqliteInspection? Open(string dataDirectory) =>
+        OpenFile(Path.Combine(Path.GetFullPath(dataDirectory), DataDirectory.DatabaseName));
+
+    /// <summary>Opens a store's file or a backup. Returns null if the file does not exist.</summary>
+    /// <exception cref="StoreOpenException">The database cannot be read, or belongs to another program.</exception>
+    public static SqliteInspection? OpenFile(string file)
     {
-        var file = Path.Combine(Path.GetFullPath(dataDirectory), DataDirectory.DatabaseName);
         if (!File.Exists(file))
         {
             return null;

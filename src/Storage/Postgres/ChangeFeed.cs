@@ -11,6 +11,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
 {
     private const string DirectoryChannel = "mailcluster_directory";
     private const string QuotaChannel = "mailcluster_quota";
+    private const string QuestionsChannel = "mailcluster_questions";
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(1);
 
@@ -43,6 +44,9 @@ internal sealed class ChangeFeed : IAsyncDisposable
 
     public event Action? QuotaChanged;
 
+    /// <summary>Raised with the text that another node passed to <see cref="SendQuestionAsync"/>.</summary>
+    public event Action<string>? QuestionNotified;
+
     /// <summary>Completes after the first health check, once LISTEN is active and no change can be missed.</summary>
     public Task StartAsync()
     {
@@ -63,6 +67,10 @@ internal sealed class ChangeFeed : IAsyncDisposable
     public async ValueTask TellOfQuotaAsync(NpgsqlConnection connection, CancellationToken cancellationToken) =>
         _ = await Sql.RunAsync(connection, "SELECT pg_notify($1, $2)", cancellationToken, QuotaChannel, _self + " ")
             .ConfigureAwait(false);
+
+    public ValueTask<int> SendQuestionAsync(
+        NpgsqlConnection connection, string text, CancellationToken cancellationToken) =>
+        Sql.RunAsync(connection, "SELECT pg_notify($1, $2)", cancellationToken, QuestionsChannel, $"{_self} {text}");
 
     public void RaiseDirectory(string domain) => Raise(() => DirectoryChanged?.Invoke(domain));
 
@@ -87,7 +95,8 @@ internal sealed class ChangeFeed : IAsyncDisposable
 
                 connection.Notification += (_, told) => Told(told.Channel, told.Payload);
                 _ = await Sql.RunAsync(
-                    connection, $"LISTEN {DirectoryChannel}; LISTEN {QuotaChannel}", _stop.Token).ConfigureAwait(false);
+                    connection, $"LISTEN {DirectoryChannel}; LISTEN {QuotaChannel}; LISTEN {QuestionsChannel}",
+                    _stop.Token).ConfigureAwait(false);
                 await _beat(connection, _stop.Token).ConfigureAwait(false);
                 pause = PauseMin;
                 Listening();
@@ -171,6 +180,10 @@ internal sealed class ChangeFeed : IAsyncDisposable
         if (channel == DirectoryChannel)
         {
             RaiseDirectory(payload[(space + 1)..]);
+        }
+        else if (channel == QuestionsChannel)
+        {
+            Raise(() => QuestionNotified?.Invoke(payload[(space + 1)..]));
         }
         else
         {

@@ -87,6 +87,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     /// <summary>Lets a new store be registered as a service without becoming a member of this class.</summary>
     internal ISqlEngine Engine { get; private set; } = null!;
 
+    internal QuestionChannel Questions { get; private set; } = null!;
+
     public string? Fault => _availability.Fault;
 
     public bool IsAway => _availability.IsAway;
@@ -283,6 +285,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         SigningKeys = new SigningKeyStore(engine, Secrets);
         StsPolicies = new StsPolicyStore(engine);
         Engine = engine;
+        Questions = new QuestionChannel(pool, feed);
         AutoReplies = new AutoReplyStore(engine);
         Trace = new TraceStore(engine, spool.ListOfAsync);
         await feed.StartAsync().ConfigureAwait(false);

@@ -6,7 +6,8 @@ using MailCluster.Shared.Accounts;
 namespace MailCluster.Storage.Stores;
 
 internal readonly record struct NewAccount(
-    string LocalPart, ScramKeys? Keys = null, string? ForeignHash = null, bool Suspended = false);
+    string LocalPart, ScramKeys? Keys = null, string? ForeignHash = null, bool Suspended = false,
+    long? StorageOctets = null);
 
 /// <summary>
 /// Adds domains, accounts and aliases inside a directory transaction. The caller must have checked that the names are
@@ -29,8 +30,8 @@ internal static class DirectoryInserts
 
         var id = await TakeIdsAsync(session, "domain", 1).ConfigureAwait(false);
         _ = await session.RunAsync(
-            "INSERT INTO domain (id, tenant, name, folded) VALUES ($1, $2, $3, $4)", id, tenantId, domain,
-            Folded.Domain(domain)).ConfigureAwait(false);
+            "INSERT INTO domain (id, tenant, name, folded, owned_since) VALUES ($1, $2, $3, $4, $5)", id, tenantId,
+            domain, Folded.Domain(domain), now.ToUnixTimeMilliseconds()).ConfigureAwait(false);
         var added = new DomainRecord(new DomainId(id), new TenantId(tenantId), domain);
         _ = await DomainClaimStore.DeleteAsync(session, added.Tenant, domain).ConfigureAwait(false);
         await session.InsertAccountsAsync(added, [new(ImportPlan.Postmaster)], now).ConfigureAwait(false);
@@ -69,6 +70,7 @@ internal static class DirectoryInserts
                     Column("server_key", batch, static account => account.Keys?.ServerKey.ToArray()),
                     Column("foreign_hash", batch, static account => account.ForeignHash),
                     Column("suspended", batch, static account => account.Suspended),
+                    Column("storage_octets", batch, static account => account.StorageOctets),
                 ]).ConfigureAwait(false);
             await InsertMailboxesAsync(session, domain.Tenant, ids, now).ConfigureAwait(false);
         }

@@ -66,14 +66,16 @@ internal sealed class ImportPlan
     public IReadOnlyCollection<PlannedDomain> Domains => _domains.Values;
 
     /// <summary>
-    /// The tenant that owns all imported domains. Valid once the existing domains have been looked up.
+    /// The tenant of the domains that the import gives no other. Valid once the existing domains have been looked up.
     /// </summary>
     public string Tenant =>
-        _import.Tenant
+        field ??= _import.Tenant
             ?? (_domains.Values.MinBy(domain => domain.Line) is { } first ? first.Tenant ?? first.Name : "");
 
-    /// <summary>How many more users the tenant may have.</summary>
-    public long UsersLeft { get; set; } = long.MaxValue;
+    /// <summary>How many more users each tenant may have, by its case-folded name.</summary>
+    public Dictionary<string, long> UsersLeft { get; } = [];
+
+    public string TenantOf(PlannedDomain domain) => _import.Owners?.GetValueOrDefault(Key(domain.Name)) ?? Tenant;
 
     public static string OtherForm(string domain) => DomainName.OtherForm(Folded.Domain(domain)) ?? domain;
 
@@ -85,9 +87,9 @@ internal sealed class ImportPlan
             return new ImportResult(0, 0, 0, 0, []);
         }
 
-        var tenant = Tenant;
         foreach (var domain in _domains.Values)
         {
+            var tenant = TenantOf(domain);
             if (domain.Tenant is { } owner && Folded.Tenant(owner) != Folded.Tenant(tenant))
             {
                 _faults.Add(new ImportFault(
@@ -101,14 +103,18 @@ internal sealed class ImportPlan
         }
 
         JudgeAliases(JudgeUsers());
-        var added = _domains.Values.SelectMany(domain => domain.NewUsers)
-            .Where(user => Folded.LocalPart(user.LocalPart) != Postmaster).OrderBy(user => user.Line).ToArray();
-        if (added.Length > UsersLeft)
+        foreach (var tenant in _domains.Values.GroupBy(domain => Folded.Tenant(TenantOf(domain))))
         {
-            _faults.Add(new ImportFault(
-                added[(int)Math.Max(UsersLeft, 0)].Line,
-                $"the tenant {Tenant} may have {Math.Max(UsersLeft, 0)} more users, "
-                    + $"but the import adds {added.Length}"));
+            var left = Math.Max(UsersLeft.GetValueOrDefault(tenant.Key, long.MaxValue), 0);
+            var added = tenant.SelectMany(domain => domain.NewUsers)
+                .Where(user => Folded.LocalPart(user.LocalPart) != Postmaster).OrderBy(user => user.Line).ToArray();
+            if (added.Length > left)
+            {
+                _faults.Add(new ImportFault(
+                    added[left].Line,
+                    $"the tenant {TenantOf(tenant.First())} may have {left} more users, "
+                        + $"but the import adds {added.Length}"));
+            }
         }
 
         return new ImportResult(

@@ -89,7 +89,9 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
     public Task<ImportResult> ImportAsync(DirectoryImport import, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             session => UserImport.RunAsync(session, import, time.GetUtcNow()),
-            result => new ChangeNotice(result.Faults.IsEmpty && !import.IsDryRun ? "" : null), cancellationToken);
+            result => !result.Faults.IsEmpty || import.IsDryRun ? default
+                : new ChangeNotice("", Limits: import.Users.Any(static user => user.StorageOctets is not null)),
+                cancellationToken);
 
     /// <summary>
     /// Locks the account against <see cref="NoteAppPasswordUseAsync"/> and reads it again. Returns null if it was

@@ -81,7 +81,10 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
                     return DirectoryChange.NotFound;
                 }
 
-                if (found.Domains > 0)
+                // An unfinished move of a domain leaves accounts with a tenant that does not have the domain yet.
+                if (found.Domains > 0 || await session.NumberAsync(
+                    "SELECT id FROM account WHERE tenant = $1 LIMIT 1", found.Id.Value)
+                        .ConfigureAwait(false) is not null)
                 {
                     return DirectoryChange.Conflict;
                 }

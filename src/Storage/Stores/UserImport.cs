@@ -11,7 +11,8 @@ internal static class UserImport
 
     private const string SetPostmaster =
         "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = $5, "
-        + "suspended = $6, credential_version = credential_version + 1 WHERE domain = $7 AND folded = $8";
+        + "suspended = $6, credential_version = credential_version + 1, "
+        + "storage_octets = coalesce(storage_octets, $9) WHERE domain = $7 AND folded = $8";
 
     public static async ValueTask<ImportResult> RunAsync(
         ISqlSession session, DirectoryImport import, DateTimeOffset now)
@@ -30,15 +31,18 @@ internal static class UserImport
                 domain.Line, $"{domain.Name} is not one of your active domains; add and verify it first"))]);
         }
 
-        plan.UsersLeft = await session.NumberAsync(TenantSql.UsersLeftOfName, Folded.Tenant(plan.Tenant))
-            .ConfigureAwait(false) ?? long.MaxValue;
+        foreach (var tenant in plan.Domains.Select(domain => Folded.Tenant(plan.TenantOf(domain))).Distinct())
+        {
+            plan.UsersLeft[tenant] = await session.NumberAsync(TenantSql.UsersLeftOfName, tenant)
+                .ConfigureAwait(false) ?? long.MaxValue;
+        }
+
         var result = plan.Judge();
         if (result.Faults.IsEmpty && !import.IsDryRun)
         {
-            var tenant = plan.Tenant;
             foreach (var domain in plan.Domains)
             {
-                await WriteAsync(session, domain, tenant, now).ConfigureAwait(false);
+                await WriteAsync(session, domain, plan.TenantOf(domain), now).ConfigureAwait(false);
             }
         }
 
@@ -82,13 +86,14 @@ internal static class UserImport
             _ = await session.RunAsync(
                 SetPostmaster, user.Keys?.Salt.ToArray(), user.Keys?.Iterations, user.Keys?.StoredKey.ToArray(),
                 user.Keys?.ServerKey.ToArray(), user.ForeignHash, user.Suspended, record.Id.Value,
-                ImportPlan.Postmaster).ConfigureAwait(false);
+                ImportPlan.Postmaster, user.StorageOctets).ConfigureAwait(false);
         }
 
         await session.InsertAccountsAsync(
             record,
             users[false].Select(
-                static user => new NewAccount(user.LocalPart, user.Keys, user.ForeignHash, user.Suspended)),
+                static user => new NewAccount(
+                    user.LocalPart, user.Keys, user.ForeignHash, user.Suspended, user.StorageOctets)),
             now).ConfigureAwait(false);
         await session.InsertAliasesAsync(
             record.Id, domain.NewAliases.Select(static alias => (alias.LocalPart, alias.Targets)))

@@ -55,6 +55,10 @@ internal sealed class WebSessionStore(ISqlEngine engine, SecretProtector secrets
                 "UPDATE web_session SET seen = $1 WHERE hash = $2", now.ToUnixTimeMilliseconds(), hash),
             cancellationToken);
 
+    public static Task RemoveAllAsync(ISqlEngine engine, long login, CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            session => session.RunAsync("DELETE FROM web_session WHERE login = $1", login), cancellationToken);
+
     public Task RemoveAsync(byte[] hash, CancellationToken cancellationToken) =>
         engine.WriteAsync(session => session.RunAsync(Remove, hash), cancellationToken);
 

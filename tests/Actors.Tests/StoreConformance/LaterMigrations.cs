@@ -9,7 +9,8 @@ internal static class LaterMigrations
 
     /// <summary>Triggers are dropped differently on each engine. Run this before <see cref="Undo"/>.</summary>
     public const string UndoSqliteTriggers =
-        "DROP TRIGGER end_web_sessions_of_account; DROP TRIGGER end_web_sessions_of_tenant; ";
+        "DROP TRIGGER end_web_sessions_of_account; DROP TRIGGER end_web_sessions_of_tenant; "
+        + "DROP TRIGGER usage_of_moved_account; ";
 
     /// <inheritdoc cref="UndoSqliteTriggers"/>
     public const string UndoPostgresTriggers = "DROP FUNCTION end_web_sessions CASCADE; ";
@@ -23,7 +24,8 @@ internal static class LaterMigrations
         "DROP TABLE certificate; DROP TABLE certificate_key; DROP TABLE acme_account; DROP TABLE acme_order; "
         + "DROP TABLE acme_challenge; ";
 
-    private const string UndoRenames = "";
+    private const string UndoRenames =
+        "DROP TABLE IF EXISTS node_answer; DROP TABLE restore_job; ALTER TABLE domain DROP COLUMN owned_since; ";
 
     private const string UndoSecondFactor =
         "DROP TABLE second_factor; ALTER TABLE account DROP COLUMN has_second_factor; "

@@ -178,6 +178,7 @@ internal static class RoleTable
         .. s_directory,
         .. s_users,
         .. s_host,
+        .. ManagementRoles.Rows,
         .. s_access,
     ];
 }

@@ -53,7 +53,8 @@ public sealed class UserFileTests
     }
 
     [Theory]
-    [InlineData("address,password,aliases\nann@x.test,a,\nbob@x.te", 3, "it has 1 columns, the row of column names has 3")]
+    [InlineData(
+        "address,password,aliases\nann@x.test,a,\nbob@x.te", 3, "it has 1 columns, the row of column names has 3")]
     [InlineData("address,password\nann@x.test,\"a\nbob@x.test,b\n", 2, "a quotation mark is not closed")]
     [InlineData("address,password\nann@x.test,a,b\n", 2, "it has 3 columns")]
     [InlineData("ann@x.test,secret\n", 1, "the first line has to name the columns")]
@@ -80,7 +81,7 @@ public sealed class UserFileTests
 
         Assert.Equal(["{BLF-CRYPT}$2y$10$abc", "$6$salt$hash"], users.Users.Select(user => user.Password));
         Assert.Equal([false, true], users.Users.Select(user => user.Suspended));
-        Assert.Equal(["name", "quota", "local_part", "domain"], users.Unused);
+        Assert.Equal(["name", "local_part", "domain"], users.Unused);
         Assert.Empty(aliases.Users);
         Assert.Equal(["*@x.test", "info@x.test"], aliases.Aliases.Select(alias => alias.Address));
         Assert.Equal(["ann@x.test", "bob@x.test"], aliases.Aliases[1].Targets);
@@ -97,7 +98,8 @@ public sealed class UserFileTests
             list, DateTimeOffset.UnixEpoch);
 
         Assert.Equal(
-            [("ann@x.test", "{SSHA256}abc=", false, 3), ("bob@y.test", "$6$a$b", true, 4), ("carol@x.test", null, false, 5)],
+            [("ann@x.test", "{SSHA256}abc=", false, 3), ("bob@y.test", "$6$a$b", true, 4),
+                ("carol@x.test", null, false, 5)],
             list.Users.Select(user => (user.Address, user.Password, user.Suspended, user.Line)));
         Assert.Equal([new ImportNote(6, "it is not user:password:…")], list.Faults);
     }
@@ -108,7 +110,8 @@ public sealed class UserFileTests
         var list = new UserList("x.test");
 
         VirtualAliases.Read(
-            "# comment\ninfo@x.test ann@x.test,\n  bob@x.test\n@y.test\tann@x.test\nroot: ann\nlist: |/bin/x\nlost\n", list);
+            "# comment\ninfo@x.test ann@x.test,\n  bob@x.test\n@y.test\tann@x.test\nroot: ann\nlist: |/bin/x\nlost\n",
+            list);
 
         Assert.Equal(
             [("info@x.test", 2, 2), ("*@y.test", 1, 4), ("root@x.test", 1, 5)],

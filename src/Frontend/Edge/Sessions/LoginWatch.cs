@@ -8,9 +8,11 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>The user of a connection.</summary>
-internal sealed class ConnectionLogin(SaslIdentity user)
+internal sealed class ConnectionLogin(SaslIdentity user, string protocol)
 {
     public SaslIdentity User => user;
+
+    public string Protocol => protocol;
 
     /// <summary>The <see cref="LoginWatch"/> version of the last check. The first command is always checked.</summary>
     public long CheckedVersion { get; set; } = -1;
@@ -77,10 +79,13 @@ internal sealed class LoginWatch : IDisposable
     private static string DomainOf(SaslIdentity user) =>
         DomainName.Fold(user.Address[(user.Address.LastIndexOf('@') + 1)..]);
 
-    /// <summary>A user who was added again under the same address has another id.</summary>
+    /// <summary>
+    /// A user who was added again under the same address has another id. After a move to another tenant, the session
+    /// would still send mail under the old one.
+    /// </summary>
     private async ValueTask<bool> IsActiveAsync(SaslIdentity user) =>
         await _directory.FindLoginAsync(user.Address, CancellationToken.None).ConfigureAwait(false)
-            is { Suspended: false } account && account.Id == user.Account;
+            is { Suspended: false } account && account.Id == user.Account && account.Tenant == user.Tenant;
 
     private void OnChanged(string domain)
     {

@@ -80,7 +80,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
 
         if (_identity is { } user)
         {
-            session.Connection.Login = new(user);
+            session.Connection.Login = new(user, protocol);
             services.Logins.Recent.Add(user.Account, protocol, session.Connection.Remote.Address);
         }
 

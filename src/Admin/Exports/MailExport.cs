@@ -1,0 +1,169 @@
+using System.Formats.Tar;
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>What an export contains.</summary>
+/// <param name="User">The only user to export, or null for all users of the domains.</param>
+/// <param name="Octets">The stored size of the messages when the export was requested.</param>
+internal sealed record ExportPlan(
+    string Tenant, IReadOnlyList<DomainRecord> Domains, AccountRecord? User, string Format, bool HasPasswords,
+    long Octets);
+
+/// <summary>
+/// One export that is ready to be sent as a tar archive. It holds the list of one folder in memory, as an IMAP session
+/// does, and one piece of one message. Dispose of it to free its slot.
+/// </summary>
+internal sealed class MailExport(
+    ExportPlan plan, IMailStore store, ExportStore exports, DateTimeOffset started, Action release) : IDisposable
+{
+    public const string MediaType = "application/x-tar";
+
+    private const int AliasesPerPage = 1000;
+
+    private Action? _release = release;
+
+    public long Octets => plan.Octets;
+
+    /// <summary>A name for the download, in characters that are safe in every file system.</summary>
+    public string FileName =>
+        string.Concat((plan.User?.Address ?? plan.Tenant).Take(100)
+            .Select(static each => char.IsAsciiLetterOrDigit(each) || each is '@' or '.' ? each : '_')).TrimStart('.')
+        + string.Create(CultureInfo.InvariantCulture, $"-{started:yyyy-MM-dd}-{plan.Format}.tar");
+
+    /// <exception cref="StoreUnavailableException">The archive is incomplete.</exception>
+    public async Task WriteAsync(Stream output, CancellationToken cancellationToken)
+    {
+        // The writer is not disposed of after a failure, because that would end the archive as if it were whole.
+        var tar = new TarWriter(output, TarEntryFormat.Gnu, leaveOpen: true);
+        var archive = new ExportArchive(tar, started, cancellationToken);
+        var bodies = new ExportedBodies(store.Bodies, cancellationToken);
+        await archive.AddFileAsync(ExportNames.Users, await TextAsync(UserRowsAsync(cancellationToken)));
+        await archive.AddFileAsync(ExportNames.Aliases, await TextAsync(AliasRowsAsync(cancellationToken)));
+        var (maildir, mbox, mailboxes) = (new MaildirExport(archive, bodies), new MboxExport(archive, bodies), 0L);
+        await archive.AddDirectoryAsync(ExportNames.Mail);
+        foreach (var domain in plan.Domains)
+        {
+            await foreach (var user in exports.ListUsersAsync(domain, plan.User?.Id, cancellationToken))
+            {
+                var root = ExportNames.OfMailbox(user.LocalPart, domain.Name);
+                await WriteMailboxAsync(root, user.Mailbox, maildir, mbox, cancellationToken);
+                mailboxes++;
+            }
+        }
+
+        var summary = new ExportSummary(plan.Format, started, mailboxes, bodies.Messages, bodies.Octets);
+        await archive.AddLinesAsync(
+            ExportNames.Summary, [JsonSerializer.Serialize(summary, ExportJson.Default.ExportSummary)]);
+        await tar.DisposeAsync();
+    }
+
+    public void Dispose() => Interlocked.Exchange(ref _release, null)?.Invoke();
+
+    /// <summary>The byte order mark makes Excel read the file as UTF-8.</summary>
+    private static async Task<Stream> TextAsync(IAsyncEnumerable<string> rows)
+    {
+        var text = new MemoryStream();
+        text.Write(Encoding.UTF8.Preamble);
+        await foreach (var row in rows)
+        {
+            text.Write(Encoding.UTF8.GetBytes(row));
+        }
+
+        text.Position = 0;
+        return text;
+    }
+
+    private static string QuotaOf(long? octets) => octets switch
+    {
+        null => "",
+        MailboxLimits.None => "none",
+        > 0 and var size when size % (1 << 20) == 0 => FormattableString.Invariant($"{size >> 20} MiB"),
+        _ => FormattableString.Invariant($"{octets} bytes"),
+    };
+
+    private async Task WriteMailboxAsync(
+        string root, MailboxId mailbox, MaildirExport maildir, MboxExport mbox, CancellationToken cancellationToken)
+    {
+        if (await store.Folders.ListAsync(mailbox, withCounts: false, cancellationToken) is not { } folders)
+        {
+            return;
+        }
+
+        var uniqueIds = await exports.ListForeignUniqueIdsAsync(mailbox, cancellationToken);
+        var (subscribed, isMaildir) = (folders.Subscribed.ToHashSet(), plan.Format == ExportSummary.Maildir);
+        foreach (var row in folders.Folders)
+        {
+            if (await store.Folders.LoadAsync(mailbox, row.Id, cancellationToken) is { } view)
+            {
+                var folder = new ExportedFolder(row, subscribed.Contains(row.Name), view, uniqueIds);
+                await (isMaildir ? maildir.WriteAsync(root, folder) : mbox.WriteAsync(root, folder));
+            }
+        }
+
+        if (isMaildir)
+        {
+            await maildir.WriteSubscriptionsAsync(root, folders);
+        }
+    }
+
+    private async IAsyncEnumerable<string> UserRowsAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        yield return "address,password,suspended,quota,tenant\r\n";
+        foreach (var domain in plan.Domains)
+        {
+            await foreach (var user in exports.ListUsersAsync(domain, plan.User?.Id, cancellationToken))
+            {
+                var password = !plan.HasPasswords ? null
+                    : user.Keys is { } keys ? ScramKeysText.Write(keys)
+                    : user.ForeignHash;
+                yield return SpreadsheetText.Row(
+                    $"{user.LocalPart}@{domain.Name}", password ?? "", user.IsSuspended ? "true" : "false",
+                    QuotaOf(user.StorageOctets), plan.Tenant);
+            }
+        }
+    }
+
+    /// <summary>The export of one mailbox has only the user's forwarding.</summary>
+    private async IAsyncEnumerable<string> AliasRowsAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        yield return "address,targets,tenant\r\n";
+        if (plan.User is { } user)
+        {
+            if (await ForwardingOperations.FindAliasAsync(user, store.Directory, cancellationToken) is { } forwarding)
+            {
+                yield return RowOf(forwarding);
+            }
+
+            yield break;
+        }
+
+        foreach (var domain in plan.Domains)
+        {
+            for (string? after = ""; after is not null;)
+            {
+                var page =
+                    await store.Directory.ListAliasesAsync(domain.Name, after, AliasesPerPage, cancellationToken);
+                foreach (var alias in page.Where(alias => alias.Domain == domain.Id))
+                {
+                    yield return RowOf(alias);
+                }
+
+                after = page.Length == AliasesPerPage ? page[^1].LocalPart : null;
+            }
+        }
+    }
+
+    private string RowOf(AliasRecord alias) =>
+        SpreadsheetText.Row($"{alias.LocalPart}@{alias.DomainName}", string.Join(' ', alias.Targets), plan.Tenant);
+}

@@ -1,0 +1,34 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+internal sealed record TenantDefinition(
+    bool Suspended = false,
+    [property: Description(LimitText.SizeForms + ", or none. Default: none")] string? TotalStorage = null,
+    [property: Description("A number of users, or none. Default: none")] string? MaxUsers = null,
+    [property: Description(TenantView.DmarcDescription + ". Default: junk")] string? Dmarc = null,
+    [property: Description(TenantView.SearchIndexDescription)] bool SearchIndex = true);
+
+internal sealed record DomainDefinition(
+    [property: Description("The tenant; created if it does not exist. Default: the present one, or the domain's name")]
+    string? Tenant = null);
+
+internal sealed record UserDefinition(
+    [property: Description("A new user needs this or a hash. Without both, the password stays as it is")]
+    string? Password = null,
+    [property: Description(NewUser.HashDescription)] string? Hash = null,
+    bool Suspended = false);
+
+internal sealed record AliasDefinition(IReadOnlyList<string> Targets);
+
+/// <summary>The state of a resource after a PUT.</summary>
+internal sealed record Provisioned<T>(T View, bool IsNew);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(TenantDefinition))]
+[JsonSerializable(typeof(DomainDefinition))]
+[JsonSerializable(typeof(UserDefinition))]
+[JsonSerializable(typeof(AliasDefinition))]
+internal sealed partial class ProvisioningJson : JsonSerializerContext;

@@ -1,0 +1,192 @@
+using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>
+/// Brings a resource into the requested state, whether or not it exists. The other operations do the work, with their
+/// permissions and audit entries. A request that asks for the present state writes nothing.
+/// </summary>
+internal sealed class ProvisioningOperations(
+    CallerDirectory lookup, TenantOperations tenants, DomainOperations domains, UserOperations users,
+    AliasOperations aliases, AliasChanges aliasChanges, QuotaOperations quotas, ExportStore accounts,
+    IQuotaStore limits)
+{
+    private const string Inherit = "inherit";
+
+    public async Task<Outcome<Provisioned<TenantView>>> PutTenantAsync(
+        Caller caller, string name, TenantDefinition wanted, CancellationToken cancellationToken)
+    {
+        var change = new TenantChange(
+            wanted.Suspended, wanted.TotalStorage ?? "none", wanted.MaxUsers ?? "none", wanted.Dmarc ?? "junk",
+            wanted.SearchIndex);
+        var terms = TenantOperations.Apply(new TenantTerms(), change);
+        if ((caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(name) ?? terms.Refusal) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var added = await lookup.FindTenantAsync(caller, name, cancellationToken) is null && !(await tenants.AddAsync(
+            caller, new(name, change.TotalStorage, change.MaxUsers, change.Dmarc, change.SearchIndex),
+            cancellationToken)).IsRefused;
+        return (await lookup.FindTenantAsync(caller, name, cancellationToken))?.Terms != terms.Value
+            && await tenants.ChangeAsync(caller, name, change, cancellationToken) is { } failure
+                ? failure
+                : Of(await tenants.FindAsync(caller, name, cancellationToken), added);
+    }
+
+    public async Task<Outcome<Provisioned<DomainView>>> PutDomainAsync(
+        Caller caller, string name, DomainDefinition wanted, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await CreateAsync(
+            () => domains.FindAsync(caller, name, cancellationToken),
+            () => domains.AddAsync(caller, new(name, wanted.Tenant), cancellationToken));
+
+        // A misspelled name must not hand a domain's mail to another tenant.
+        return found.Value is { View.Tenant: var owner } && wanted.Tenant is { } tenant
+            && Folded.Tenant(tenant) != Folded.Tenant(owner)
+                ? Refusal.Conflict("The domain has another tenant", $"{name} belongs to {owner}. Use moveDomain.")
+                : found;
+    }
+
+    public async Task<Outcome<Provisioned<UserView>>> PutUserAsync(
+        Caller caller, string address, UserDefinition wanted, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await CreateAsync(
+            () => users.FindAsync(caller, address, cancellationToken),
+            () => users.AddAsync(caller, new(address, wanted.Password, wanted.Hash), cancellationToken));
+        if (found.IsRefused || await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return found.Refusal ?? Refusal.NotFound("user", address);
+        }
+
+        if (!found.Value.IsNew && !HasPassword(user, wanted) && await users.SetPasswordAsync(
+            caller, address, new(wanted.Password, wanted.Hash), cancellationToken) is { } refusal)
+        {
+            return refusal;
+        }
+
+        return await IsSuspendedAsync(user, cancellationToken) != wanted.Suspended
+            && await users.SuspendAsync(caller, address, wanted.Suspended, cancellationToken) is { } failure
+                ? failure
+                : Of(await users.FindAsync(caller, address, cancellationToken), found.Value.IsNew);
+    }
+
+    /// <summary>Returns the user's own state. <see cref="UserView.Suspended"/> includes that of the tenant.</summary>
+    public async Task<Outcome<Suspension>> FindSuspensionAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadMailbox) is { } denied ? denied
+        : await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
+            ? new Suspension(await IsSuspendedAsync(user, cancellationToken))
+            : Refusal.NotFound("user", address);
+
+    public async Task<Outcome<Provisioned<AliasView>>> PutAliasAsync(
+        Caller caller, string address, AliasDefinition wanted, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await CreateAsync(
+            () => aliases.FindAsync(caller, address, cancellationToken),
+            () => aliases.AddAsync(caller, new(address, wanted.Targets), cancellationToken));
+        return found.Value is { IsNew: false }
+            ? Of(await aliasChanges.SetTargetsAsync(caller, address, wanted.Targets, cancellationToken), isNew: false)
+            : found;
+    }
+
+    /// <summary>Sets all three limits. One that is omitted is inherited.</summary>
+    public async Task<Outcome<QuotaView>> PutQuotaAsync(
+        Caller caller, QuotaLevel level, string name, NewLimits wanted, CancellationToken cancellationToken)
+    {
+        if (caller.Require(level == QuotaLevel.Tenant ? Permission.ChangeHost : Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        wanted = new(wanted.Storage ?? Inherit, wanted.Warning ?? Inherit, wanted.Retention ?? Inherit);
+        var found = await quotas.FindAsync(caller, level, name, cancellationToken);
+        if (found.IsRefused || await HasLimitsAsync(level, found.Value.Name, wanted, cancellationToken))
+        {
+            return found;
+        }
+
+        return await quotas.ChangeAsync(caller, level, name, wanted, cancellationToken) is { } refusal
+            ? refusal
+            : await quotas.FindAsync(caller, level, name, cancellationToken);
+    }
+
+    /// <summary>Creates the resource unless it exists, or a concurrent request has just created it.</summary>
+    private static async Task<Outcome<Provisioned<T>>> CreateAsync<T>(
+        Func<Task<Outcome<T>>> find, Func<Task<Outcome<T>>> add)
+        where T : class
+    {
+        var found = await find();
+        if (found.Refusal?.Kind != RefusalKind.NotFound)
+        {
+            return Of(found, isNew: false);
+        }
+
+        var added = await add();
+        return added.Refusal?.Kind == RefusalKind.Conflict && await find() is { IsRefused: false } other
+            ? Of(other, isNew: false)
+            : Of(added, isNew: true);
+    }
+
+    private static Outcome<Provisioned<T>> Of<T>(Outcome<T> outcome, bool isNew)
+        where T : class => outcome.IsRefused ? outcome.Refusal : new Provisioned<T>(outcome.Value, isNew);
+
+    /// <summary>Setting the same password again would end the user's console sessions.</summary>
+    private static bool HasPassword(AccountRecord user, UserDefinition wanted) => wanted switch
+    {
+        { Password: null, Hash: null } => true,
+        { Password: { } password, Hash: null } => Matches(user, password),
+        { Password: null, Hash: { } hash } => ForeignPassword.Parse(hash, out _) switch
+        {
+            ForeignPassword.Clear clear => Matches(user, clear.Password),
+            ForeignPassword.Keys keys =>
+                user.Keys is { } own && ScramKeysText.Write(own) == ScramKeysText.Write(keys.Value),
+            ForeignPassword.Hash foreign => foreign.Value.Text == user.ForeignHash,
+            _ => false,
+        },
+        _ => false,
+    };
+
+    private static bool Matches(AccountRecord user, string password) =>
+        user.Keys is { } keys && PasswordText.TryPrepare(password, out _) && ScramSha256.Matches(keys, password);
+
+    private async Task<bool> IsSuspendedAsync(AccountRecord user, CancellationToken cancellationToken) =>
+        await accounts.ListUsersAsync(new(user.Domain, user.Tenant, user.DomainName), user.Id, cancellationToken)
+            .AnyAsync(static row => row.IsSuspended, cancellationToken);
+
+    private async Task<bool> HasLimitsAsync(
+        QuotaLevel level, string name, NewLimits wanted, CancellationToken cancellationToken)
+    {
+        var at = name.LastIndexOf('@');
+        var own = level switch
+        {
+            QuotaLevel.Tenant => (await limits.FindAsync(new LimitTarget.Tenant(name), cancellationToken))?.Tenant,
+            QuotaLevel.Domain => (await limits.FindAsync(new LimitTarget.Domain(name), cancellationToken))?.Domain,
+            _ => (await limits.FindAsync(new LimitTarget.Account(name[..at], name[(at + 1)..]), cancellationToken))
+                ?.Mailbox,
+        };
+        return LimitText.TryStorage(wanted.Storage!, out var storage)
+            && LimitText.TryPercent(wanted.Warning!, out var warning)
+            && LimitText.TryDays(wanted.Retention!, MailboxLimits.RetentionDaysMax, out var retention)
+            && own == new MailboxLimits(storage, (int?)warning, (int?)retention);
+    }
+}

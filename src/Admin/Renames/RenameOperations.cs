@@ -1,0 +1,194 @@
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Renames;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>
+/// Renames users, domains and tenants, and moves domains. Mail, UIDs and unique-ids stay as they are.
+/// </summary>
+internal sealed class RenameOperations(
+    CallerDirectory lookup, IDirectoryStore directory, RenameStore store, DomainMove move, IQuotaStore limits,
+    MailboxQuotas quotas, RoutedTenants routed)
+{
+    public async Task<Outcome<RenameView>> RenameUserAsync(
+        Caller caller, string address, NewName wanted, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (!MailAddressText.TrySplitNew(wanted.Name, false, out var localPart, out var name, out var fault))
+        {
+            return Refusal.Invalid("The new address", fault);
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
+        {
+            return Refusal.NotFound("domain", name);
+        }
+
+        if (await CheckAsync(caller, user, wanted.Name, domain, cancellationToken) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var renamed = $"{localPart}@{domain.Name}";
+        using var audit = caller.Audit("user.rename", user).Set("address", user.Address, renamed)
+            .Set("keepAlias", null, wanted.KeepAlias);
+        var result = await store.RenameUserAsync(user, localPart, domain, wanted.KeepAlias, cancellationToken);
+        return result.Change switch
+        {
+            DirectoryChange.Done => new RenameView(
+                renamed, result.Targets, result.Queued, [$"Mail clients must now log in as {renamed}."]),
+            DirectoryChange.AlreadyExists =>
+                Refusal.Conflict("The address is taken", $"{renamed} is already a user or an alias."),
+            _ => Refusal.NotFound("user", address),
+        };
+    }
+
+    /// <summary>Only the host may do this, because a tenant could otherwise capture the mail of any domain.</summary>
+    public async Task<Outcome<RenameView>> RenameDomainAsync(
+        Caller caller, string name, NewName wanted, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
+        if (MailAddressText.DomainFault(wanted.Name) is { } fault)
+        {
+            return Refusal.Invalid("The new name", fault);
+        }
+
+        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
+        {
+            return Refusal.NotFound("domain", name);
+        }
+
+        using var audit = caller.Audit("domain.rename", domain).Set("name", domain.Name, wanted.Name)
+            .Set("keepAlias", null, wanted.KeepAlias);
+        var result = await store.RenameDomainAsync(domain, wanted.Name, wanted.KeepAlias, cancellationToken);
+        if (result.Change != DirectoryChange.Done)
+        {
+            return Refusal.From(
+                result.Change, "domain", result.Change == DirectoryChange.NotFound ? name : wanted.Name)!;
+        }
+
+        return new RenameView(
+            wanted.Name, result.Targets, result.Queued,
+            DomainName.ToAscii(wanted.Name) == DomainName.ToAscii(domain.Name) ? [] :
+            [
+                $"Publish the DNS records of {wanted.Name}. Its mail is unsigned until its DKIM keys are there.",
+                $"Mail clients must now log in with addresses in {wanted.Name}.",
+            ]);
+    }
+
+    public async Task<Outcome<RenameView>> RenameTenantAsync(
+        Caller caller, string name, NewTenantName wanted, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(wanted.Name)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant)
+        {
+            return Refusal.NotFound("tenant", name);
+        }
+
+        using var audit = caller.Audit("tenant.rename", tenant.Id, tenant.Name).Set("name", tenant.Name, wanted.Name);
+        var change = await store.RenameTenantAsync(tenant.Id, wanted.Name, cancellationToken);
+        if (change != DirectoryChange.Done)
+        {
+            return Refusal.From(change, "tenant", change == DirectoryChange.NotFound ? name : wanted.Name)!;
+        }
+
+        return new RenameView(
+            wanted.Name, 0, 0,
+            routed.Names.Contains(tenant.Name, StringComparer.OrdinalIgnoreCase)
+                ? [$"Outbound.Routes refers to \"{tenant.Name}\". Correct it, or the nodes will not start again."]
+                : []);
+    }
+
+    public async Task<Outcome<RenameView>> MoveDomainAsync(
+        Caller caller, string name, NewOwner wanted, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(wanted.Tenant)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain
+            || await directory.FindTenantAsync(domain.Tenant, cancellationToken) is not { } owner)
+        {
+            return Refusal.NotFound("domain", name);
+        }
+
+        if (await lookup.FindTenantAsync(caller, wanted.Tenant, cancellationToken) is not { } tenant)
+        {
+            return Refusal.NotFound("tenant", wanted.Tenant);
+        }
+
+        // A client that stops waiting must not leave the move half done.
+        var result = new RenameResult(await move.MoveAccountsAsync(domain, tenant.Id, CancellationToken.None));
+        if (result.Change == DirectoryChange.Done)
+        {
+            // Each tenant gets an entry, and neither learns the name of the other.
+            using var audit = caller.Audit("domain.move", domain.Tenant, domain.Name).Set("tenant", owner.Name, null);
+            audit.Add("domain.move", tenant.Id, domain.Name).Set("tenant", null, tenant.Name);
+            result = await move.FinishAsync(domain, tenant.Id, CancellationToken.None);
+        }
+
+        return result.Change switch
+        {
+            DirectoryChange.Done => new RenameView(domain.Name, 0, result.Queued, await NotesAsync(tenant)),
+            DirectoryChange.Conflict => Refusal.Conflict(
+                "The tenant is full", $"With the users of {domain.Name}, {tenant.Name} would exceed its user limit."),
+            _ => Refusal.Conflict("The domain or the tenant was changed by another request", "Try again."),
+        };
+    }
+
+    private async Task<Refusal?> CheckAsync(
+        Caller caller, AccountRecord user, string address, DomainRecord domain, CancellationToken cancellationToken)
+    {
+        if (DomainContents.IsPostmaster(user.Address) || DomainContents.IsPostmaster(address))
+        {
+            return Refusal.Conflict(
+                "The postmaster cannot be renamed or replaced", "Every domain must have one (RFC 5321 §4.5.1).");
+        }
+
+        if (domain.Tenant != user.Tenant)
+        {
+            return Refusal.Conflict(
+                "The domain belongs to another tenant",
+                "A user stays with the tenant. Move the whole domain, or export the mailbox and import it there.");
+        }
+
+        return !caller.IsHost && domain.Id != user.Domain
+            && await limits.FindAsync(new LimitTarget.Mailbox(user.Id.Mailbox), cancellationToken) is { } old
+            && await limits.FindAsync(new LimitTarget.Domain(domain.Name), cancellationToken) is { } there
+            && !QuotaOperations.MayLower(quotas.Of(old), quotas.Of(old with { Domain = there.Domain }))
+                ? Refusal.Forbidden($"{domain.Name} has higher limits, so only the host can move the user there.")
+                : null;
+    }
+
+    private async Task<List<string>> NotesAsync(TenantState tenant)
+    {
+        List<string> notes = tenant.Terms.IsSuspended ? [$"{tenant.Name} is suspended, and so is this domain now."]
+            : [];
+        if (await limits.UsedByTenantAsync(tenant.Id, CancellationToken.None) >= tenant.Terms.TotalOctets)
+        {
+            notes.Add($"{tenant.Name} has now reached its storage limit, so new mail for it is refused.");
+        }
+
+        return notes;
+    }
+}

@@ -1,0 +1,46 @@
+using System.Text.Json;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Backups;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Keeps a damaged backup or upload from writing rows that the rest of the program cannot read.</summary>
+internal static class BackupCheck
+{
+    public static bool IsValid(BackupItem item) => item switch
+    {
+        { Start: { } start } => TenantOperations.CheckName(start.Tenant.Name) is null
+            && Enum.IsDefined(start.Tenant.Terms.Dmarc),
+        { Domain: { } domain } => MailAddressText.DomainFault(domain.Name) is null,
+        { User: { } user } => MailAddressText.LocalPartFault(user.LocalPart) is null && AreAddresses(user.Forwarding)
+            && user.Folders?.All(static folder => folder is not null && FolderName.IsValid(folder.Name)) == true
+            && IsValid(user.Passwords),
+        { Message: { } message } => message.Octets <= UploadedBody.OctetsMax
+            && message.Date >= DateTimeOffset.MinValue.ToUnixTimeMilliseconds()
+            && message.Date <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            && message.Keywords.All(static keyword => keyword is not null && UploadHeaders.IsKeyword(keyword)),
+        { Aliases: { } aliases } => aliases.All(static alias => alias is { Targets.Length: > 0 }
+            && MailAddressText.LocalPartFault(alias.LocalPart) is null && AreAddresses(alias.Targets)),
+        _ => false,
+    };
+
+    private static bool AreAddresses(string[]? targets) =>
+        targets?.All(
+            static target => target is not null && MailAddressText.TrySplit(target, out _, out _, out _)) == true;
+
+    private static bool IsValid(SavedPasswords saved)
+    {
+        try
+        {
+            return (saved is { StoredKey: null, AppPasswords: null } || saved is { Salt: not null, Iterations: > 0 })
+                && saved is { StoredKey: null } or { StoredKey.Length: ScramSha256.KeyOctets, ServerKey: not null }
+                && (saved.AppPasswords is null || !SavedAppPasswords.Read(saved.AppPasswords, [], 1).IsEmpty);
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,210 @@
+using System.CommandLine;
+using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Admin;
+using MailCluster.Storage;
+using MailCluster.Storage.Backups;
+using static System.FormattableString;
+
+namespace MailCluster.Frontend.Commands;
+
+/// <summary>The commands "tenant restore-backup", "mailbox restore-backup" and "restores".</summary>
+internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool isTenant)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly Argument<string> _name = isTenant
+        ? new("tenant") { Description = "The name that the tenant has in the backup" }
+        : new("address") { Description = "The address that the user has in the backup" };
+
+    private readonly Option<string?> _file = new("--file")
+    {
+        Description = "A file on this machine that 'mailcluster backup' wrote",
+    };
+
+    private readonly Option<string?> _database = new("--database")
+    {
+        Description = "The connection string of a restored PostgreSQL copy; PGPASSWORD can hold the password",
+    };
+
+    private readonly Option<string?> _backup = new("--backup")
+    {
+        Description = "A backup that the node itself reads, as 'restores --backups' lists it",
+    };
+
+    private readonly Option<bool> _json = new("--json") { Description = "Prints the result as JSON, without progress" };
+
+    public static void AddTo(AdminCommands commands)
+    {
+        commands.AddToGroup("tenant", static (terminal, target) => new RestoreCommand(terminal, target, true).Make());
+        commands.AddToGroup("mailbox", static (terminal, target) => new RestoreCommand(terminal, target, false).Make());
+        commands.Add(List);
+    }
+
+    private static Command List(Terminal terminal, AdminTarget target)
+    {
+        var backups =
+            new Option<bool>("--backups") { Description = "Lists the backups that the node can read instead" };
+        var command = new Command("restores", "Lists the latest restores of tenants and mailboxes from backups")
+        {
+            backups,
+        };
+        command.SetExamples("restores", "restores --backups");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            if (arguments.GetValue(backups))
+            {
+                var found = await client.GetAsync("backups", RestoreJson.Default.PageBackupView, cancellationToken);
+                terminal.Table(
+                    ["Backup", "Kind", "Written (UTC)"],
+                    [
+                        .. found.Items.Select(static row =>
+                            new[] { row.Name, row.Kind, row.Written is { } at ? TimeText.Write(at) : "" }),
+                    ],
+                    "The node has no backups. Set Restore.Directory or Restore.Databases.");
+                return;
+            }
+
+            var jobs = await client.GetAsync("restores", RestoreJson.Default.PageRestoreView, cancellationToken);
+            terminal.Table(
+                ["Started (UTC)", "Subject", "Backup", "State", "Messages", "Restored", "Error"],
+                [
+                    .. jobs.Items.Select(static row => new[]
+                    {
+                        TimeText.Write(row.Started), row.Subject, row.Backup, row.State,
+                        Invariant($"{row.Handled} of {row.Messages}"), Invariant($"{row.Restored}"), row.Error ?? "",
+                    }),
+                ],
+                "Nothing has been restored from a backup yet.", "Backup");
+        });
+        return command;
+    }
+
+    private static async Task<RestoreView> FollowAsync(
+        AdminClient client, NewRestore wanted, Action<long, long> progress, CancellationToken cancellationToken)
+    {
+        var view = await client.PostAsync(
+            "restores", wanted, RestoreJson.Default.NewRestore, RestoreJson.Default.RestoreView, cancellationToken);
+        while (view.State == RestoreView.Running)
+        {
+            await Task.Delay(PollInterval, TimeProvider.System, cancellationToken);
+            view = await client.GetAsync(
+                Invariant($"restores/{view.Id}"), RestoreJson.Default.RestoreView, cancellationToken);
+            progress(view.Handled, view.Messages);
+        }
+
+        return view;
+    }
+
+    private static async Task<RestoreView> UploadAsync(
+        AdminClient client, BackupReader backup, NewRestore wanted, Action<long, long> progress,
+        CancellationToken cancellationToken)
+    {
+        var found = await BackupSources.SelectAsync(backup, wanted.Tenant, wanted.Mailbox, cancellationToken);
+        var selection = found.Value ?? throw new CommandException(ExitCode.NoInput, found.Refusal!.Detail);
+        using var content = new BackupWire(
+            backup.ReadAsync(selection, cancellationToken), sent => progress(sent, selection.Start.Messages));
+        content.Headers.ContentType = new(BackupWire.MediaType);
+        try
+        {
+            return await client.PostAsync(
+                "restores/upload", content, Timeout.InfiniteTimeSpan, RestoreJson.Default.RestoreView,
+                cancellationToken);
+        }
+        catch (CommandException failure) when (failure.Code == ExitCode.NoNode)
+        {
+            if (content.Failure is { } damage)
+            {
+                throw new StoreUnavailableException(damage.Message, damage);
+            }
+
+            // A node that refuses or fails closes the connection before a large upload has ended.
+            var jobs = await client.GetAsync("restores", RestoreJson.Default.PageRestoreView, cancellationToken);
+            throw new CommandException(ExitCode.Refused, "The node broke off the upload. " + jobs.Items switch
+            {
+                [{ State: RestoreView.Running } other, ..] => $"The restore of {other.Subject} is running.",
+                [{ Error: { } error } last, ..] => $"The last restore, of {last.Subject}, failed: {error}",
+                _ => "Check that the token may change the host, and that the node has free disk space.",
+            });
+        }
+    }
+
+    private Command Make()
+    {
+        var command = new Command(
+            "restore-backup",
+            isTenant
+                ? "Restores a tenant's missing domains, users, aliases and mail from a backup, while the node runs"
+                : "Restores a mailbox's missing folders and messages from a backup, while the node runs")
+        {
+            _name, _file, _database, _backup, _json,
+        };
+        var start = isTenant ? "tenant restore-backup 'Example Ltd'" : "mailbox restore-backup ann@example.test";
+        command.SetExamples(
+            $"{start} --file /backup/mail.db", $"{start} --database 'Host=db2;Database=copy;Username=mailcluster'");
+        command.Validators.Add(result =>
+        {
+            if (((Option<string?>[])[_file, _database, _backup]).Select(result.GetValue).OfType<string>().ToArray()
+                is not [{ Length: > 0 }])
+            {
+                result.AddError("Name the backup with one of --file, --database and --backup.");
+            }
+        });
+        command.SetAction(RunAsync);
+        return command;
+    }
+
+    private async Task RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    {
+        using var client = target.Connect(arguments);
+        var name = arguments.GetRequiredValue(_name);
+        var wanted = new NewRestore(arguments.GetValue(_backup) ?? "", isTenant ? name : null, isTenant ? null : name);
+        try
+        {
+            await using var local = arguments.GetValue(_file) is { } file
+                ? await BackupReader.OpenFileAsync(file, cancellationToken)
+                : arguments.GetValue(_database) is { } database
+                    ? await BackupReader.OpenDatabaseAsync(database, TimeProvider.System, cancellationToken)
+                    : null;
+            var view = await ProgressDisplay.RunAsync(
+                terminal, "Restoring", arguments.GetValue(_json),
+                progress => local is null
+                    ? FollowAsync(client, wanted, progress, cancellationToken)
+                    : UploadAsync(client, local, wanted, progress, cancellationToken));
+            Show(view, arguments.GetValue(_json));
+        }
+        catch (Exception failure) when (failure is StoreOpenException or StoreUnavailableException)
+        {
+            throw new CommandException(ExitCode.NoInput, $"The backup cannot be read: {failure.Message}");
+        }
+    }
+
+    private void Show(RestoreView view, bool isJson)
+    {
+        if (isJson)
+        {
+            terminal.Json(view, RestoreJson.Default.RestoreView);
+        }
+        else
+        {
+            foreach (var warning in view.Warnings)
+            {
+                terminal.Error.WriteLine($"Warning: {warning}");
+            }
+
+            terminal.Line(
+                Invariant($"{view.Subject}: {view.Restored:N0} messages were restored, and {view.AlreadyThere:N0} ")
+                + Invariant($"were still there. Added again: {view.NewDomains:N0} domains, {view.NewUsers:N0} users, ")
+                + Invariant($"{view.NewAliases:N0} aliases."));
+        }
+
+        if (view.Error is not null || view.LeftOut > 0)
+        {
+            throw new CommandException(
+                ExitCode.Refused,
+                view.Error is { } error
+                    ? $"The restore failed: {error} Repeat it; no message will be restored twice."
+                    : Invariant($"{view.LeftOut:N0} domains or users with {view.Skipped:N0} messages were left out."));
+        }
+    }
+}

@@ -1,0 +1,48 @@
+using Microsoft.AspNetCore.Mvc;
+using Microsoft.OpenApi;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>The routes of <see cref="RestoreOperations"/>.</summary>
+internal static class RestoreEndpoints
+{
+    public static void Map(RouteGroupBuilder admin)
+    {
+        var api = admin.Tagged("Restores");
+        api.MapGet("/backups",
+                (Caller caller, RestoreOperations restores, CancellationToken cancel) =>
+                    restores.ListBackupsAsync(caller, cancel).OkAsync())
+            .Describe("listBackups", "Lists the backups that the section Restore of this node's configuration offers");
+        api.MapGet("/restores",
+                (Caller caller, RestoreOperations restores, CancellationToken cancel) =>
+                    restores.ListAsync(caller, cancel).OkAsync())
+            .Describe("listRestores", "Lists the latest restores from backups, newest first");
+        api.MapPost("/restores",
+                (NewRestore wanted, Caller caller, RestoreOperations restores, CancellationToken cancel) =>
+                    restores.StartAsync(caller, wanted, cancel)
+                        .CreatedAsync(started => ["restores", FormattableString.Invariant($"{started.Id}")]))
+            .Describe("startRestore", "Starts to restore one tenant or mailbox from a backup", 404, 409)
+            .WithDescription(
+                "Adds the domains, users, aliases, folders and messages that are missing, and changes nothing else. "
+                + "The restore continues in the background; getRestore shows its progress on any node.");
+        api.MapGet("/restores/{id}",
+                (long id, Caller caller, RestoreOperations restores, CancellationToken cancel) =>
+                    restores.FindAsync(caller, id, cancel).OkAsync())
+            .Describe("getRestore", "Shows the progress or the result of a restore", 404);
+        api.MapPost("/restores/upload",
+                (HttpRequest request, Caller caller, RestoreOperations restores, CancellationToken cancel) =>
+                    restores.UploadAsync(caller, request.Body, cancel).OkAsync())
+            .Describe("uploadRestore", "Restores a tenant or mailbox that the command line reads from a backup", 409)
+            .WithDescription("The form of the content is internal to the command line.")
+            .WithMetadata(new DisableRequestSizeLimitAttribute())
+            .AddOpenApiOperationTransformer((operation, _, _) =>
+            {
+                operation.RequestBody = new OpenApiRequestBody
+                {
+                    Required = true,
+                    Content = new Dictionary<string, OpenApiMediaType> { [BackupWire.MediaType] = new() },
+                };
+                return Task.CompletedTask;
+            });
+    }
+}

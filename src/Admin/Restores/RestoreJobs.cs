@@ -1,0 +1,130 @@
+using System.Text.Json;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Storage;
+using MailCluster.Storage.Backups;
+using MailCluster.Storage.Stores;
+using Microsoft.Extensions.Hosting;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Runs restores on this node, and keeps their progress in the store, where any node can read it.</summary>
+internal sealed partial class RestoreJobs(
+    RestoreJobStore jobs, ISqlEngine engine, IMailStore store, OpenFolders folders, DeliveryOptions delivery,
+    IResourceShortage resources, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<RestoreJobs> log)
+{
+    private const string Stopped = "The node that ran the restore has stopped, or the upload was broken off.";
+
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
+
+    public static RestoreView View(RestoreJobRow row)
+    {
+        var view = JsonSerializer.Deserialize(row.Report, RestoreJson.Default.RestoreView)! with { Id = row.Id };
+        return row.IsAbandoned ? view with { State = RestoreView.Failed, Error = Stopped } : view;
+    }
+
+    /// <summary>Records a new job, together with its audit entry.</summary>
+    public async Task<Outcome<RestoreRun>> BeginAsync(
+        Caller caller, string backup, BackupStart start, CancellationToken cancellationToken)
+    {
+        if (resources.Why is { } shortage)
+        {
+            return new Refusal(RefusalKind.Unavailable, "The node is not accepting messages", shortage);
+        }
+
+        var directory = await DirectoryRestore.OpenAsync(engine, time, start, cancellationToken);
+        var view = new RestoreView(
+            0, RestoreView.Running, backup, start.Mailbox ?? start.Tenant.Name, time.GetUtcNow(), start.Messages);
+        using var audit = caller.Audit(
+            start.Mailbox is null ? "tenant.restore-backup" : "mailbox.restore-backup",
+            await directory.FindTenantAsync(cancellationToken), view.Subject).Set("backup", null, backup);
+        return await jobs.TryBeginAsync(Text(view), cancellationToken) is { } id
+            ? new RestoreRun(
+                caller, start, directory, mailbox => new(mailbox, store, folders, delivery.ImportedHeadMax),
+                view with { Id = id })
+            : Refusal.Conflict("Another restore is running", "Only one runs at a time. Try again when it has ended.");
+    }
+
+    /// <summary>Returns when the job has ended. A failure is part of the result.</summary>
+    /// <param name="entries">The entries that follow the start.</param>
+    public async Task<RestoreView> RunAsync(
+        RestoreRun run, IAsyncEnumerator<BackupEntry> entries, CancellationToken cancellationToken)
+    {
+        using var stop =
+            CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lifetime.ApplicationStopping);
+        using var timer = new PeriodicTimer(ReportInterval, time);
+        var reporting = ReportAsync(run, timer, stop);
+        string? error = null;
+        try
+        {
+            await run.RunAsync(entries, stop.Token);
+        }
+        catch (Exception failure)
+        {
+            error = Explain(failure);
+        }
+
+        timer.Dispose();
+        if (await reporting is { } reason && error is not null)
+        {
+            error = reason;
+        }
+
+        var view = run.View with { State = error is null ? RestoreView.Done : RestoreView.Failed, Error = error };
+        _ = await TryReportAsync(view);
+        Ended(log, view.Subject, error ?? "It is complete.", view.Restored);
+        return view;
+    }
+
+    private static string Text(RestoreView view) => JsonSerializer.Serialize(view, RestoreJson.Default.RestoreView);
+
+    private string Explain(Exception failure)
+    {
+        if (failure is StoreUnavailableException or InvalidDataException or JsonException)
+        {
+            return failure.Message;
+        }
+
+        if (failure is OperationCanceledException or IOException or ObjectDisposedException)
+        {
+            return Stopped;
+        }
+
+        Threw(log, failure);
+        return "An internal error occurred. The node's log has the details.";
+    }
+
+    /// <returns>The reason for which it stopped the restore, or null.</returns>
+    private async Task<string?> ReportAsync(RestoreRun run, PeriodicTimer timer, CancellationTokenSource stop)
+    {
+        while (await timer.WaitForNextTickAsync(CancellationToken.None))
+        {
+            if ((await TryReportAsync(run.View) ? resources.Why : "The progress could not be recorded.") is { } reason)
+            {
+                await stop.CancelAsync();
+                return reason;
+            }
+        }
+
+        return null;
+    }
+
+    private async Task<bool> TryReportAsync(RestoreView view)
+    {
+        try
+        {
+            return await jobs.UpdateAsync(view.Id, view.State == RestoreView.Running, Text(view));
+        }
+        catch (Exception failure) when (failure is StoreUnavailableException or ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
+    [LoggerMessage(
+        4302, LogLevel.Information, "The restore of {Subject} has ended: {Result} Messages restored: {Messages}.")]
+    private static partial void Ended(ILogger log, string subject, string result, long messages);
+
+    [LoggerMessage(4303, LogLevel.Error, "A restore from a backup failed because of a bug.")]
+    private static partial void Threw(ILogger log, Exception failure);
+}

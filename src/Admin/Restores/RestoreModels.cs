@@ -1,0 +1,61 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+internal sealed record BackupView(
+    string Name,
+    [property: Description("file or database")] string Kind,
+    [property: Description("When the file was written; null for a database")] DateTimeOffset? Written,
+    long? Octets);
+
+internal sealed record NewRestore(
+    [property: Description("A name that listBackups returns")] string Backup,
+    [property: Description("The tenant to restore, by its name in the backup")] string? Tenant = null,
+    [property: Description("The mailbox to restore, by its address in the backup")] string? Mailbox = null);
+
+internal sealed record RestoreView(
+    long Id,
+    [property: Description("running, done or failed")] string State,
+    [property: Description("The name of the backup, or \"upload\"")] string Backup,
+    [property: Description("The tenant's name or the mailbox's address")] string Subject,
+    DateTimeOffset Started,
+    [property: Description("The messages that the backup has for the subject")] long Messages)
+{
+    public const string Running = "running";
+    public const string Done = "done";
+    public const string Failed = "failed";
+
+    [Description("The messages that were missing and are back")]
+    public long Restored { get; init; }
+
+    [Description("The messages that the mailboxes still had")]
+    public long AlreadyThere { get; init; }
+
+    [Description("The messages of users that were left out; see the warnings")]
+    public long Skipped { get; init; }
+
+    public long NewDomains { get; init; }
+
+    public long NewUsers { get; init; }
+
+    public long NewAliases { get; init; }
+
+    [Description("The number of domains and users that were left out")]
+    public long LeftOut { get; init; }
+
+    [Description("The first 100 warnings")]
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    [Description("Why the restore failed. Repeating it continues where it stopped")]
+    public string? Error { get; init; }
+
+    internal long Handled => Restored + AlreadyThere + Skipped;
+}
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<BackupView>))]
+[JsonSerializable(typeof(Page<RestoreView>))]
+[JsonSerializable(typeof(NewRestore))]
+internal sealed partial class RestoreJson : JsonSerializerContext;

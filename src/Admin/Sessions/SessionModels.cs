@@ -1,0 +1,38 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+internal sealed record SessionView(
+    [property: Description("Identifies the session for endSession")] string Id,
+    string Node,
+    [property: Description("smtp, pop3 or imap")] string Protocol,
+    [property: Description("The client's IP address")] string Client,
+    DateTimeOffset Connected,
+    long IdleSeconds,
+    [property: Description("The TLS version, or null if the connection is not encrypted")] string? Tls,
+    [property: Description("The name of the app password, or null if none was used")] string? AppPassword);
+
+internal sealed record SessionsView(
+    [property: Description("The sessions, oldest first; at most 1000 of each node")] IReadOnlyList<SessionView> Items,
+    [property: Description("The number of sessions, including those that are not listed")] int Total,
+    [property: Description("Running nodes that did not answer. They may have further sessions")]
+    IReadOnlyList<string> SilentNodes);
+
+/// <summary>The argument of the question "sessions".</summary>
+/// <param name="Id">Selects one session. Null selects all of the account's.</param>
+/// <param name="Ends">Whether the selected sessions are ended.</param>
+internal sealed record SessionQuestion(long Account, string? Id, bool Ends)
+{
+    public const string Kind = "sessions";
+}
+
+/// <summary>One node's answer. <see cref="SessionView.AppPassword"/> holds the number of the app password.</summary>
+internal sealed record NodeSessions(IReadOnlyList<SessionView> Items, int Total);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(SessionsView))]
+[JsonSerializable(typeof(SessionQuestion))]
+[JsonSerializable(typeof(NodeSessions))]
+internal sealed partial class SessionJson : JsonSerializerContext;

@@ -1,0 +1,82 @@
+using System.Globalization;
+using System.Text.Json;
+using MailCluster.Actors.Storage;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Lists and ends the SMTP, POP3 and IMAP sessions of a user on all nodes.</summary>
+internal sealed class SessionOperations(
+    CallerDirectory lookup, NodeQuestions nodes, AuditLog auditLog, ISqlEngine engine)
+{
+    /// <summary>An id is a node's name and a number.</summary>
+    private const int IdLengthMax = 300;
+
+    public async Task<Outcome<SessionsView>> ListAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadMailbox) is { } denied ? denied
+        : await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
+            ? await AskAsync(user, new(user.Id.Value, null, Ends: false), cancellationToken)
+            : Refusal.NotFound("user", address);
+
+    /// <param name="id">Null ends all of the user's sessions, and logs the user out of the console.</param>
+    /// <returns>The sessions that were ended. A session that has already ended is not an error.</returns>
+    public async Task<Outcome<SessionsView>> EndAsync(
+        Caller caller, string address, string? id, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ResetPassword) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        if (id is not null && (id.Length > IdLengthMax || id.Any(char.IsControl)))
+        {
+            return Refusal.Invalid("The session id", "Use an id from the list of sessions.");
+        }
+
+        // The entry comes first, so that no session is ended without one. Users keep their own console login.
+        using (var audit = caller.Audit("user.end-sessions", user).Set("sessions", id ?? "all", null))
+        {
+            if (id is null && caller.Account != user.Id)
+            {
+                await WebSessionStore.RemoveAllAsync(engine, user.Id.Value, cancellationToken);
+            }
+
+            await auditLog.RecordAsync(audit, cancellationToken);
+        }
+
+        return await AskAsync(user, new(user.Id.Value, id, Ends: true), cancellationToken);
+    }
+
+    private static SessionView WithName(SessionView session, AccountRecord user) =>
+        session.AppPassword is not { } number
+        ? session
+        : session with
+        {
+            AppPassword = user.AppPasswords
+                .FirstOrDefault(each => each.Number.ToString(CultureInfo.InvariantCulture) == number)?.Name
+                ?? "(revoked)",
+        };
+
+    private async Task<SessionsView> AskAsync(
+        AccountRecord user, SessionQuestion question, CancellationToken cancellationToken)
+    {
+        var asked = await nodes.AskAsync(
+            SessionQuestion.Kind, JsonSerializer.Serialize(question, SessionJson.Default.SessionQuestion),
+            cancellationToken);
+        var answers = asked.Answers
+            .Select(static answer => JsonSerializer.Deserialize(answer.Text, SessionJson.Default.NodeSessions)!)
+            .ToList();
+        return new(
+            [
+                .. answers.SelectMany(static answer => answer.Items).OrderBy(static session => session.Connected)
+                    .Select(session => WithName(session, user)),
+            ],
+            answers.Sum(static answer => answer.Total), asked.Silent);
+    }
+}

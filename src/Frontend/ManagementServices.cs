@@ -1,0 +1,21 @@
+using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Edge.Sessions;
+using MailCluster.Frontend.Options;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Gives the admin operations what they need from the node's configuration and from its listeners.</summary>
+internal static class ManagementServices
+{
+    public static void AddManagement(this IServiceCollection services, MailClusterOptions options)
+    {
+        services.AddSingleton(provider => new NodeQuestions(options.Node.Name, provider));
+        services.AddKeyedSingleton<INodeAnswerer, OpenSessions>(SessionQuestion.Kind);
+        services.AddSingleton(_ => new RoutedTenants(
+            [.. options.Outbound.Routes.Select(static route => route.Tenant).OfType<string>()]));
+        services.AddSingleton(provider => new BackupSources(
+            options.Restore.Directory,
+            options.Restore.Databases.ToDictionary(static copy => copy.Name, static copy => copy.ConnectionString),
+            provider.GetRequiredService<TimeProvider>()));
+    }
+}

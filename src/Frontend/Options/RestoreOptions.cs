@@ -1,0 +1,42 @@
+using System.Collections.Immutable;
+
+namespace MailCluster.Frontend.Options;
+
+/// <summary>The backups from which the admin API and the console can restore a tenant or a mailbox.</summary>
+internal sealed record RestoreOptions(string? Directory, ImmutableArray<RestoreDatabaseOptions> Databases)
+{
+    public static RestoreOptions None { get; } = new(null, []);
+
+    public static RestoreOptions Read(OptionReader reader)
+    {
+        var options = new RestoreOptions(
+            reader.OptionalText("Directory",
+                "A directory with files that `mailcluster backup` wrote. The node's user must be able to read them."),
+            reader.Sections("Databases", "[]", "Restored copies of a PostgreSQL database. They are only read.", [],
+                RestoreDatabaseOptions.Read));
+        if (options.Databases.DistinctBy(static database => database.Name).Count() < options.Databases.Length)
+        {
+            reader.Fault("Databases", "a different Name for each database");
+        }
+
+        return options;
+    }
+}
+
+internal sealed record RestoreDatabaseOptions(string Name, string ConnectionString)
+{
+    public static RestoreDatabaseOptions Read(OptionReader reader)
+    {
+        foreach (var key in (ReadOnlySpan<string>)["Name", "ConnectionString"])
+        {
+            if (!reader.IsSet(key))
+            {
+                reader.Fault(key, "a text (this setting is required)");
+            }
+        }
+
+        return new(
+            reader.Text("Name", "", "The name under which the copy is offered.", "none (required)"),
+            reader.Text("ConnectionString", "", "The Npgsql connection string of the copy.", "none (required)"));
+    }
+}

@@ -1,0 +1,54 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes;
+
+namespace MailCluster.Storage.Backups;
+
+/// <summary>
+/// One step of a restore. Exactly one member is set. The order is: the start; then each domain, followed by its users
+/// and its aliases; and after each user, that user's messages. Ids are those of the backup.
+/// </summary>
+internal sealed record BackupItem(
+    BackupStart? Start = null, SavedDomain? Domain = null, SavedUser? User = null, SavedMessage? Message = null,
+    SavedAlias[]? Aliases = null);
+
+/// <param name="Content">The bytes of a message. It need not be read, and is valid until the next entry.</param>
+internal readonly record struct BackupEntry(BackupItem Item, Stream? Content = null);
+
+/// <param name="History">The newest history id. A store that has the same one has given no id another meaning.</param>
+/// <param name="NextAccount">Every account in the backup has a lower id.</param>
+/// <param name="Mailbox">The one address to restore, or null for the whole tenant.</param>
+/// <param name="Messages">The number of messages that follow.</param>
+internal sealed record BackupStart(
+    string History, long NextAccount, SavedTenant Tenant, string? Mailbox, long Messages);
+
+internal sealed record SavedTenant(
+    long Id, string Name, TenantTerms Terms, MailboxLimits Limits, bool RequiresSecondFactor);
+
+internal sealed record SavedDomain(long Id, string Name, MailboxLimits Limits);
+
+/// <summary>The columns of the account's row that hold passwords.</summary>
+internal sealed record SavedPasswords(
+    byte[]? Salt, int? Iterations, byte[]? StoredKey, byte[]? ServerKey, string? ForeignHash, string? AppPasswords,
+    long Version);
+
+internal sealed record SavedUser(
+    long Id, string LocalPart, bool IsSuspended, bool HasSecondFactor, SavedPasswords Passwords, MailboxLimits Limits)
+{
+    public string[] Forwarding { get; init; } = [];
+
+    public SavedReply? Reply { get; init; }
+
+    public SavedFolder[] Folders { get; init; } = [];
+}
+
+internal sealed record SavedReply(string Subject, string Text, long Starts, long Ends);
+
+internal sealed record SavedFolder(int Id, string Name, string? SpecialUse, bool IsSubscribed);
+
+/// <param name="Date">The time of arrival, in Unix milliseconds.</param>
+/// <param name="CopiesIn">The folders that have a copy of this message, if there are several.</param>
+internal sealed record SavedMessage(
+    int Folder, uint Octets, long Date, MessageTraits Traits, MessageAttributes Flags, string[] Keywords,
+    int[] CopiesIn);
+
+internal sealed record SavedAlias(string LocalPart, string[] Targets);

@@ -1,0 +1,111 @@
+using System.Runtime.CompilerServices;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Sqlite;
+
+namespace MailCluster.Storage.Backups;
+
+/// <summary>Reads a user's settings, folders and messages from a backup, a page of messages at a time.</summary>
+internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schema)
+{
+    private const long MessagesPerPage = 1000;
+
+    private const string ListCopies =
+        "SELECT DISTINCT body, folder FROM message WHERE mailbox = $1 AND body IN "
+        + "(SELECT body FROM message WHERE mailbox = $1 GROUP BY body HAVING min(folder) <> max(folder))";
+
+    public async IAsyncEnumerable<BackupEntry> ReadAsync(
+        SavedDomain domain, SavedUser user, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (whole, keywords, copies) = await backup.ReadAsync(
+            async session => (
+                await CompleteAsync(session, domain, user).ConfigureAwait(false),
+                await ListKeywordsAsync(session, user.Id).ConfigureAwait(false),
+                (await session.ListAsync(ListCopies, static row => (row.Number(0), (int)row.Number(1)), user.Id)
+                    .ConfigureAwait(false)).ToLookup(static row => row.Item1, static row => row.Item2)),
+            cancellationToken).ConfigureAwait(false);
+        yield return new(new(User: whole));
+
+        // Within a folder, numbers ascend with the UIDs.
+        var list = "SELECT number, body, folder, octets, internal_date, traits, flags, "
+            + $"{schema.Number("message.keywords", "0")}, {schema.Text("message.more_keywords")} FROM message "
+            + "WHERE mailbox = $1 AND number > $2 ORDER BY number LIMIT $3";
+        for (var after = 0L; await backup.ReadAsync(
+            session => session.ListAsync(list, Read, user.Id, after, MessagesPerPage), cancellationToken)
+            .ConfigureAwait(false) is [.., var last] page; after = last.Number)
+        {
+            foreach (var (_, body, message) in page)
+            {
+                await using var content = new PieceStream(message.Octets, PiecesAsync(body, cancellationToken));
+                yield return new(new(Message: message), content);
+            }
+        }
+
+        (long Number, long Body, SavedMessage Message) Read(ISqlRow row) => (row.Number(0), row.Number(1), new(
+            (int)row.Number(2), (uint)row.Number(3), row.Number(4), (MessageTraits)row.Number(5),
+            (MessageAttributes)row.Number(6),
+            [
+                .. new KeywordSet(row.Number(7), row.IsNull(8) ? null : row.Text(8)).Indexes()
+                    .Select(keywords.GetValueOrDefault).OfType<string>(),
+            ],
+            [.. copies[row.Number(1)]]));
+    }
+
+    private async ValueTask<SavedUser> CompleteAsync(ISqlSession session, SavedDomain domain, SavedUser user)
+    {
+        var subscriptions = schema.Has("subscription.name")
+            ? "(SELECT count(*) FROM subscription s WHERE s.mailbox = $1 AND s.name = folder.name)"
+            : "1";
+        return user with
+        {
+            Forwarding =
+            [
+                .. await session.ListAsync(
+                    "SELECT target FROM alias_target WHERE domain = $1 AND folded = $2 ORDER BY position",
+                    static row => row.Text(0), domain.Id, Folded.LocalPart(user.LocalPart)).ConfigureAwait(false),
+            ],
+            Reply = !schema.Has("auto_reply.text") ? null : await session.FindAsync(
+                "SELECT subject, text, starts, ends FROM auto_reply WHERE mailbox = $1",
+                static row => new SavedReply(row.Text(0), row.Text(1), row.Number(2), row.Number(3)), user.Id)
+                .ConfigureAwait(false),
+            Folders =
+            [
+                .. await session.ListAsync(
+                    $"SELECT id, name, {schema.Text("folder.special_use")}, {subscriptions} FROM folder "
+                    + "WHERE mailbox = $1 ORDER BY id",
+                    static row => new SavedFolder(
+                        (int)row.Number(0), row.Text(1), row.IsNull(2) ? null : row.Text(2), row.Number(3) != 0),
+                    user.Id).ConfigureAwait(false),
+            ],
+        };
+    }
+
+    private async ValueTask<Dictionary<int, string>> ListKeywordsAsync(ISqlSession session, long mailbox) =>
+        (await session.ListAsync(
+            $"SELECT id, name FROM {(schema.Has("more_keyword.id") ? KeywordSql.All : "keyword WHERE mailbox = $1")}",
+            static row => ((int)row.Number(0), row.Text(1)), mailbox).ConfigureAwait(false)).ToDictionary();
+
+    /// <summary>Returns the head and then the chunks, for as long as the reader asks and there are any.</summary>
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> PiecesAsync(
+        long body, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        for (var sequence = 0L; ; sequence++)
+        {
+            yield return await backup.ReadAsync(session => FindPieceAsync(session, body, sequence), cancellationToken)
+                .ConfigureAwait(false) ?? throw new StoreUnavailableException($"The backup lacks part of body {body}.");
+        }
+    }
+
+    private ValueTask<byte[]?> FindPieceAsync(ISqlSession session, long body, long sequence)
+    {
+        return sequence == 0 ? Find("SELECT head FROM body WHERE id = $1", body)
+            : schema.Has("body_chunk.sequence")
+                ? Find("SELECT octets FROM body_chunk WHERE body = $1 AND sequence = $2", body, sequence)
+                : Find("SELECT octets FROM body_chunk WHERE id = $1", (body << UnitWriter.ChunkShift) + sequence);
+
+        ValueTask<byte[]?> Find(string sql, params object[] values) =>
+            session.FindAsync(sql, static row => row.Octets(0), values);
+    }
+}

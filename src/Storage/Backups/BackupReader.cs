@@ -1,0 +1,189 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Inspection;
+
+namespace MailCluster.Storage.Backups;
+
+/// <summary>
+/// Reads one tenant or mailbox from a SQLite backup file or a copy of a PostgreSQL database, of this or an earlier
+/// version. It never writes. Every read throws <see cref="StoreUnavailableException"/> if the backup is damaged.
+/// </summary>
+internal sealed class BackupReader : IAsyncDisposable
+{
+    private const long UsersPerPage = 500;
+
+    /// <summary>An alias can have a thousand targets.</summary>
+    private const int AliasesPerItem = 50;
+
+    private readonly StoreInspection _backup;
+    private readonly BackupSchema _schema;
+
+    private BackupReader(StoreInspection backup, BackupSchema schema) => (_backup, _schema) = (backup, schema);
+
+    /// <exception cref="StoreOpenException">The file is missing, or is not a backup that can be read.</exception>
+    public static Task<BackupReader> OpenFileAsync(string file, CancellationToken cancellationToken) => OpenAsync(
+        SqliteInspection.OpenFile(Path.GetFullPath(file))
+            ?? throw new StoreOpenException($"There is no file {Path.GetFullPath(file)}."),
+        cancellationToken);
+
+    /// <exception cref="StoreOpenException">
+    /// The database cannot be reached, or is not a copy that can be read.
+    /// </exception>
+    public static async Task<BackupReader> OpenDatabaseAsync(
+        string connectionString, TimeProvider time, CancellationToken cancellationToken) => await OpenAsync(
+        await PostgresInspection.OpenAsync(connectionString, "", "", time, cancellationToken).ConfigureAwait(false),
+        cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Returns null if the backup has no such tenant.</summary>
+    public async Task<BackupSelection?> FindTenantAsync(string name, CancellationToken cancellationToken) =>
+        await ListAsync("SELECT id FROM tenant WHERE folded = $1", Id, cancellationToken, Folded.Tenant(name))
+            .ConfigureAwait(false) is [var tenant]
+            ? new(await StartAsync(tenant, null, "tenant", tenant, cancellationToken).ConfigureAwait(false), 0, 0)
+            : null;
+
+    /// <summary>Returns null if the backup has no such user.</summary>
+    public async Task<BackupSelection?> FindMailboxAsync(
+        string localPart, string domain, CancellationToken cancellationToken) => await ListAsync(
+            "SELECT d.tenant, d.id, a.id, a.local_part || '@' || d.name FROM domain d "
+            + "JOIN account a ON a.domain = d.id "
+            + "WHERE d.folded IN ($1, $2) AND a.folded = $3 ORDER BY d.folded <> $1",
+            static row => (Tenant: row.Number(0), Domain: row.Number(1), Id: row.Number(2), Address: row.Text(3)),
+            cancellationToken, Folded.Domain(domain), ImportPlan.OtherForm(domain), Folded.LocalPart(localPart))
+            .ConfigureAwait(false) is [var user, ..]
+        ? new(
+            await StartAsync(user.Tenant, user.Address, "id", user.Id, cancellationToken).ConfigureAwait(false),
+            user.Domain, user.Id)
+        : null;
+
+    public async IAsyncEnumerable<BackupEntry> ReadAsync(
+        BackupSelection selection, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (mailboxes, isWhole) = (new BackupMailboxes(_backup, _schema), selection.Start.Mailbox is null);
+        yield return new(new(Start: selection.Start));
+        foreach (var domain in await ListAsync(
+            $"SELECT id, name, {_schema.Limits("domain")} FROM domain "
+            + $"WHERE {(isWhole ? "tenant" : "id")} = $1 ORDER BY id",
+            static row => new SavedDomain(row.Number(0), row.Text(1), Limits(row, 2)), cancellationToken,
+            isWhole ? selection.Start.Tenant.Id : selection.Domain).ConfigureAwait(false))
+        {
+            yield return new(new(Domain: domain));
+            for (var after = ""; after is not null;)
+            {
+                var users =
+                    await ListUsersAsync(domain, selection.Account, after, cancellationToken).ConfigureAwait(false);
+                foreach (var user in users)
+                {
+                    await foreach (var entry in mailboxes.ReadAsync(domain, user, cancellationToken)
+                        .ConfigureAwait(false))
+                    {
+                        yield return entry;
+                    }
+                }
+
+                after = users.Length == UsersPerPage ? Folded.LocalPart(users[^1].LocalPart) : null;
+            }
+
+            for (var after = ""; isWhole
+                && await ListAliasesAsync(domain, after, cancellationToken).ConfigureAwait(false)
+                is [.., var last] aliases; after = Folded.LocalPart(last.LocalPart))
+            {
+                yield return new(new(Aliases: aliases));
+            }
+        }
+    }
+
+    public ValueTask DisposeAsync() => _backup.DisposeAsync();
+
+    private static async Task<BackupReader> OpenAsync(StoreInspection backup, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return backup.Version == 0 ? throw new StoreOpenException($"{backup.Description} is empty.")
+                : backup.Version > backup.NewestVersion ? throw new StoreOpenException(
+                    $"{backup.Description} comes from a newer version of MailCluster. Use that version to read it.")
+                : new(backup, await BackupSchema.ReadAsync(backup, cancellationToken).ConfigureAwait(false));
+        }
+        catch
+        {
+            await backup.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private static long Id(ISqlRow row) => row.Number(0);
+
+    private static MailboxLimits Limits(ISqlRow row, int first) =>
+        new(row.NumberOrNull(first), (int?)row.NumberOrNull(first + 1), (int?)row.NumberOrNull(first + 2));
+
+    private static SavedUser User(ISqlRow row)
+    {
+        var passwords = new SavedPasswords(
+            Octets(4), (int?)row.NumberOrNull(5), Octets(6), Octets(7), Text(8), Text(9), row.Number(10));
+        return new(row.Number(0), row.Text(1), row.Number(2) != 0, row.Number(3) != 0, passwords, Limits(row, 11));
+
+        byte[]? Octets(int column) => row.IsNull(column) ? null : row.Octets(column);
+
+        string? Text(int column) => row.IsNull(column) ? null : row.Text(column);
+    }
+
+    /// <param name="column">The column of the table "account" whose value selects the accounts to count.</param>
+    private async Task<BackupStart> StartAsync(
+        long tenant, string? mailbox, string column, long value, CancellationToken cancellationToken)
+    {
+        var count = _schema.Has("folder.messages")
+            ? "CAST(coalesce(sum(m.messages), 0) AS bigint) FROM account a JOIN folder m"
+            : "count(*) FROM account a JOIN message m";
+        var history = _schema.Has("history.id") ? "(SELECT id FROM history ORDER BY number DESC LIMIT 1)" : "''";
+        return (await ListAsync(
+            $"SELECT {history}, (SELECT next FROM id_block WHERE kind = 'account'), "
+            + $"(SELECT {count} ON m.mailbox = a.id WHERE a.{column} = $2), name, "
+            + $"{_schema.Number("tenant.is_suspended", "0")}, {_schema.Number("tenant.total_octets")}, "
+            + $"{_schema.Number("tenant.users_max")}, {_schema.Number("tenant.dmarc", "1")}, "
+            + $"{_schema.Number("tenant.search_index", "1")}, {_schema.Number("tenant.requires_second_factor", "0")}, "
+            + $"{_schema.Limits("tenant")} FROM tenant WHERE id = $1",
+            row =>
+            {
+                var terms = new TenantTerms(
+                    row.Number(4) != 0, row.NumberOrNull(5), (int?)row.NumberOrNull(6), (DmarcAction)row.Number(7),
+                    row.Number(8) != 0);
+                return new BackupStart(
+                    row.Text(0), row.Number(1), new(tenant, row.Text(3), terms, Limits(row, 10), row.Number(9) != 0),
+                    mailbox, row.Number(2));
+            },
+            cancellationToken, tenant, value).ConfigureAwait(false))[0];
+    }
+
+    /// <param name="only">The id of the one account to list, or 0 for all.</param>
+    private ValueTask<ImmutableArray<SavedUser>> ListUsersAsync(
+        SavedDomain domain, long only, string after, CancellationToken cancellationToken) => ListAsync(
+        $"SELECT id, local_part, CAST(suspended AS integer), {_schema.Number("account.has_second_factor", "0")}, salt, "
+        + $"iterations, stored_key, server_key, {_schema.Text("account.foreign_hash")}, "
+        + $"{_schema.Text("account.app_passwords")}, credential_version, {_schema.Limits("account")} FROM account "
+        + $"WHERE {(only == 0 ? "domain" : "id")} = $1 AND folded > $2 ORDER BY folded LIMIT $3",
+        User, cancellationToken, only == 0 ? domain.Id : only, after, UsersPerPage);
+
+    /// <summary>Leaves out the forwarding of users, which is restored only together with its user.</summary>
+    private async Task<SavedAlias[]> ListAliasesAsync(
+        SavedDomain domain, string after, CancellationToken cancellationToken) =>
+    [
+        .. (await ListAsync(
+            "SELECT l.local_part, t.target FROM (SELECT folded, local_part FROM alias x "
+            + "WHERE domain = $1 AND folded > $2 "
+            + "AND NOT EXISTS (SELECT 1 FROM account a WHERE a.domain = $1 AND a.folded = x.folded) ORDER BY folded "
+            + "LIMIT $3) l JOIN alias_target t ON t.domain = $1 AND t.folded = l.folded ORDER BY l.folded, t.position",
+            static row => (Name: row.Text(0), Target: row.Text(1)), cancellationToken, domain.Id, after,
+            (long)AliasesPerItem).ConfigureAwait(false))
+            .GroupBy(static row => row.Name, static row => row.Target)
+            .Select(static alias => new SavedAlias(alias.Key, [.. alias])),
+    ];
+
+    private ValueTask<ImmutableArray<T>> ListAsync<T>(
+        string sql, Func<ISqlRow, T> read, CancellationToken cancellationToken, params object[] values) =>
+        _backup.ReadAsync(session => session.ListAsync(sql, read, values), cancellationToken);
+}
+
+/// <param name="Domain">The id of the mailbox's domain, or 0 for a whole tenant.</param>
+/// <param name="Account">The id of the mailbox, or 0 for a whole tenant.</param>
+internal sealed record BackupSelection(BackupStart Start, long Domain, long Account);

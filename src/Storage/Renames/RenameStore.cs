@@ -1,0 +1,186 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Storage.Renames;
+
+/// <param name="Targets">The number of alias and forwarding targets that now have the new name.</param>
+/// <param name="Queued">The number of outbound queue entries that were changed.</param>
+internal sealed record RenameResult(DirectoryChange Change, int Targets = 0, int Queued = 0);
+
+/// <summary>
+/// Renames users, domains and tenants, each in one transaction. Ids stay the same, so no mailbox is touched.
+/// </summary>
+internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
+{
+    /// <returns>
+    /// NotFound if the user or the domain has changed since it was read, and AlreadyExists if the name is taken. An
+    /// alias that leads only to this user does not take the name; the user replaces it.
+    /// </returns>
+    public Task<RenameResult> RenameUserAsync(
+        AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias,
+        CancellationToken cancellationToken) =>
+        ChangeAsync(session => RenameUserAsync(session, user, localPart, domain, keepsAlias), cancellationToken);
+
+    /// <returns>NotFound if the domain has changed since it was read, and AlreadyExists if the name is taken.</returns>
+    public Task<RenameResult> RenameDomainAsync(
+        DomainRecord domain, string name, bool keepsAlias, CancellationToken cancellationToken) =>
+        ChangeAsync(session => RenameDomainAsync(session, domain, name, keepsAlias), cancellationToken);
+
+    public Task<DirectoryChange> RenameTenantAsync(TenantId tenant, string name, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            async session =>
+                await session.NumberAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(name))
+                    .ConfigureAwait(false) is { } other && other != tenant.Value
+                    ? DirectoryChange.AlreadyExists
+                    : await session.ChangeRowAsync(
+                        "UPDATE tenant SET name = $2, folded = $3 WHERE id = $1", tenant.Value, name,
+                        Folded.Tenant(name)).ConfigureAwait(false),
+            cancellationToken);
+
+    /// <summary>True if the domain still has the id, the name and the tenant of the record.</summary>
+    internal static async ValueTask<bool> IsCurrentAsync(ISqlSession session, DomainRecord domain) =>
+        await session.NumberAsync(
+            "SELECT id FROM domain WHERE id = $1 AND tenant = $2 AND folded = $3", domain.Id.Value,
+            domain.Tenant.Value, Folded.Domain(domain.Name)).ConfigureAwait(false) is not null;
+
+    /// <summary>Lists the removed users who can be restored into the domain.</summary>
+    internal static async ValueTask<IEnumerable<long[]>> ListRemovedAsync(ISqlSession session, DomainRecord domain) =>
+        (await session.NumbersAsync("SELECT id FROM account WHERE domain = $1", -domain.Id.Value)
+            .ConfigureAwait(false)).Chunk(DirectoryInserts.BatchRows);
+
+    /// <summary>Renames a user inside a directory transaction whose notice covers both domains.</summary>
+    internal static async ValueTask<RenameResult> RenameUserAsync(
+        ISqlSession session, AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias)
+    {
+        var current = await session.FindAccountAsync(user.LocalPart, user.DomainName).ConfigureAwait(false);
+        if (current?.Id != user.Id || current.Tenant != domain.Tenant
+            || !await IsCurrentAsync(session, domain).ConfigureAwait(false))
+        {
+            return new(DirectoryChange.NotFound);
+        }
+
+        var (before, after) = (Folded.LocalPart(user.LocalPart), Folded.LocalPart(localPart));
+        var isOnlySpelling = before == after && user.Domain == domain.Id;
+        if (!isOnlySpelling && !await TryTakeNameAsync(session, user, localPart, domain).ConfigureAwait(false))
+        {
+            return new(DirectoryChange.AlreadyExists);
+        }
+
+        _ = await session.RunAsync(
+            "UPDATE account SET domain = $2, local_part = $3, folded = $4 WHERE id = $1", user.Id.Value,
+            domain.Id.Value, localPart, after).ConfigureAwait(false);
+
+        // A user's forwarding is an alias with the user's name.
+        _ = await session.RunAsync(
+            "UPDATE alias SET domain = $3, folded = $4, local_part = $5 WHERE domain = $1 AND folded = $2",
+            user.Domain.Value, before, domain.Id.Value, after, localPart).ConfigureAwait(false);
+        _ = await session.RunAsync(
+            "UPDATE alias_target SET domain = $3, folded = $4 WHERE domain = $1 AND folded = $2", user.Domain.Value,
+            before, domain.Id.Value, after).ConfigureAwait(false);
+        if (isOnlySpelling)
+        {
+            return new(DirectoryChange.Done);
+        }
+
+        var change = await AddressChange.OfUserAsync(session, user, localPart, domain.Name).ConfigureAwait(false);
+        var result = await FollowAsync(session, change, keepsAlias).ConfigureAwait(false);
+        if (keepsAlias)
+        {
+            await session.InsertAliasesAsync(user.Domain, [(user.LocalPart, [$"{localPart}@{domain.Name}"])])
+                .ConfigureAwait(false);
+        }
+
+        return result;
+    }
+
+    private static async ValueTask<bool> TryTakeNameAsync(
+        ISqlSession session, AccountRecord user, string localPart, DomainRecord domain)
+    {
+        if (await session.FindAccountAsync(localPart, domain.Name).ConfigureAwait(false) is not null)
+        {
+            return false;
+        }
+
+        return await session.FindAliasAsync(localPart, domain.Name).ConfigureAwait(false) is not { } alias
+            || (alias.Targets.All(target => DomainName.FoldAddress(target) == DomainName.FoldAddress(user.Address))
+                && await session.DeleteAliasAsync(domain.Id, Folded.LocalPart(localPart)).ConfigureAwait(false)
+                    == DirectoryChange.Done);
+    }
+
+    private static async ValueTask<RenameResult> FollowAsync(
+        ISqlSession session, AddressChange change, bool keepsAlias) => new(
+        DirectoryChange.Done, await change.RetargetAsync(session).ConfigureAwait(false),
+        await change.RequeueAsync(session, changesSender: !keepsAlias).ConfigureAwait(false));
+
+    private async ValueTask<RenameResult> RenameDomainAsync(
+        ISqlSession session, DomainRecord domain, string name, bool keepsAlias)
+    {
+        var (id, folded, oldName) = (domain.Id.Value, Folded.Domain(name), DomainName.ToAscii(domain.Name));
+        if (!await IsCurrentAsync(session, domain).ConfigureAwait(false))
+        {
+            return new(DirectoryChange.NotFound);
+        }
+
+        if (await session.NumberAsync(
+            "SELECT id FROM domain WHERE folded IN ($1, $2) AND id <> $3", folded, ImportPlan.OtherForm(name), id)
+            .ConfigureAwait(false) is not null)
+        {
+            return new(DirectoryChange.AlreadyExists);
+        }
+
+        _ = await session.RunAsync("UPDATE domain SET name = $2, folded = $3 WHERE id = $1", id, name, folded)
+            .ConfigureAwait(false);
+        foreach (var removed in await ListRemovedAsync(session, domain).ConfigureAwait(false))
+        {
+            _ = await session.RunAsync("UPDATE account SET removed_from = $2 WHERE id = ANY ($1)", removed, folded)
+                .ConfigureAwait(false);
+        }
+
+        if (DomainName.ToAscii(name) == oldName)
+        {
+            return new(DirectoryChange.Done);
+        }
+
+        var result = await FollowAsync(session, AddressChange.OfDomain(domain, name), keepsAlias).ConfigureAwait(false);
+        if (keepsAlias)
+        {
+            await AddAliasDomainAsync(session, domain, name).ConfigureAwait(false);
+        }
+        else if (await session.FindDomainAsync(ImportPlan.OtherForm(domain.Name)).ConfigureAwait(false) is null)
+        {
+            // DKIM keys belong to the name under which DNS publishes them. Its next owner must not get them.
+            foreach (var table in OwnedTables.OfDomain.Where(static table => table.IsByName))
+            {
+                _ = await session.RunAsync($"DELETE FROM {table.Name} WHERE domain = $1", oldName)
+                    .ConfigureAwait(false);
+            }
+        }
+
+        _ = await session.RunAsync(
+            "UPDATE domain SET owned_since = $2 WHERE id = $1", id, time.GetUtcNow().ToUnixTimeMilliseconds())
+            .ConfigureAwait(false);
+        return result;
+    }
+
+    /// <summary>Adds the old name as a domain that passes all its mail on. It keeps its DKIM keys.</summary>
+    private async ValueTask AddAliasDomainAsync(ISqlSession session, DomainRecord renamed, string name)
+    {
+        var tenant = await session.FindTenantAsync(renamed.Tenant).ConfigureAwait(false);
+        var added = await session.InsertDomainAsync(tenant!.Name, renamed.Name, time.GetUtcNow()).ConfigureAwait(false);
+        _ = await session.RunAsync(
+            "UPDATE domain SET owned_since = (SELECT d.owned_since FROM domain d WHERE d.id = $2) WHERE id = $1",
+            added.Id.Value, renamed.Id.Value).ConfigureAwait(false);
+        await session.InsertAliasesAsync(
+            added.Id,
+            [
+                (AliasRecord.CatchAll, [$"{AliasRecord.CatchAll}@{name}"]),
+                (ImportPlan.Postmaster, [$"{ImportPlan.Postmaster}@{name}"]),
+            ]).ConfigureAwait(false);
+    }
+
+    private Task<RenameResult> ChangeAsync(
+        Func<ISqlSession, ValueTask<RenameResult>> change, CancellationToken cancellationToken) => engine.ChangeAsync(
+        change, static result => result.Change == DirectoryChange.Done ? ChangeNotice.Everything : default,
+        cancellationToken);
+}

@@ -1,0 +1,59 @@
+namespace MailCluster.Frontend.Tests.Admin;
+
+/// <summary>The rows of <see cref="RoleTable"/> for renames, sessions, exports, restores and PUT.</summary>
+internal static class ManagementRoles
+{
+    private const string Storage = """{"storage":"1G"}""";
+    private const string SecondTenant = """POST tenants {"name":"{tenant}-2"}""";
+
+    public static RoleRow[] Rows { get; } =
+    [
+        new("POST users/{address}/rename", Who.ChangeTenant, "user.rename", """{"name":"lee@{domain}"}"""),
+        new("POST domains/{domain}/rename", Who.Host, "domain.rename", """{"name":"new.{domain}"}"""),
+        new("POST domains/{domain}/move", Who.Host, "domain.move", """{"tenant":"{tenant}-2"}""")
+        {
+            Before = [SecondTenant],
+        },
+        new("POST tenants/{name}/rename", Who.Host, "tenant.rename", """{"name":"new {tenant}"}""")
+        {
+            Path = "tenants/{tenant}/rename",
+        },
+        new("GET users/{address}/sessions", Who.ReadMailbox),
+        new("DELETE users/{address}/sessions", Who.ResetPassword, "user.end-sessions"),
+        new("DELETE users/{address}/sessions/{id}", Who.ResetPassword, "user.end-sessions")
+        {
+            Path = "users/{address}/sessions/a-1",
+        },
+        new("GET mailboxes/{address}/export", Who.ChangeMailbox, "mailbox.export"),
+        new("GET tenants/{name}/export", Who.ChangeTenant, "tenant.export") { Path = "tenants/{tenant}/export" },
+        new("GET backups", Who.ReadHost),
+        new("GET restores", Who.ReadHost),
+        new("GET restores/{id}", Who.ReadHost) { Path = "restores/1", Status = 404 },
+        new("POST restores", Who.Host, null, """{"backup":"none","tenant":"{tenant}"}""") { Status = 404 },
+        new("POST restores/upload", Who.Host, null, "garbage") { Status = 400 },
+        new("PUT tenants/{name}", Who.Host, "tenant.change", """{"maxUsers":"9"}""") { Path = "tenants/{tenant}" },
+        new("PUT domains/{domain}", Who.ChangeTenant, "domain", """{"tenant":"{tenant}"}""")
+        {
+            Path = "domains/new.{domain}",
+        },
+        new("PUT users/{address}", Who.ChangeTenant, "user.password", $$"""{"password":"{{RoleTable.Secret}}"}"""),
+        new("PUT aliases/{address}", Who.ChangeTenant, "alias.change", """{"targets":["postmaster@{domain}"]}""")
+        {
+            Path = "aliases/info@{domain}",
+            Before = ["""POST aliases {"address":"info@{domain}","targets":["{address}"]}"""],
+        },
+        new("PUT quotas/tenants/{name}", Who.Host, "quota.set", Storage) { Path = "quotas/tenants/{tenant}" },
+        new("PUT quotas/domains/{name}", Who.ChangeTenant, "quota.set", Storage) { Path = "quotas/domains/{domain}" },
+        new("PUT quotas/mailboxes/{name}", Who.ChangeTenant, "quota.set", Storage)
+        {
+            Path = "quotas/mailboxes/{address}",
+        },
+        new("GET users/{address}/suspension", Who.ReadMailbox),
+        new("GET users/{address}/app-passwords/{name}", Who.ReadMailbox)
+        {
+            Before = ["""POST users/{address}/app-passwords {"name":"phone"}"""],
+        },
+        new("GET domains/{domain}/keys/{selector}", Who.ReadTenant) { Before = ["POST domains/{domain}/keys"] },
+        new("GET cluster/nodes/{name}", Who.ReadHost) { Path = "cluster/nodes/a", Status = 404 },
+    ];
+}

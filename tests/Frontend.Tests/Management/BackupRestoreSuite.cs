@@ -1,0 +1,174 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using System.Net;
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
+using MailCluster.Frontend.Admin;
+using MailCluster.Shared;
+using MailCluster.Storage.Backups;
+using MailKit;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Management;
+
+[Collection(nameof(SqliteNode))]
+public sealed class SqliteBackupRestoreTests(SqliteNode node) : BackupRestoreSuite(node);
+
+[Collection(nameof(PostgresNode))]
+public sealed class PostgresBackupRestoreTests(PostgresNode node) : BackupRestoreSuite(node);
+
+public abstract class BackupRestoreSuite(ManagedNode node)
+{
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_mailbox_gets_back_only_what_it_lacks_under_new_uids_also_after_a_rename()
+    {
+        var d = await node.AddTenantAsync();
+        await node.AppendAsync($"ann@{d}", "INBOX", ["lost", "kept", "move", "copy"], MessageFlags.Seen);
+        await node.AppendAsync(
+            $"ann@{d}", "Gone", [string.Concat(Enumerable.Repeat("long\r\n", 60_000))], keywords: ["Paid"]);
+        await node.AppendAsync($"ann@{d}", "Bills", ["bill"]);
+        using var client = await node.LogInAsync($"ann@{d}");
+        var (inbox, bills) = (client.Inbox!, await client.GetFolderAsync("Bills", Cancelled));
+        await inbox.OpenAsync(FolderAccess.ReadWrite, Cancelled);
+        await inbox.CopyToAsync(3, bills, Cancelled);
+        var backup = await node.BackUpAsync();
+        await inbox.MoveToAsync(2, bills, Cancelled);
+        await bills.RenameAsync(client.GetFolder(client.PersonalNamespaces[0]), "Invoices", Cancelled);
+        await node.AppendAsync($"ann@{d}", "INBOX", ["newer"]);
+        var expected = await node.DescribeAsync($"ann@{d}");
+        await inbox.StoreAsync([0, 2], new StoreFlagsRequest(StoreAction.Add, MessageFlags.Deleted), Cancelled);
+        await inbox.ExpungeAsync(Cancelled);
+        await (await client.GetFolderAsync("Gone", Cancelled)).DeleteAsync(Cancelled);
+        await node.OkAsync($"user rename ann@{d} lee@{d}");
+
+        Assert.Contains(
+            "3 messages were restored, and 4 were still there",
+            await node.OkAsync($"mailbox restore-backup ann@{d}", backup), StringComparison.Ordinal);
+        Assert.Contains(
+            "0 messages were restored, and 7 were still there",
+            await node.OkAsync($"mailbox restore-backup ann@{d} --backup {ManagedNode.BackupName}"),
+            StringComparison.Ordinal);
+
+        Assert.Equal(expected, await node.DescribeAsync($"lee@{d}"));
+        Assert.Equal(
+            ["2", "5", "6", "7"],
+            (await node.DescribeAsync($"lee@{d}", withUids: true))
+                .Where(line => line.StartsWith("INBOX", StringComparison.Ordinal))
+            .Select(line => line.Split(':')[^1]).Order());
+    }
+
+    [Fact]
+    public async Task An_erased_tenant_comes_back_with_settings_and_a_domain_of_another_tenant_is_left_out()
+    {
+        var (d, taken, other) = (await node.AddTenantAsync(), node.NewName(), await node.AddTenantAsync());
+        await node.OkAsync($"tenant set {d} --max-users 7");
+        await node.OkAsync($"domain add {taken} --tenant {d}");
+        await node.OkAsync($"user add cy@{taken} --password", ManagedNode.Password);
+        await node.AppendAsync($"cy@{taken}", "INBOX", ["secret"]);
+        await node.AppendAsync($"ann@{d}", "Work", ["first", "other"], MessageFlags.Flagged, ["Paid"]);
+        await node.OkAsync($"alias add info@{d} ann@{d}");
+        await node.OkAsync($"user suspend bob@{d}");
+        await node.Service<ForwardingOperations>()
+            .SetAsync(Caller.Host, $"ann@{d}", new([$"bob@{d}"], true), Cancelled);
+        await node.Service<ReplyOperations>().SetAsync(Caller.Host, $"ann@{d}", new("Away."), Cancelled);
+        var phone =
+            await node.Service<AppPasswordOperations>().AddAsync(Caller.Host, $"ann@{d}", new("phone"), Cancelled);
+        var (before, uids) = (await DescribeAsync(d), await node.DescribeAsync($"ann@{d}", withUids: true));
+        await node.BackUpAsync();
+        await node.OkAsync($"domain remove {d} --with-users");
+        await node.OkAsync($"domain remove {taken} --with-users");
+        await node.OkAsync($"tenant remove {d}");
+        await node.OkAsync($"domain add {taken} --tenant {other}");
+        await node.OkAsync($"user add cy@{taken} --password", ManagedNode.Password);
+
+        await node.RefusedAsync(
+            $"{taken} was left out: the domain belongs to another tenant",
+            $"tenant restore-backup {d} --backup {ManagedNode.BackupName}");
+
+        Assert.Equal(before, await DescribeAsync(d));
+        Assert.Empty(uids.Intersect(await node.DescribeAsync($"ann@{d}", withUids: true)));
+        Assert.Empty(await node.DescribeAsync($"cy@{taken}"));
+        (await node.LogInAsync($"ann@{d}", phone.Value!.Password)).Dispose();
+        Assert.Contains($"{d}\t{ManagedNode.BackupName}\tdone\t3 of 3\t2", await node.OkAsync("restores"),
+            StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("0.3.0")]
+    [InlineData("0.4.0")]
+    public async Task A_backup_of_a_released_version_is_read_and_not_changed(string version)
+    {
+        var (stored, path) =
+            (Path.Combine(RepositoryRoot.Find(), "tests", "Integration", "Stored", version), node.NewPath());
+        await using (var archive = new GZipStream(
+            File.OpenRead(Path.Combine(stored, "sqlite.tar.gz")), CompressionMode.Decompress))
+        {
+            await TarFile.ExtractToDirectoryAsync(archive, Directory.CreateDirectory(path).FullName, false, Cancelled);
+        }
+
+        var file = Path.Combine(path, "mailcluster.db");
+        var bytes = File.ReadAllBytes(file);
+        var saved =
+            JsonNode.Parse(File.ReadAllText(Path.Combine(stored, "expected.json")))!["sqlite"]!["alice@example.test"]!;
+
+        await node.OkAsync("mailbox restore-backup alice@example.test --file", file);
+
+        (await node.LogInAsync("alice@example.test", (string)saved["password"]!)).Dispose();
+        var store = node.Running.Node.Store;
+        var alice = await store.Directory.FindAccountAsync("alice", "example.test", Cancelled);
+        List<string> digests = [];
+        foreach (var message in (await store.Folders.LoadAsync(
+            alice!.Id.Mailbox, FolderId.Inbox, Cancelled))!.Messages())
+        {
+            var content = new byte[message.Octets];
+            await store.Bodies.ReadAsync(message.Body, 0, content, Cancelled);
+            digests.Add(Convert.ToHexStringLower(SHA256.HashData(content)));
+        }
+
+        Assert.Equal(saved["messages"]!.AsArray().Select(message => (string)message!["sha256"]!), digests);
+        Assert.Equal(bytes, File.ReadAllBytes(file));
+        await node.OkAsync("user remove alice@example.test --for-good");
+    }
+
+    [Fact]
+    public async Task A_request_can_name_only_a_configured_backup_and_bad_input_changes_nothing()
+    {
+        var d = await node.AddTenantAsync();
+        var backup = await node.BackUpAsync();
+        var text = Path.Combine(Directory.CreateDirectory(node.NewPath()).FullName, "notes.txt");
+        File.WriteAllText(text, new string('x', 5000));
+
+        foreach (var name in (string[])[backup[1], $"./{ManagedNode.BackupName}", "work", text])
+        {
+            await node.RefusedAsync("No such backup", $"tenant restore-backup {d} --backup", name);
+        }
+
+        await node.RefusedAsync("not a MailCluster database", $"tenant restore-backup {d} --file", text);
+        await node.RefusedAsync("There is no file", $"tenant restore-backup {d} --file", node.NewPath());
+        await node.RefusedAsync("The backup has no mailbox", $"mailbox restore-backup cy@{d}", backup);
+        using var client = node.Running.Client();
+        using var garbage =
+            await client.PostAsync("/admin/v1/restores/upload", new StringContent("garbage"), Cancelled);
+        Assert.Equal(HttpStatusCode.BadRequest, garbage.StatusCode);
+
+        var jobs = node.Service<RestoreJobStore>();
+        const string report =
+            """{"id":0,"state":"done","backup":"","subject":"","started":"2026-01-01T00:00:00Z","messages":0,"warnings":[]}""";
+        var running = await jobs.TryBeginAsync(report, Cancelled);
+        await node.RefusedAsync(
+            "Another restore is running", $"tenant restore-backup {d} --backup {ManagedNode.BackupName}");
+        await node.SqlAsync("UPDATE restore_job SET updated = 0");
+        await node.OkAsync($"tenant restore-backup {d}", backup);
+        Assert.False(await jobs.UpdateAsync(running!.Value, isRunning: true, report));
+    }
+
+    private async Task<string[]> DescribeAsync(string d) =>
+    [
+        await node.OkAsync($"user list {d}"), await node.OkAsync($"alias list {d}"),
+        $"{(await node.Running.Node.Store.Tenants.FindAsync(d, Cancelled))!.Terms}",
+        $"{(await node.Service<ReplyOperations>().FindAsync(Caller.Host, $"ann@{d}", Cancelled)).Value}",
+        .. await node.DescribeAsync($"ann@{d}"),
+    ];
+}

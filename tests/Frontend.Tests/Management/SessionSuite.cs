@@ -1,0 +1,51 @@
+using MailCluster.Frontend.Admin;
+using MailKit.Net.Imap;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Management;
+
+[Collection(nameof(SqliteNode))]
+public sealed class SqliteSessionTests(SqliteNode node) : SessionSuite(node);
+
+[Collection(nameof(PostgresNode))]
+public sealed class PostgresSessionTests(PostgresNode node) : SessionSuite(node);
+
+public abstract class SessionSuite(ManagedNode node)
+{
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task One_session_or_all_of_a_user_are_listed_and_ended_and_others_stay()
+    {
+        var d = await node.AddTenantAsync();
+        var phone =
+            await node.Service<AppPasswordOperations>().AddAsync(Caller.Host, $"ann@{d}", new("phone"), Cancelled);
+        using var first = await node.LogInAsync($"ann@{d}");
+        using var second = await node.LogInAsync($"ann@{d}", phone.Value!.Password);
+        using var bob = await node.LogInAsync($"bob@{d}");
+
+        var rows = (await node.OkAsync($"user sessions ann@{d}")).TrimEnd('\n').Split('\n')
+            .Select(row => row.Split('\t')).ToArray();
+        Assert.Equal(["a imap 127.0.0.1 ", "a imap 127.0.0.1 phone"],
+            rows.Select(row => $"{row[1]} {row[2]} {row[3]} {row[7]}"));
+        await node.RefusedAsync("No such session", $"user end-sessions bob@{d} --id {rows[0][0]}");
+
+        await node.OkAsync($"user end-sessions ann@{d} --id {rows[0][0]}");
+        await AssertEndedAsync(first);
+        await second.NoOpAsync(Cancelled);
+        Assert.Contains(
+            "Sessions ended: 1.", await node.OkAsync($"user end-sessions ann@{d}"), StringComparison.Ordinal);
+        await AssertEndedAsync(second);
+        await bob.NoOpAsync(Cancelled);
+        Assert.Empty(await node.OkAsync($"user sessions ann@{d}"));
+    }
+
+    /// <summary>The session may still answer the commands that were on their way.</summary>
+    internal static Task AssertEndedAsync(ImapClient client) => Assert.ThrowsAnyAsync<Exception>(async () =>
+    {
+        for (var attempt = 0; attempt < 1000; attempt++)
+        {
+            await client.NoOpAsync(Cancelled);
+        }
+    });
+}
