@@ -10,7 +10,8 @@ internal sealed class CallerDirectory(IDirectoryStore directory, ITenantStore te
 {
     public async ValueTask<TenantState?> FindTenantAsync(
         Caller caller, string name, CancellationToken cancellationToken) =>
-        await tenants.FindAsync(name, cancellationToken) is { } found && caller.Manages(found.Id) ? found : null;
+        !name.Contains('\0') && await tenants.FindAsync(name, cancellationToken) is { } found
+        && caller.Manages(found.Id) ? found : null;
 
     public async ValueTask<DomainRecord?> FindDomainAsync(
         Caller caller, string name, CancellationToken cancellationToken) =>

@@ -118,6 +118,12 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
                 .ConfigureAwait(false);
         }
 
+        // An empty list is a reset. A lost device may still be logged in.
+        if (wanted.Length == 0 && !old.IsEmpty)
+        {
+            _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", owner).ConfigureAwait(false);
+        }
+
         foreach (var row in hasFactor ? wanted.Except(old) : [])
         {
             _ = await session.RunAsync(

@@ -123,6 +123,8 @@ public sealed class SecondFactorTests(ConsoleSite site) : IClassFixture<ConsoleS
         }
 
         Assert.Equal(429, status);
+        await own.ApiAsync(HttpMethod.Delete, $"users/{tenant.User}/second-factor");
+        Assert.True((await owner.GetAsync("/audit")).IsSentToLogin);
     }
 
     private static async Task LogInAgainAsync(ConsoleBrowser window, string name)
