@@ -53,6 +53,7 @@ internal static class AdminFeatures
             () => ProvisioningJson.Default, null),
         new([typeof(ImportOperations), typeof(ImportTenants), typeof(ImportQuotas)], ImportEndpoints.Map,
             () => UserImportJson.Default, null),
+        new([typeof(DirectoryOperations)], DirectoryEndpoints.Map, () => DirectoryJson.Default, DirectoryCommand.AddTo),
         new([typeof(UploadOperations), typeof(FolderOperations), typeof(MessageUpload)], UploadEndpoints.Map,
             () => UploadJson.Default, null),
         new([typeof(QueueOperations), typeof(QueueWrites), typeof(QueueFailures)], QueueEndpoints.Map,

@@ -193,7 +193,7 @@ internal static class Composition
             PasswordLifetime = options.Accounts.MaxCachedLogons == 0 ? TimeSpan.Zero : new AccountOptions()
                 .PasswordLifetime,
         });
-        services.AddSingleton<AccountMetrics>().AddSingleton<AccountDirectory>().AddSingleton<PasswordVerifier>();
+        services.AddSingleton<AccountMetrics>().AddSingleton<AccountDirectory>().AddDirectories(options.Directories);
         services.AddSingleton<AppPasswordUses>().AddSingleton<UsersWithoutKeys>();
         services.AddSingleton(new MailboxOptions()).AddSingleton<MailboxMetrics>();
         services.AddSingleton(provider => provider.GetService<ShardAsks>() is { } asks

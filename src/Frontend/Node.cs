@@ -68,6 +68,7 @@ internal sealed class Node(
             app.Services.GetRequiredService<OutboundMail>(), app.Services.GetRequiredService<IRemoteTransport>(),
             app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
         _ = app.Services.GetRequiredService<AcmeMetrics>();
+        _ = app.Services.GetRequiredService<Admin.DirectoryMetrics>();
         if (cluster is null)
         {
             // A single node never creates the cluster metrics, so create them here.
@@ -109,6 +110,7 @@ internal sealed class Node(
         _ = app.Services.GetRequiredService<QuietCollection>();
         app.Services.GetRequiredService<RetentionSweep>().Start();
         app.Services.GetRequiredService<MailTrace>().Start();
+        app.Services.GetRequiredService<Admin.DirectorySchedule>().Start();
         app.Services.GetRequiredService<NodeStatus>().Serve();
     }
 

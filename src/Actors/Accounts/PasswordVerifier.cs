@@ -42,6 +42,9 @@ public sealed class PasswordVerifier : IDisposable
         _realms = options.Realms;
     }
 
+    /// <summary>A function, so that a host without directories never creates the LDAP client.</summary>
+    internal Func<IDirectoryLogins>? Directories { get; init; }
+
     /// <summary>
     /// Checks a password for PLAIN, LOGIN and USER/PASS. A full hashing queue causes a temporary failure, never a
     /// refusal.
@@ -72,6 +75,12 @@ public sealed class PasswordVerifier : IDisposable
             {
                 _metrics.PasswordUnavailable();
                 return Unavailable;
+            }
+
+            // App passwords were tried first, so they work while the directory is down and are never sent to it.
+            if (mayLogIn && !derived.Matches && account!.DirectoryKey is not null && Allows(account, null, isConsole))
+            {
+                return await AskDirectoryAsync(account, question.Password, cancellationToken);
             }
 
             if (!mayLogIn || !derived.Matches || !Allows(account!, derived.AppPassword, isConsole))
@@ -109,7 +118,8 @@ public sealed class PasswordVerifier : IDisposable
                 account is { NeedsAppPassword: true, Keys: { } own }
                     ? _decoys.For(question.User) with { Salt = own.Salt, Iterations = own.Iterations }
                     : OwnKeys(account, question.User),
-                account is { Suspended: false, HasPassword: true } ? Identity(account) : null)
+                account is { Suspended: false, HasPassword: true } and not { DirectoryKey: not null, AppPasswords: [] }
+                    ? Identity(account) : null)
             {
                 AppPasswords = account?.AppPasswords ?? [],
             };
@@ -153,6 +163,7 @@ public sealed class PasswordVerifier : IDisposable
                 { Suspended: true } => "the user or the tenant is suspended",
                 { NeedsAppPassword: true } => "not an app password, which the second factor makes necessary",
                 { HasPassword: false } => "the user has no password",
+                { DirectoryKey: not null } => "refused by the tenant's directory, or SCRAM, which it cannot check",
                 _ => "wrong password",
             };
         }
@@ -181,6 +192,23 @@ public sealed class PasswordVerifier : IDisposable
         await _directory.FindLoginAsync(user, cancellationToken)
             ?? (_realms.AddressOf(user) is { } address
                 ? await _directory.FindLoginAsync(address, cancellationToken) : null);
+
+    private async ValueTask<SaslAnswer> AskDirectoryAsync(
+        AccountRecord account, string password, CancellationToken cancellationToken)
+    {
+        switch (Directories is null ? null : await Directories().CheckAsync(account, password, cancellationToken))
+        {
+            case true:
+                _metrics.PasswordAccepted(cached: false);
+                return Accepted(account, null);
+            case false:
+                _metrics.PasswordRefused();
+                return Refused;
+            default:
+                _metrics.PasswordUnavailable();
+                return Unavailable;
+        }
+    }
 
     private static bool Allows(AccountRecord account, int? appPassword, bool isConsole) =>
         isConsole ? appPassword is null : appPassword is not null || !account.NeedsAppPassword;

@@ -33,7 +33,11 @@ public sealed record AccountRecord(
     public ImmutableArray<AppPassword> AppPasswords { get; init; } = [];
 
     /// <summary>True if the account has any password, so the user can log in unless suspended.</summary>
-    public bool HasPassword => Keys is not null || ForeignHash is not null || !AppPasswords.IsEmpty;
+    public bool HasPassword =>
+        Keys is not null || ForeignHash is not null || !AppPasswords.IsEmpty || DirectoryKey is not null;
+
+    /// <summary>The id of the user's LDAP entry, or null for a local user. The directory checks the password.</summary>
+    internal string? DirectoryKey { get; init; }
 
     internal bool HasSecondFactor { get; init; }
 

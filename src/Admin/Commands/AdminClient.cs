@@ -118,6 +118,7 @@ internal sealed class AdminClient : IDisposable
         PostAsync(
             path, content, Patience + TimeSpan.FromSeconds(octets / UploadOctetsPerSecondMin), type, cancellationToken);
 
+    /// <summary>Posts a request that may take longer than the usual timeout.</summary>
     public async Task<T> PostAsync<T>(
         string path, HttpContent content, TimeSpan patience, JsonTypeInfo<T> type, CancellationToken cancellationToken)
     {

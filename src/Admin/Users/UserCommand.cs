@@ -71,6 +71,7 @@ internal static class UserCommand
     /// </summary>
     private static string State(UserView user) =>
         user.Suspended ? "suspended"
+        : user.FromDirectory ? "active, from the directory"
         : !user.CanLogIn ? "no password"
         : user.ForeignScheme is { } scheme ? $"active, {scheme} until the next login"
         : "active";

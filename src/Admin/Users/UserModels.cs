@@ -11,7 +11,11 @@ public sealed record UserView(
     long Number,
     [property: Description("The scheme of an imported password hash, until the first login replaces it; else null")]
     string? ForeignScheme = null,
-    int AppPasswords = 0);
+    int AppPasswords = 0)
+{
+    [Description("True if the user comes from the tenant's LDAP directory, which checks the password")]
+    public bool FromDirectory { get; init; }
+}
 
 public sealed record NewUser(
     string Address,

@@ -95,6 +95,13 @@ internal sealed class UserOperations(
             return Refusal.NotFound("user", address);
         }
 
+        if (account.DirectoryKey is not null)
+        {
+            return Refusal.Conflict(
+                "The password is kept in a directory",
+                $"Change the password of {account.Address} in the organization's LDAP or Active Directory.");
+        }
+
         using var audit = caller.Audit("user.password", account);
         var change = password.Value is ForeignPassword.Hash hash
             ? await passwords.SetForeignHashAsync(account, hash.Value.Text, cancellationToken)
@@ -176,7 +183,7 @@ internal sealed class UserOperations(
     private static UserView View(AccountRecord row) => new(
         row.Address, row.HasPassword, row.Suspended, row.Id.Value,
         row.ForeignHash is { } hash ? (ForeignPassword.Parse(hash, out _) as ForeignPassword.Hash)?.Value.Scheme : null,
-        row.AppPasswords.Length);
+        row.AppPasswords.Length) { FromDirectory = row.DirectoryKey is not null };
 
     /// <summary>Creates the user in one commit. Returns false if the user exists or the tenant is full.</summary>
     private async Task<bool> TryCreateAsync(

@@ -28,6 +28,8 @@ public sealed record MailClusterOptions
 
     public required LogonOptions Accounts { get; init; }
 
+    internal Remote.Ldap.LdapOptions Directories { get; init; } = new();
+
     public required StorageQuotaOptions Quota { get; init; }
 
     public required TraceOptions Trace { get; init; }
@@ -117,6 +119,8 @@ public sealed record MailClusterOptions
             Accounts = reader.Section("Accounts",
                 "Password hashing, limits on failed logins, NTLM and Kerberos. These settings apply to SMTP, POP3 and "
                 + "IMAP.", LogonOptions.Read),
+            Directories = reader.Section("Directories",
+                "Connections to the tenants' LDAP and Active Directory servers.", DirectoryOptions.Read),
             Quota = reader.Section("Quota",
                 "Default mailbox quotas, retention, and how long removed mail can be "
                 + "restored.", StorageQuotaOptions.Read),

@@ -68,6 +68,13 @@ internal sealed class AddressChange(
                 "ON CONFLICT (domain, folded, position) DO UPDATE SET target = excluded.target").ConfigureAwait(false);
         }
 
+        await RetargetRemovedAsync(session).ConfigureAwait(false);
+        return changed.Length;
+    }
+
+    /// <summary>Changes the forwarding of removed users.</summary>
+    public async ValueTask RetargetRemovedAsync(ISqlSession session)
+    {
         foreach (var (id, before) in await session.ListAsync(
             "SELECT id, removed_forwarding FROM account WHERE tenant = $1 AND removed_forwarding IS NOT NULL",
             static row => (row.Number(0), row.Text(1)), -tenant.Value).ConfigureAwait(false))
@@ -79,8 +86,6 @@ internal sealed class AddressChange(
                     .ConfigureAwait(false);
             }
         }
-
-        return changed.Length;
     }
 
     /// <summary>

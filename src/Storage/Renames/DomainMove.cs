@@ -79,7 +79,10 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
     private static async ValueTask SetTenantAsync(ISqlSession session, long[] ids, TenantId tenant, long ofAccount)
     {
         // The triggers of the first statement move the usage, and lock the rows in the order in which commits do.
-        _ = await session.RunAsync("UPDATE account SET tenant = $2 WHERE id = ANY ($1)", ids, ofAccount)
+        // A user who changes tenants no longer belongs to the old tenant's LDAP directory.
+        _ = await session.RunAsync(
+            "UPDATE account SET tenant = $2, directory_key = CASE WHEN tenant = $2 THEN directory_key END "
+            + "WHERE id = ANY ($1)", ids, ofAccount)
             .ConfigureAwait(false);
         _ = await session.RunAsync("UPDATE mailbox SET tenant = $2 WHERE id = ANY ($1)", ids, tenant.Value)
             .ConfigureAwait(false);

@@ -50,6 +50,24 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
             .ConfigureAwait(false)).Chunk(DirectoryInserts.BatchRows);
 
     /// <summary>Renames a user inside a directory transaction whose notice covers both domains.</summary>
+    /// <summary>Gives the user an address that is free. References to the old one are left to the caller.</summary>
+    internal static async ValueTask SetAddressAsync(
+        ISqlSession session, AccountRecord user, string localPart, DomainRecord domain)
+    {
+        var (before, after) = (Folded.LocalPart(user.LocalPart), Folded.LocalPart(localPart));
+        _ = await session.RunAsync(
+            "UPDATE account SET domain = $2, local_part = $3, folded = $4 WHERE id = $1", user.Id.Value,
+            domain.Id.Value, localPart, after).ConfigureAwait(false);
+
+        // A user's forwarding is an alias with the user's name.
+        _ = await session.RunAsync(
+            "UPDATE alias SET domain = $3, folded = $4, local_part = $5 WHERE domain = $1 AND folded = $2",
+            user.Domain.Value, before, domain.Id.Value, after, localPart).ConfigureAwait(false);
+        _ = await session.RunAsync(
+            "UPDATE alias_target SET domain = $3, folded = $4 WHERE domain = $1 AND folded = $2", user.Domain.Value,
+            before, domain.Id.Value, after).ConfigureAwait(false);
+    }
+
     internal static async ValueTask<RenameResult> RenameUserAsync(
         ISqlSession session, AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias)
     {
@@ -67,17 +85,7 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
             return new(DirectoryChange.AlreadyExists);
         }
 
-        _ = await session.RunAsync(
-            "UPDATE account SET domain = $2, local_part = $3, folded = $4 WHERE id = $1", user.Id.Value,
-            domain.Id.Value, localPart, after).ConfigureAwait(false);
-
-        // A user's forwarding is an alias with the user's name.
-        _ = await session.RunAsync(
-            "UPDATE alias SET domain = $3, folded = $4, local_part = $5 WHERE domain = $1 AND folded = $2",
-            user.Domain.Value, before, domain.Id.Value, after, localPart).ConfigureAwait(false);
-        _ = await session.RunAsync(
-            "UPDATE alias_target SET domain = $3, folded = $4 WHERE domain = $1 AND folded = $2", user.Domain.Value,
-            before, domain.Id.Value, after).ConfigureAwait(false);
+        await SetAddressAsync(session, user, localPart, domain).ConfigureAwait(false);
         if (isOnlySpelling)
         {
             return new(DirectoryChange.Done);

@@ -68,6 +68,14 @@ internal static class SecretColumns
             AfterDiscard = "The orders are placed again.",
         };
 
+    public static readonly SecretColumn DirectoryPassword = new("tenant_directory", "bind_password", "LDAP passwords")
+    {
+        NumberKeys = ["tenant"],
+        DiscardBySetting = "bind_password = NULL",
+        AfterDiscard =
+            "Directory users cannot log in until \"mailcluster directory set\" has stored the password again.",
+    };
+
     public static readonly IReadOnlyList<SecretColumn> All =
     [
         DkimKey,
@@ -76,5 +84,6 @@ internal static class SecretColumns
         AcmeAccountKey,
         CertificateKey,
         CertificateOrderKey,
+        DirectoryPassword,
     ];
 }

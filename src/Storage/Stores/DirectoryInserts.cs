@@ -7,7 +7,7 @@ namespace MailCluster.Storage.Stores;
 
 internal readonly record struct NewAccount(
     string LocalPart, ScramKeys? Keys = null, string? ForeignHash = null, bool Suspended = false,
-    long? StorageOctets = null);
+    long? StorageOctets = null, string? DirectoryKey = null);
 
 /// <summary>
 /// Adds domains, accounts and aliases inside a directory transaction. The caller must have checked that the names are
@@ -71,6 +71,10 @@ internal static class DirectoryInserts
                     Column("foreign_hash", batch, static account => account.ForeignHash),
                     Column("suspended", batch, static account => account.Suspended),
                     Column("storage_octets", batch, static account => account.StorageOctets),
+                    Column("directory_key", batch, static account => account.DirectoryKey),
+                    Column(
+                        "directory_suspended", batch,
+                        static account => account is { Suspended: true, DirectoryKey: not null } ? 1 : 0),
                 ]).ConfigureAwait(false);
             await InsertMailboxesAsync(session, domain.Tenant, ids, now).ConfigureAwait(false);
         }

@@ -16,7 +16,8 @@ internal static class DirectoryReads
     private const string Accounts =
         "SELECT a.id, a.tenant, a.domain, a.local_part, d.name, a.salt, a.iterations, a.stored_key, a.server_key, "
         + "CAST(a.suspended OR t.is_suspended <> 0 AS integer), a.credential_version, a.foreign_hash, a.app_passwords, "
-        + "a.has_second_factor, t.requires_second_factor "
+        + "a.has_second_factor, t.requires_second_factor, "
+        + "(SELECT a.directory_key FROM tenant_directory y WHERE a.directory_key IS NOT NULL AND y.tenant = a.tenant) "
         + "FROM domain d JOIN account a ON a.domain = d.id JOIN tenant t ON t.id = a.tenant WHERE d.folded = $1 ";
 
     // A query of aliases is AliasesStart, a condition on the alias l, and AliasesEnd. It gives one row per target.
@@ -102,8 +103,10 @@ internal static class DirectoryReads
 
     private static AccountRecord Account(ISqlRow row)
     {
+        var directoryKey = row.IsNull(15) ? null : row.Text(15);
+
         // An account with only app passwords has a salt but no keys.
-        var keys = row.IsNull(7) ? null
+        var keys = row.IsNull(7) || directoryKey is not null ? null
             : new ScramKeys(Bytes(row, 5), (int)row.Number(6), Bytes(row, 7), Bytes(row, 8));
         return new AccountRecord(
             new AccountId(row.Number(0)),
@@ -117,7 +120,8 @@ internal static class DirectoryReads
         {
             HasSecondFactor = row.Number(13) != 0,
             TenantRequiresSecondFactor = row.Number(14) != 0,
-            ForeignHash = row.IsNull(11) ? null : row.Text(11),
+            DirectoryKey = directoryKey,
+            ForeignHash = row.IsNull(11) || directoryKey is not null ? null : row.Text(11),
             AppPasswords = row.IsNull(12)
                 ? [] : SavedAppPasswords.Read(row.Text(12), Bytes(row, 5), (int)row.Number(6)),
         };

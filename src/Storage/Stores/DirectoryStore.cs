@@ -101,7 +101,8 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
         engine.ChangeAsync(
             new ChangeNotice(domain),
             session => session.ChangeRowAsync(
-                "UPDATE account SET suspended = $1, credential_version = credential_version + 1 WHERE folded = $2 "
+                "UPDATE account SET suspended = $1, directory_suspended = 0, "
+                + "credential_version = credential_version + 1 WHERE folded = $2 "
                 + "AND domain = (SELECT id FROM domain WHERE folded = $3)",
                 suspended, Folded.LocalPart(localPart), Folded.Domain(domain)),
             cancellationToken);

@@ -69,7 +69,8 @@ internal static class OwnedTables
     ];
 
     /// <summary>These rows are deleted with the tenant that their column "tenant" names.</summary>
-    public static readonly IReadOnlyList<string> OfTenant = ["administrator", "api_token", "domain_claim"];
+    public static readonly IReadOnlyList<string> OfTenant =
+        ["administrator", "api_token", "domain_claim", "tenant_directory"];
 
     /// <summary>Tables that have a mailbox or domain column, but whose rows are not deleted with their owner.</summary>
     public static readonly IReadOnlyList<string> Independent =

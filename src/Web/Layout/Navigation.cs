@@ -75,6 +75,7 @@ internal static class Navigation
         new("Overview", "", Permission.ReadTenant),
         new("Limits", "/limits", Permission.ChangeHost),
         new("Security", "/security", Permission.ReadTenant),
+        new("Directory", "/directory", Permission.ReadTenant),
     ];
 
     public static string StartOf(Caller caller) => Urls.To(Menu.First(entry => entry.IsShown(caller)).Path);

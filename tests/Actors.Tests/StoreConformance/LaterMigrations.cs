@@ -15,7 +15,9 @@ internal static class LaterMigrations
     /// <inheritdoc cref="UndoSqliteTriggers"/>
     public const string UndoPostgresTriggers = "DROP FUNCTION end_web_sessions CASCADE; ";
 
-    private const string UndoDirectories = "";
+    private const string UndoDirectories =
+        "DROP TABLE tenant_directory; ALTER TABLE account DROP COLUMN directory_key; "
+        + "ALTER TABLE account DROP COLUMN directory_suspended; ALTER TABLE alias DROP COLUMN from_directory; ";
 
     private const string UndoDkimRotation =
         "DROP TABLE domain_setting; ALTER TABLE signing_key DROP COLUMN activated; ";

@@ -22,6 +22,8 @@ public sealed class PostgresSigningKeyTests() : SigningKeySuite(new PostgresEngi
 
 public sealed class PostgresAutoReplyTests() : AutoReplySuite(new PostgresEngine());
 
+public sealed class PostgresDirectorySyncTests() : DirectorySyncSuite(new PostgresEngine());
+
 public sealed class PostgresFolderTests() : FolderSuite(
     new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 

@@ -22,6 +22,8 @@ public sealed class SqliteSigningKeyTests() : SigningKeySuite(new SqliteEngine()
 
 public sealed class SqliteAutoReplyTests() : AutoReplySuite(new SqliteEngine());
 
+public sealed class SqliteDirectorySyncTests() : DirectorySyncSuite(new SqliteEngine());
+
 public sealed class SqliteFolderTests() : FolderSuite(
     new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 

@@ -55,6 +55,13 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", "domains/put.test/move", """{"tenant":"put"}"""),
         ("POST", "tenants/put/rename", """{"name":"PUT"}"""),
         ("POST", "restores", """{"backup":"b","tenant":"put","mailbox":null}"""),
+        ("POST", "tenants/t/directory/test", """{"user":"ann@json.test","password":"x"}"""),
+        ("POST", "tenants/t/directory/sync", """{"dryRun":true,"confirm":1,"relink":false}"""),
+        ("PUT", "tenants/json.test/directory", """
+            {"servers":["ldap.json.test"],"domain":"json.test","baseDn":"o=x","bindDn":"x","bindPassword":"x",
+             "caCertificates":"","userFilter":"a=b","groupFilter":"a=b","mailAttribute":"mail","aliasAttributes":["a"],
+             "interval":"off","suspendLimit":1,"keepLocalUsers":true}
+            """),
         ("PATCH", "quotas/tenants/t", """{"storage":"1G"}"""),
         ("PATCH", "quotas/domains/json.test", """{"storage":"1G"}"""),
         ("PATCH", $"quotas/mailboxes/{Ann}", """{"storage":"1G","warning":"90","retention":"30"}"""),

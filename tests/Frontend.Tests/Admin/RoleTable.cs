@@ -180,5 +180,6 @@ internal static class RoleTable
         .. s_host,
         .. ManagementRoles.Rows,
         .. s_access,
+        .. Directories.DirectoryRoles.Rows,
     ];
 }

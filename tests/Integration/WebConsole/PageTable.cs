@@ -35,6 +35,7 @@ internal static partial class PageTable
         .. DkimPages,
         .. CertificatePages,
         .. AccessPages,
+        .. DirectoryPages,
     ];
 
     /// <summary>The rows whose path contains a word of MAILCLUSTER_PAGES, or all rows if it is not set.</summary>

@@ -109,6 +109,8 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
         report.Add(ReverseDnsCheck.Name, await ReverseDnsCheck.RunAsync(context, dns, cancellationToken));
         await new DomainCheck(context, dns, report).RunAsync(
             masterKey.CanReadSecrets ? database.Store : null, domains, cancellationToken);
+        report.Add(
+            DirectorySyncCheck.Name, await DirectorySyncCheck.RunAsync(context, database.Store, cancellationToken));
         report.Add(OutboundCheck.Name, OutboundCheck.CheckSetting(context, database.HasOutboundMail));
         report.Add(OutboundCheck.Name, await OutboundCheck.ProbeAsync(context, dns, probe, cancellationToken));
     }

@@ -1,0 +1,53 @@
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Describes the steps of a sync for reports and the audit log.</summary>
+internal static class SyncReports
+{
+    public const int ChangesPerKind = 1000;
+
+    /// <summary>The report of the last sync is read with the settings at every login, so it is kept short.</summary>
+    private const int StoredChangesPerKind = 20;
+
+    private const int TargetsShown = 5;
+
+    public static SyncReport With(this SyncReport report, IEnumerable<SyncStep> steps)
+    {
+        var kinds = steps.ToLookup(static step => step.Action);
+        return report with
+        {
+            Counts = new(
+                kinds[SyncAction.Add].Count(), kinds[SyncAction.Link].Count(), kinds[SyncAction.Rename].Count(),
+                kinds[SyncAction.Suspend].Count(), kinds[SyncAction.Resume].Count(), kinds[SyncAction.SetAlias].Count(),
+                kinds[SyncAction.RemoveAlias].Count()),
+            Changes = [.. kinds.SelectMany(static kind => kind.Take(ChangesPerKind)).Select(Describe)],
+        };
+    }
+
+    public static SyncReport Shortened(this SyncReport report) => report with
+    {
+        Changes =
+        [
+            .. report.Changes.GroupBy(static change => change.Action)
+                .SelectMany(static kind => kind.Take(StoredChangesPerKind)),
+        ],
+    };
+
+    public static SyncChange Describe(SyncStep step)
+    {
+        var (action, detail) = step.Action switch
+        {
+            SyncAction.Add => ("add", step.IsDisabled ? "suspended" : ""),
+            SyncAction.Link => ("link", step.User!.Key is null ? "the local password is deleted" : "to a new entry"),
+            SyncAction.Rename =>
+                ("rename", $"was {step.User!.Address}{(step.Targets.IsEmpty ? "" : ", now an alias")}"),
+            SyncAction.Suspend => ("suspend", step.IsDisabled ? "disabled in the directory" : "not in the directory"),
+            SyncAction.Resume => ("resume", ""),
+            SyncAction.RemoveAlias => ("remove-alias", ""),
+            _ => ("set-alias", string.Join(", ", step.Targets.Take(TargetsShown))
+                + (step.Targets.Length > TargetsShown ? $" and {step.Targets.Length - TargetsShown} more" : "")),
+        };
+        return new(action, step.Address.ToString(), detail);
+    }
+}

@@ -1,0 +1,263 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Renames;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>
+/// Reads a tenant's users and aliases for a sync, and writes its steps. Both happen in short transactions, so that mail
+/// is committed in between. Each write checks again what the plan assumed, and skips a step that no longer fits.
+/// </summary>
+internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
+{
+    /// <summary>Users, aliases and targets per transaction: a few milliseconds of work.</summary>
+    internal const int BatchRows = 500;
+
+    private const int PageRows = 2000;
+
+    private const string ListUsers =
+        "SELECT id, local_part, directory_key, CAST(suspended AS integer), directory_suspended FROM account "
+        + "WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3";
+
+    private const string ListAliases =
+        "SELECT l.local_part, l.from_directory, t.target FROM (SELECT folded, local_part, from_directory FROM alias "
+        + "WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3) l JOIN alias_target t ON t.domain = $1 "
+        + "AND t.folded = l.folded ORDER BY l.folded, t.position";
+
+    private const string Retarget =
+        "UPDATE alias_target SET target = $5 WHERE domain = $1 AND folded = $2 AND position = $3 AND target = $4";
+
+    private const string Changed = "UPDATE account SET credential_version = credential_version + 1, ";
+    private const string OfUser = " WHERE id = $1 AND domain = $2";
+
+    private const string Suspend =
+        Changed + "suspended = TRUE, directory_suspended = 1" + OfUser + " AND suspended = FALSE";
+
+    private const string Resume =
+        Changed + "suspended = FALSE, directory_suspended = 0" + OfUser + " AND directory_suspended = 1";
+
+    // App passwords share the salt of the password, so it stays while there are any.
+    private const string Link =
+        Changed + "directory_key = $3, stored_key = NULL, server_key = NULL, foreign_hash = NULL, "
+        + "salt = CASE WHEN app_passwords IS NULL THEN NULL ELSE salt END" + OfUser + " AND folded = $4";
+
+    /// <summary>Splits the steps into transactions, each with one action in one domain.</summary>
+    public static IEnumerable<List<SyncStep>> Batches(IEnumerable<SyncStep> steps)
+    {
+        var (batch, rows) = (new List<SyncStep>(), 0);
+        foreach (var step in steps)
+        {
+            if (batch is [var first, ..] && (rows >= BatchRows || first.Action != step.Action
+                || first.Address.Domain.Id != step.Address.Domain.Id
+                || first.User?.Address.Domain.Id != step.User?.Address.Domain.Id))
+            {
+                yield return batch;
+                (batch, rows) = ([], 0);
+            }
+
+            batch.Add(step);
+            rows += 1 + step.Targets.Length + step.References.Length;
+        }
+
+        if (batch.Count > 0)
+        {
+            yield return batch;
+        }
+    }
+
+    public async Task<TenantContents> ReadAsync(TenantId tenant, CancellationToken cancellationToken)
+    {
+        var domains = await ListAsync(
+            "SELECT id, name FROM domain WHERE tenant = $1 ORDER BY id",
+            row => new DomainRecord(new DomainId(row.Number(0)), tenant, row.Text(1)), tenant.Value)
+            .ConfigureAwait(false);
+        var (users, aliases) = (new List<StoredUser>(), new List<StoredAlias>());
+        foreach (var domain in domains)
+        {
+            for (string? after = ""; after is not null;)
+            {
+                var page = await ListAsync(
+                    ListUsers,
+                    row => new StoredUser(
+                        row.Number(0), new(domain, row.Text(1)), row.IsNull(2) ? null : row.Text(2),
+                        row.Number(3) != 0, row.Number(4) != 0),
+                    domain.Id.Value, after, PageRows).ConfigureAwait(false);
+                users.AddRange(page);
+                after = page.Length < PageRows ? null : page[^1].Address.Name;
+            }
+
+            for (string? after = ""; after is not null;)
+            {
+                var rows = await ListAsync(
+                    ListAliases, static row => (Alias: (row.Text(0), row.Number(1) != 0), Target: row.Text(2)),
+                    domain.Id.Value, after, BatchRows).ConfigureAwait(false);
+                aliases.AddRange(rows.GroupBy(static row => row.Alias, static row => row.Target).Select(
+                    alias => new StoredAlias(new(domain, alias.Key.Item1), [.. alias], alias.Key.Item2)));
+                after = rows.IsEmpty ? null : aliases[^1].Address.Name;
+            }
+        }
+
+        return new(
+            domains, users, aliases,
+            await engine.ReadAsync(session => session.UsersLeftAsync(tenant), cancellationToken).ConfigureAwait(false));
+
+        ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object[] values) =>
+            engine.ReadAsync(session => session.ListAsync(sql, read, values), cancellationToken);
+    }
+
+    /// <param name="batch">One of <see cref="Batches"/>.</param>
+    /// <param name="written">Gets the steps that were written, before the commit.</param>
+    /// <returns>The steps that were written, or null if the claim has ended.</returns>
+    public Task<List<SyncStep>?> WriteAsync(
+        SyncClaim claim, List<SyncStep> batch, Action<List<SyncStep>> written, CancellationToken cancellationToken)
+    {
+        var (tenant, domain) = (claim.Directory.Tenant, batch[0].Address.Domain);
+        return engine.ChangeAsync<List<SyncStep>?>(
+            async session =>
+            {
+                if (await session.NumberAsync("SELECT claim FROM tenant_directory WHERE tenant = $1", tenant.Value)
+                    .ConfigureAwait(false) != claim.Token)
+                {
+                    return null;
+                }
+
+                var current = await session.FindDomainAsync(domain.Name).ConfigureAwait(false);
+                var done = current?.Id == domain.Id && current.Tenant == tenant
+                    ? await WriteAsync(session, domain, batch).ConfigureAwait(false) : [];
+                written(done);
+                return done;
+            },
+            done => done is null or [] ? default
+                : batch[0].Action == SyncAction.Rename ? ChangeNotice.Everything : new ChangeNotice(domain.Name),
+            cancellationToken);
+    }
+
+    private static string[] NamesOf(IEnumerable<SyncStep> steps) => [.. steps.Select(static step => step.Address.Name)];
+
+    private static async ValueTask<HashSet<string>> RemoveAliasesAsync(
+        ISqlSession session, DomainRecord domain, string[] names)
+    {
+        string[] removed =
+        [
+            .. await session.ListAsync(
+                "DELETE FROM alias WHERE domain = $1 AND folded = ANY ($2) AND from_directory = 1 RETURNING folded",
+                static row => row.Text(0), domain.Id.Value, names).ConfigureAwait(false),
+        ];
+        _ = await session.RunAsync(
+            "DELETE FROM alias_target WHERE domain = $1 AND folded = ANY ($2)", domain.Id.Value, removed)
+            .ConfigureAwait(false);
+        return [.. removed];
+    }
+
+    private static async ValueTask<List<SyncStep>> SetAliasesAsync(
+        ISqlSession session, DomainRecord domain, List<SyncStep> batch)
+    {
+        _ = await RemoveAliasesAsync(session, domain, NamesOf(batch)).ConfigureAwait(false);
+        var taken = await session.TakenNamesAsync(domain.Id, NamesOf(batch)).ConfigureAwait(false);
+        var done = batch.FindAll(step => !taken.Contains(step.Address.Name));
+        await session.InsertAliasesAsync(domain.Id, done.Select(static step => (step.Address.LocalPart, step.Targets)))
+            .ConfigureAwait(false);
+        _ = await session.RunAsync(
+            "UPDATE alias SET from_directory = 1 WHERE domain = $1 AND folded = ANY ($2)", domain.Id.Value,
+            NamesOf(done)).ConfigureAwait(false);
+        return done;
+    }
+
+    /// <summary>The steps list the targets to change. A search for them would make a mass rename quadratic.</summary>
+    private static async ValueTask<List<SyncStep>> RenameAsync(
+        ISqlSession session, DomainRecord domain, List<SyncStep> batch)
+    {
+        var (before, done) = (batch[0].User!.Address.Domain, new List<SyncStep>());
+        foreach (var step in batch)
+        {
+            var user = await session.FindAccountAsync(step.User!.Address.LocalPart, before.Name).ConfigureAwait(false);
+            if (user?.Id.Value != step.User.Id || user.Tenant != domain.Tenant)
+            {
+                continue;
+            }
+
+            _ = await RemoveAliasesAsync(session, domain, [step.Address.Name]).ConfigureAwait(false);
+            if (await session.IsTakenAsync(domain.Id, step.Address.LocalPart).ConfigureAwait(false))
+            {
+                continue;
+            }
+
+            foreach (var (alias, position, target) in step.References)
+            {
+                _ = await session.RunAsync(
+                    Retarget, alias.Domain.Id.Value, alias.Name, position, target, step.Address.ToString())
+                    .ConfigureAwait(false);
+            }
+
+            await RenameStore.SetAddressAsync(session, user, step.Address.LocalPart, domain).ConfigureAwait(false);
+            done.Add(step);
+        }
+
+        var names = done.ToDictionary(static step => step.User!.Address.Name, static step => step.Address.LocalPart);
+        var pattern = (names.Count == 1 ? names.Keys.First() : "%") + "@" + DomainName.ToAscii(before.Name);
+        var change = new AddressChange(
+            domain.Tenant, before.Name, domain.Name, pattern, name => names.GetValueOrDefault(Folded.LocalPart(name)));
+        await change.RetargetRemovedAsync(session).ConfigureAwait(false);
+        _ = await change.RequeueAsync(session, changesSender: true).ConfigureAwait(false);
+        List<SyncStep> kept =
+        [
+            .. done.Where(static step => !step.Targets.IsEmpty)
+                .Select(static step => step with { Address = step.User!.Address }),
+        ];
+        _ = await SetAliasesAsync(session, before, kept).ConfigureAwait(false);
+        return done;
+    }
+
+    private static async ValueTask<bool> ChangeUserAsync(ISqlSession session, SyncStep step)
+    {
+        var (user, domain) = (step.User!.Id, step.Address.Domain.Id.Value);
+        return await (step.Action == SyncAction.Link
+            ? session.RunAsync(Link, user, domain, step.Key, step.Address.Name)
+            : session.RunAsync(step.Action == SyncAction.Suspend ? Suspend : Resume, user, domain))
+            .ConfigureAwait(false) > 0;
+    }
+
+    private async ValueTask<List<SyncStep>> WriteAsync(ISqlSession session, DomainRecord domain, List<SyncStep> batch)
+    {
+        switch (batch[0].Action)
+        {
+            case SyncAction.Add:
+                return await AddUsersAsync(session, domain, batch).ConfigureAwait(false);
+            case SyncAction.Rename:
+                return await RenameAsync(session, domain, batch).ConfigureAwait(false);
+            case SyncAction.SetAlias:
+                return await SetAliasesAsync(session, domain, batch).ConfigureAwait(false);
+            case SyncAction.RemoveAlias:
+                var removed = await RemoveAliasesAsync(session, domain, NamesOf(batch)).ConfigureAwait(false);
+                return batch.FindAll(step => removed.Contains(step.Address.Name));
+        }
+
+        var done = new List<SyncStep>();
+        foreach (var step in batch)
+        {
+            if (await ChangeUserAsync(session, step).ConfigureAwait(false))
+            {
+                done.Add(step);
+            }
+        }
+
+        return done;
+    }
+
+    private async ValueTask<List<SyncStep>> AddUsersAsync(
+        ISqlSession session, DomainRecord domain, List<SyncStep> batch)
+    {
+        var left = await session.UsersLeftAsync(domain.Tenant).ConfigureAwait(false);
+        var taken = await session.TakenNamesAsync(domain.Id, NamesOf(batch)).ConfigureAwait(false);
+        List<SyncStep> done =
+            [.. batch.Where(step => !taken.Contains(step.Address.Name)).Take((int)Math.Clamp(left, 0, BatchRows))];
+        await session.InsertAccountsAsync(
+            domain,
+            done.Select(static step =>
+                new NewAccount(step.Address.LocalPart, Suspended: step.IsDisabled, DirectoryKey: step.Key)),
+            time.GetUtcNow()).ConfigureAwait(false);
+        return done;
+    }
+}

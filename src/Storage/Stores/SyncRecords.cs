@@ -1,0 +1,63 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>An address in one of a tenant's domains. Equality ignores the case of the local part.</summary>
+internal sealed record HostedAddress(DomainRecord Domain, string LocalPart)
+{
+    public string Name { get; } = Folded.LocalPart(LocalPart);
+
+    public bool Equals(HostedAddress? other) => other?.Domain.Id == Domain.Id && other.Name == Name;
+
+    public override int GetHashCode() => HashCode.Combine(Domain.Id, Name);
+
+    public override string ToString() => $"{LocalPart}@{Domain.Name}";
+}
+
+/// <param name="Key">The id of the user's directory entry, or null for a local user.</param>
+internal sealed record StoredUser(
+    long Id, HostedAddress Address, string? Key, bool IsSuspended = false, bool IsSuspendedBySync = false);
+
+internal sealed record StoredAlias(HostedAddress Address, ImmutableArray<string> Targets, bool IsFromDirectory);
+
+internal readonly record struct StoredTarget(HostedAddress Alias, int Position, string Target);
+
+/// <summary>What a tenant has before a sync.</summary>
+/// <param name="UsersLeft">How many more users the tenant may have.</param>
+internal sealed record TenantContents(
+    IReadOnlyList<DomainRecord> Domains, IReadOnlyList<StoredUser> Users, IReadOnlyList<StoredAlias> Aliases,
+    long UsersLeft);
+
+/// <summary>A sync runs its steps in this order, so that an address is free before it is used again.</summary>
+internal enum SyncAction
+{
+    Suspend,
+    Rename,
+    RemoveAlias,
+
+    /// <summary>An existing user becomes the user of a directory entry, and loses the local password.</summary>
+    Link,
+    Add,
+    Resume,
+    SetAlias,
+}
+
+/// <param name="Address">The address of the user or alias after the step.</param>
+internal sealed record SyncStep(SyncAction Action, HostedAddress Address)
+{
+    /// <summary>The existing user, as read before the sync.</summary>
+    public StoredUser? User { get; init; }
+
+    /// <summary>The id of the directory entry, for Add and Link.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>The entry is disabled, so Add creates the user as suspended.</summary>
+    public bool IsDisabled { get; init; }
+
+    /// <summary>The alias's targets. For Rename, they are those of an alias that replaces the old address.</summary>
+    public ImmutableArray<string> Targets { get; init; } = [];
+
+    /// <summary>For Rename, the targets of aliases and forwarding that have the old address.</summary>
+    public ImmutableArray<StoredTarget> References { get; init; } = [];
+}

@@ -1,0 +1,155 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Storage.Postgres;
+using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores;
+using Xunit;
+
+namespace MailCluster.Actors.Tests.StoreConformance;
+
+/// <summary>Tests the stores behind the sync of LDAP directories.</summary>
+public abstract class DirectorySyncSuite(IStoreEngine engine) : StoreSuite(engine)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(15);
+
+    private DomainRecord _domain = null!;
+
+    private ISqlEngine Sql => (Store as SqliteMailStore)?.Engine ?? ((PostgresMailStore)Store).Engine;
+
+    private TenantDirectoryStore Directories => new(Sql, Time);
+
+    private DirectorySyncStore Syncs => new(Sql, Time);
+
+    private TenantId Tenant => _domain.Tenant;
+
+    [Fact]
+    public async Task One_node_holds_the_claim_and_loses_it_when_it_expires_or_the_settings_change()
+    {
+        var first = await StartAsync();
+        Assert.Null(await Directories.ClaimAsync(Tenant, onlyIfDue: false, Token));
+        Time.Move(TenantDirectoryStore.ClaimDuration);
+        Assert.Null(await Directories.ClaimAsync(Tenant, onlyIfDue: true, Token));
+        Time.Move(Interval);
+        var second = await Directories.ClaimAsync(Tenant, onlyIfDue: true, Token);
+
+        Assert.False(await Directories.RenewAsync(first, Token));
+        Assert.Null(await WriteAsync(first, Add("ann")));
+        Assert.True(await Directories.RenewAsync(second!, Token));
+        await Directories.FinishAsync(second!, "{}", "broken", Interval, Token);
+        Assert.Equal(1, await Directories.CountFailingAsync(Token));
+        Assert.True(Assert.Single(await Directories.ListScheduleAsync(5, Token)).Due > Time.GetUtcNow());
+
+        var third = await Directories.ClaimAsync(Tenant, onlyIfDue: false, Token);
+        await Directories.SetAsync(Tenant, "{}", [1], null, Token);
+        Assert.Null(await WriteAsync(third!, Add("ann")));
+        Assert.Empty(await Directories.ListScheduleAsync(5, Token));
+    }
+
+    [Fact]
+    public async Task Steps_that_no_longer_fit_are_skipped()
+    {
+        var claim = await StartAsync();
+        await Store.Tenants.ChangeAsync("demo", static terms => terms with { UsersMax = 2 }, Token);
+        await Store.Directory.AddAliasAsync("info", "example.test", ["alice@example.test"], Token);
+
+        Assert.Equal(1, await WriteAsync(claim, Add("alice"), Add("info"), Add("ann"), Add("bob")));
+        Assert.Equal(0, await WriteAsync(claim, SetAlias("info", "ann"), SetAlias("alice", "ann")));
+        Assert.Equal(0, await WriteAsync(claim, new SyncStep(SyncAction.RemoveAlias, At("info"))));
+        Assert.Null((await FindAsync("alice"))!.DirectoryKey);
+        Assert.Equal("key of ann", (await FindAsync("ann"))!.DirectoryKey);
+        Assert.Equal(["alice@example.test"], await TargetsAsync("info"));
+    }
+
+    [Fact]
+    public async Task A_rename_keeps_the_mailbox_and_takes_the_references_along()
+    {
+        var claim = await StartAsync();
+        await WriteAsync(claim, Add("ann"));
+        await WriteAsync(claim, SetAlias("lee", "ann"));
+        await Store.Directory.AddAliasAsync("info", "example.test", ["Ann@example.test"], Token);
+        var ann = await StoredAsync("ann");
+
+        await WriteAsync(claim, new SyncStep(SyncAction.Rename, At("lee"))
+        {
+            User = ann, Targets = ["lee@example.test"], References = [new(At("info"), 0, "Ann@example.test")],
+        });
+
+        Assert.Equal(ann.Id, (await FindAsync("lee"))!.Id.Value);
+        Assert.Equal(["lee@example.test"], await TargetsAsync("info"));
+        Assert.Equal(
+            [("ann", true), ("info", false)],
+            (await Syncs.ReadAsync(Tenant, Token)).Aliases
+                .Select(static one => (one.Address.Name, one.IsFromDirectory)));
+    }
+
+    [Fact]
+    public async Task A_sync_does_not_resume_a_user_whom_an_administrator_has_suspended()
+    {
+        var claim = await StartAsync();
+        await WriteAsync(claim, Add("ann"));
+        var ann = new SyncStep(SyncAction.Suspend, At("ann")) { User = await StoredAsync("ann") };
+        Assert.Equal(1, await WriteAsync(claim, ann));
+        Assert.Equal(1, await WriteAsync(claim, ann with { Action = SyncAction.Resume }));
+        Assert.Equal(1, await WriteAsync(claim, ann));
+
+        await Store.Directory.SetSuspendedAsync("ann", "example.test", true, Token);
+
+        Assert.Equal(0, await WriteAsync(claim, ann with { Action = SyncAction.Resume }));
+        Assert.True((await FindAsync("ann"))!.Suspended);
+    }
+
+    [Fact]
+    public async Task A_linked_user_loses_the_local_password_and_is_local_again_without_the_directory()
+    {
+        var claim = await StartAsync();
+        await Store.Passwords.SetForeignHashAsync((await FindAsync("alice"))!, "{SHA}x", Token);
+        await WriteAsync(
+            claim, new SyncStep(SyncAction.Link, At("alice")) { User = await StoredAsync("alice"), Key = "k" });
+        await WriteAsync(claim, SetAlias("info", "alice"));
+        Assert.Empty(await Store.Passwords.ListWithoutKeysAsync(10, Token));
+        Assert.Equal(1, await Directories.CountUsersAsync(Tenant, Token));
+
+        Assert.Equal(DirectoryChange.Done, await Directories.RemoveAsync(Tenant, Token));
+
+        Assert.False((await FindAsync("alice"))!.HasPassword);
+        Assert.Null((await StoredAsync("alice")).Key);
+        Assert.False(Assert.Single((await Syncs.ReadAsync(Tenant, Token)).Aliases).IsFromDirectory);
+    }
+
+    [Fact]
+    public async Task The_settings_go_with_their_tenant()
+    {
+        await Store.Tenants.AddAsync("empty", new(), Token);
+        await Directories.SetAsync((await Store.Tenants.FindAsync("empty", Token))!.Id, "{}", [1], Interval, Token);
+        Assert.Single(await Directories.ListAsync(default, 5, Token));
+        await Store.Tenants.RemoveAsync("empty", Token);
+        Assert.Empty(await Engine.QueryAsync("SELECT settings FROM tenant_directory"));
+    }
+
+    private async Task<SyncClaim> StartAsync()
+    {
+        _ = await Store.AddUserAsync();
+        _domain = (await Store.Directory.FindDomainAsync("example.test", Token))!;
+        await Directories.SetAsync(Tenant, "{}", null, Interval, Token);
+        return (await Directories.ClaimAsync(Tenant, onlyIfDue: false, Token))!;
+    }
+
+    private HostedAddress At(string name) => new(_domain, name);
+
+    private SyncStep Add(string name) => new(SyncAction.Add, At(name)) { Key = $"key of {name}" };
+
+    private SyncStep SetAlias(string name, string user) =>
+        new(SyncAction.SetAlias, At(name)) { Targets = [$"{user}@example.test"] };
+
+    private async Task<int?> WriteAsync(SyncClaim claim, params SyncStep[] steps) =>
+        (await Syncs.WriteAsync(claim, [.. steps], static _ => { }, Token))?.Count;
+
+    private ValueTask<AccountRecord?> FindAsync(string name) =>
+        Store.Directory.FindAccountAsync(name, "example.test", Token);
+
+    private async Task<string[]> TargetsAsync(string name) =>
+        [.. (await Store.Directory.FindAliasAsync(name, "example.test", Token))!.Targets];
+
+    private async Task<StoredUser> StoredAsync(string name) =>
+        (await Syncs.ReadAsync(Tenant, Token)).Users.Single(user => user.Address.Name == name);
+}

@@ -1,0 +1,183 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Admin;
+using MailCluster.Shared;
+using MailCluster.Storage.Stores;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Directories;
+
+public sealed class SyncPlanTests
+{
+    private static readonly DomainRecord Domain = new(new DomainId(1), new TenantId(1), "x.test");
+
+    private readonly DirectoryContents _directory = new();
+    private readonly List<StoredUser> _users = [];
+    private readonly List<StoredAlias> _aliases = [];
+    private long _usersLeft = long.MaxValue;
+
+    private string Warnings => string.Join('\n', _directory.Warnings.ToLines());
+
+    [Fact]
+    public void A_tenant_that_matches_needs_no_step_whatever_the_case_and_order_of_values()
+    {
+        _directory.Users.Add(new("a", "cn=a", ["Lee@x.test", "ANN@X.TEST"]));
+        Stored("ann", "a");
+        Alias("lee", true, "ann@x.test");
+        Assert.Empty(Steps());
+    }
+
+    [Fact]
+    public void Renames_run_in_an_order_that_frees_each_address_first()
+    {
+        Entry("a", "bob");
+        Entry("b", "cat");
+        Stored("ann", "a");
+        Stored("bob", "b");
+        Assert.Equal(["rename cat was bob", "rename bob was ann"], Steps());
+    }
+
+    [Fact]
+    public void Two_users_who_swap_addresses_keep_them_and_are_reported()
+    {
+        Entry("a", "bob");
+        Entry("b", "ann");
+        Stored("ann", "a");
+        Stored("bob", "b");
+        Assert.Empty(Steps());
+        Assert.Contains("Not renamed", Warnings, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_further_address_becomes_the_main_one_in_a_single_step()
+    {
+        Entry("a", "lee", "ann");
+        Stored("ann", "a");
+        Alias("lee", true, "ann@x.test");
+        Assert.Equal(["rename lee was ann, now an alias"], Steps());
+    }
+
+    [Fact]
+    public void A_new_person_does_not_get_the_mailbox_of_an_earlier_one_unless_asked()
+    {
+        Entry("new", "ann");
+        Stored("ann", "old");
+        Assert.Equal(["suspend ann not in the directory"], Steps());
+        Assert.Contains("--relink", Warnings, StringComparison.Ordinal);
+        Assert.Equal(["link ann to a new entry"], Steps(relinks: true));
+    }
+
+    [Fact]
+    public void Local_users_are_linked_or_kept_and_local_aliases_are_never_touched()
+    {
+        Entry("a", "ann", "info");
+        Entry("b", "sales");
+        Entry("c", "postmaster");
+        Stored("ann", null);
+        Stored("local", null);
+        Alias("info", false, "local@x.test");
+        Alias("sales", false, "local@x.test");
+        Assert.Equal(["link ann the local password is deleted"], Steps());
+        Assert.Equal(3, _directory.Warnings.Count);
+        Assert.Empty(Steps(keepsLocalUsers: true));
+    }
+
+    [Fact]
+    public void Only_users_whom_a_sync_suspended_are_resumed()
+    {
+        Entry("a", "ann");
+        Entry("b", "bob");
+        _users.Add(new(1, new(Domain, "ann"), "a", IsSuspended: true, IsSuspendedBySync: true));
+        _users.Add(new(2, new(Domain, "bob"), "b", IsSuspended: true));
+        Assert.Equal(["resume ann"], Steps());
+    }
+
+    [Fact]
+    public void The_last_free_place_goes_to_an_enabled_user()
+    {
+        _usersLeft = 1;
+        _directory.Users.Add(new("a", "cn=a", ["ann@x.test"]) { IsDisabled = true });
+        Entry("b", "bob");
+        Assert.Equal(["add bob"], Steps());
+        Assert.Contains("user limit", Warnings, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_contested_address_stays_with_the_user_who_has_it()
+    {
+        Entry("a", "ann", "info");
+        Entry("b", "bob", "info");
+        Stored("bob", "b");
+        Alias("info", true, "bob@x.test");
+        Assert.Equal(["add ann"], Steps());
+    }
+
+    [Fact]
+    public void Wildcards_markup_and_foreign_domains_are_skipped()
+    {
+        _directory.Users.Add(new("a", "cn=a", ["*@x.test", "<b>@x.test", "a\u001b@x.test", "ceo@other.test"]));
+        Assert.Empty(Steps());
+        Assert.Equal(4, _directory.Warnings.Count);
+        Assert.DoesNotContain('\u001b', Warnings);
+    }
+
+    [Fact]
+    public void Nested_groups_with_a_cycle_give_each_recipient_once()
+    {
+        Entry("a", "ann");
+        Entry("b", "bob");
+        _directory.Contacts.Add(("cn=far", "far@elsewhere.test"));
+        _directory.Groups.Add(new("cn=all", ["all@x.test"], ["CN=Inner", "cn=a", "cn=printer"]));
+        _directory.Groups.Add(new("cn=inner", [], ["cn=all", "cn=a", "cn=b", "cn=far"]));
+        Assert.Equal(["add ann", "add bob", "set-alias all ann, bob, far@elsewhere.test"], Steps());
+    }
+
+    [Fact]
+    public void A_group_that_has_grown_too_large_keeps_its_alias()
+    {
+        var keys = Enumerable.Range(0, AliasTargets.CountMax + 1).Select(static number => $"u{number}").ToList();
+        keys.ForEach(key => Entry(key, key));
+        keys.ForEach(key => Stored(key, key));
+        _directory.Groups.Add(new("cn=all", ["all@x.test"], keys.ConvertAll(static key => $"cn={key}")));
+        Alias("all", true, "u1@x.test");
+        Assert.Empty(Steps());
+        Assert.Contains("more than 1000 recipients", Warnings, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(100, 10, null, 0, false)]
+    [InlineData(100, 11, null, 0, true)]
+    [InlineData(100, 11, null, 11, false)]
+    [InlineData(100, 12, null, 11, true)]
+    [InlineData(100, 1, 0, 0, true)]
+    [InlineData(10, 5, null, 0, false)]
+    [InlineData(2, 2, null, 0, true)]
+    public void Many_suspensions_need_a_confirmation(int users, int gone, int? limit, int confirmed, bool stops)
+    {
+        for (var number = 0; number < users; number++)
+        {
+            Stored($"u{number}", $"u{number}");
+            if (number >= gone)
+            {
+                Entry($"u{number}", $"u{number}");
+            }
+        }
+
+        Assert.Equal(stops, Plan().ReasonToStop(limit, confirmed) is not null);
+    }
+
+    private void Entry(string key, string name, params string[] further) => _directory.Users.Add(
+        new(key, $"cn={key}", [$"{name}@x.test"]) { Further = [.. further.Select(static one => $"{one}@x.test")] });
+
+    private void Stored(string name, string? key) => _users.Add(new(_users.Count + 1, new(Domain, name), key));
+
+    private void Alias(string name, bool isFromDirectory, string target) =>
+        _aliases.Add(new(new(Domain, name), [target], isFromDirectory));
+
+    private SyncPlan Plan(bool keepsLocalUsers = false, bool relinks = false) =>
+        new(_directory, new([Domain], _users, _aliases, _usersLeft), keepsLocalUsers, relinks);
+
+    private IEnumerable<string> Steps(bool keepsLocalUsers = false, bool relinks = false) =>
+        Plan(keepsLocalUsers, relinks).Steps.Select(SyncReports.Describe).Select(static change =>
+            $"{change.Action} {change.Address} {change.Detail}"
+                .Replace("@x.test", "", StringComparison.Ordinal).Trim());
+}
