@@ -38,7 +38,11 @@ needs() {
     console) echo "${basics[@]}" chromium:chromium oathtool:oathtool npm:npm ;;
     filters) echo "${basics[@]}" rspamd:rspamd clamd:clamav-daemon clamav-milter:clamav-milter ;;
     tls) echo "${basics[@]}" testssl:testssl.sh ;;
-    directories) echo "${basics[@]}" slapd:slapd ;;
+    directories)
+      echo "${basics[@]}" slapd:slapd ldapmodify:ldap-utils samba:samba samba-tool:samba-common-bin winbindd:winbind
+      echo /usr/share/samba/setup/ad-schema:samba-ad-provision
+      echo '/usr/lib/*/samba/ldb/samba_dsdb.so:samba-dsdb-modules'
+      echo '/usr/lib/*/samba/vfs/acl_xattr.so:samba-vfs-modules' ;;
     load | packages | upgrades) echo "${basics[@]}" ;;
   esac
 }
