@@ -57,7 +57,7 @@ internal sealed class DiscoveryHandler(PublicEndpoints endpoints, HostedDomains 
         HostOf(request) is var host && host.StartsWith($"{label}.", StringComparison.Ordinal)
             ? host[(label.Length + 1)..] : null;
 
-    /// <summary>Reads the header itself, because Request.Host throws for a malformed A-label.</summary>
+    /// <summary>Reads the header itself, because Request.Host converts A-labels.</summary>
     private static string HostOf(HttpRequest request) => DomainName.Fold(request.Headers.Host.ToString().Split(':')[0]);
 
     private async Task InvokeAsync(HttpContext context)

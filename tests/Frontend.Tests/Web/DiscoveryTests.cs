@@ -41,8 +41,9 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
                 "imap imap.provider.test 1993 SSL", "pop3 mail.provider.test 110 STARTTLS",
                 "smtp mail.provider.test 587 STARTTLS",
             ],
-            provider.Elements().Where(static one => one.HasElements).Select(static server => string.Join(
-                ' ', server.Elements().Take(3).Select(static one => one.Value).Prepend(server.Attribute("type")!.Value))));
+            provider.Elements().Where(static one => one.HasElements).Select(static server =>
+                $"{server.Attribute("type")!.Value} "
+                + string.Join(' ', server.Elements().Take(3).Select(static one => one.Value))));
     }
 
     [Fact]
@@ -114,7 +115,7 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
     [InlineData(Autodiscover, 405)]
     public async Task A_bad_request_gets_a_message_that_does_not_repeat_it(string target, int status)
     {
-        var answer = await SendAsync(target, "mta-sts.xn--0.test");
+        var answer = await SendAsync(target, "mta-sts.elsewhere.test");
 
         Assert.Equal(status, answer.Status);
         Assert.NotEmpty(answer.Text);
@@ -131,7 +132,8 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
             ($"<!DOCTYPE a [<!ENTITY a \"aa\"><!ENTITY b \"&a;&a;\">]>{Request("&b;@example.org")}", 400, "600"),
             (Request(new string('a', 4_000_000)), 413, "600"), ("", 400, "600"),
             ("<?xml version=\"1.0\" encoding=\"none\"?><a/>", 400, "600"),
-            (string.Concat(Enumerable.Repeat("<a>", 20_000)), 400, "600"), (Request("<b>a</b>@example.org"), 400, "600"),
+            (string.Concat(Enumerable.Repeat("<a>", 20_000)), 400, "600"),
+            (Request("<b>a</b>@example.org"), 400, "600"),
             (Request("&lt;b&gt;@example.org"), 200, "600"), (Request("ann@elsewhere.test"), 200, "500"),
             (Request("ann@example.org", "mobilesync/responseschema/2006"), 200, "601"),
         ];
@@ -140,9 +142,8 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
         {
             var answer = await SendAsync(Autodiscover, body: body);
 
-            Assert.Equal(
-                (status, code),
-                (answer.Status, answer.Xml.Descendants().Single(static one => one.Name.LocalName == "ErrorCode").Value));
+            var error = answer.Xml.Descendants().Single(static one => one.Name.LocalName == "ErrorCode");
+            Assert.Equal((status, code), (answer.Status, error.Value));
         }
     }
 

@@ -7,6 +7,7 @@ using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -31,6 +32,28 @@ public sealed class WebListenerTests(WebListenerTests.Fixture fixture) : IClassF
         using var client = await ConnectAsync("plain");
 
         Assert.Equal("HTTP/1.1 404 Not Found", await AskAsync(client, $"GET {path} HTTP/1.1\r\nHost: a\r\n\r\n"));
+    }
+
+    [Theory]
+    [InlineData("GET /mail/config-v1.1.xml HTTP/1.1\r\nHost: xn--0.test\r\n\r\n")]
+    [InlineData("POST /autodiscover/autodiscover.xml HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
+        + "ffffffffffffffffff\r\n")]
+    public async Task A_malformed_host_or_chunk_is_the_clients_error(string request)
+    {
+        using var client = await ConnectAsync("plain");
+
+        Assert.Equal("HTTP/1.1 400 Bad Request", await AskAsync(client, request));
+    }
+
+    [Fact]
+    public async Task A_connection_reset_does_not_reach_the_error_log()
+    {
+        var requests = RequestsWith(static _ => static _ => throw new ConnectionResetException("reset"));
+        var context = ContextOn("plain");
+
+        await requests.InvokeAsync(context, static _ => Task.CompletedTask);
+
+        Assert.Equal(StatusCodes.Status499ClientClosedRequest, context.Response.StatusCode);
     }
 
     [Fact]

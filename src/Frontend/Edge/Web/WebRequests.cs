@@ -1,6 +1,7 @@
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.HttpOverrides;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -44,6 +45,42 @@ internal sealed class WebRequests(
             Microsoft.Extensions.Options.Options.Create(trusted));
     }
 
+    /// <summary>Handles the failures that any client can cause, which would otherwise be logged as errors.</summary>
+    private static async Task RunAsync(RequestDelegate handler, HttpContext context)
+    {
+        try
+        {
+            await handler(context);
+        }
+        catch (Exception e) when (e is ConnectionResetException or ConnectionAbortedException)
+        {
+            if (!context.Response.HasStarted)
+            {
+                context.Response.StatusCode = StatusCodes.Status499ClientClosedRequest;
+            }
+
+            context.Abort();
+        }
+        catch (IOException e) when (e.InnerException is OverflowException)
+        {
+            throw new BadHttpRequestException("A chunk size is too large.", e);
+        }
+    }
+
+    /// <summary>Request.Host throws for a malformed A-label, which Kestrel does not check.</summary>
+    private static bool HasValidHost(HttpRequest request)
+    {
+        try
+        {
+            _ = request.Host;
+            return true;
+        }
+        catch (ArgumentException)
+        {
+            return false;
+        }
+    }
+
     private async Task ServeAsync(HttpContext context, WebListener listener, RequestDelegate adminApi)
     {
         // Leave the socket's thread, which also runs mail sessions.
@@ -61,6 +98,12 @@ internal sealed class WebRequests(
             context.Response.Headers.Connection = "close";
         }
 
+        if (!HasValidHost(context.Request))
+        {
+            context.Response.StatusCode = StatusCodes.Status400BadRequest;
+            return;
+        }
+
         var path = context.Request.Path;
         var area = Array.Find(_areas, mounted => mounted.Area.Serves(context));
         var isApi = path.StartsWithSegments(AdminEndpoints.Prefix) || path.StartsWithSegments("/openapi");
@@ -69,18 +112,14 @@ internal sealed class WebRequests(
             metrics.Answered(area?.Area.Name ?? (isApi ? "api" : "none"), context.Response.StatusCode);
             return Task.CompletedTask;
         });
-        if (area is not null)
-        {
-            await (await area.GetHandlerAsync())(context);
-        }
-        else if (isApi)
-        {
-            await adminApi(context);
-        }
-        else
+        var handler = area is not null ? await area.GetHandlerAsync() : isApi ? adminApi : null;
+        if (handler is null)
         {
             context.Response.StatusCode = StatusCodes.Status404NotFound;
+            return;
         }
+
+        await RunAsync(handler, context);
     }
 
     private sealed class MountedArea(WebArea area, IServiceProvider services)
