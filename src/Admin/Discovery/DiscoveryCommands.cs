@@ -30,9 +30,10 @@ internal static class DiscoveryCommands
                 return;
             }
 
+            var rows = settings.Servers.Select(
+                static one => new[] { one.Protocol, one.HostName, $"{one.Port}", one.Security });
             terminal.Table(
-                ["Protocol", "Server", "Port", "Security"],
-                [.. settings.Servers.Select(static one => new[] { one.Protocol, one.HostName, $"{one.Port}", one.Security })],
+                ["Protocol", "Server", "Port", "Security"], [.. rows],
                 "The node has no listeners for mail clients.");
             terminal.Line($"User name: {settings.UserName}");
             if (settings.AppleProfileUrl is { } url)

@@ -8,7 +8,8 @@ namespace MailCluster.Frontend.Admin;
 internal sealed class MtaStsOperations(
     CallerDirectory lookup, DomainSettingStore settings, PublicEndpoints endpoints, DomainRecords records)
 {
-    public async Task<Outcome<MtaStsView>> GetAsync(Caller caller, string domain, CancellationToken cancellationToken) =>
+    public async Task<Outcome<MtaStsView>> GetAsync(
+        Caller caller, string domain, CancellationToken cancellationToken) =>
         caller.Require(Permission.ReadTenant) is { } denied ? denied
         : await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned
             ? Refusal.NotFound("domain", domain)

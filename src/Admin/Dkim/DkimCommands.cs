@@ -81,7 +81,7 @@ internal static class DkimCommands
                 return;
             }
 
-            terminal.Line($"Algorithms: {string.Join(", ", settings.Algorithms ?? ["every one with a published key"])}");
+            terminal.Line($"Algorithms: {string.Join(", ", settings.Algorithms ?? ["all with a published key"])}");
             terminal.Line(settings.RotationDays is { } every ? $"Rotation:   every {every} days" : "Rotation:   off");
             if (list is not null || days is not null)
             {

@@ -106,6 +106,7 @@ internal sealed class DkimOperations(
         DkimKeyState.Signing => "DNS shows the key, so it signs the domain's mail.",
         DkimKeyState.Replaced => "The key does not sign, because the domain has a newer one.",
         DkimKeyState.Unused => $"The key does not sign, because {key.Algorithm} is not chosen for the domain.",
+        _ when record.State == RecordState.Missing => "The key does not sign yet, because DNS has no record for it.",
         _ => $"The key does not sign yet. {record.Why}",
     };
 

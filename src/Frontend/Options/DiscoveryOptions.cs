@@ -25,7 +25,7 @@ internal sealed record PublicServiceOptions(string? HostName = null, int? Port =
             + "follows the listeners."));
 }
 
-/// <summary>The public names and ports that autoconfig, Autodiscover, Apple profiles and DNS records announce.</summary>
+/// <summary>The public names and ports that are announced to mail clients and in DNS records.</summary>
 internal sealed record DiscoveryOptions
 {
     public string? HostName { get; init; }

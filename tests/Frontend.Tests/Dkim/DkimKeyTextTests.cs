@@ -60,7 +60,8 @@ public sealed class DkimKeyTextTests
             (" \n", "empty"), (Rsa.ExportSubjectPublicKeyInfoPem(), "public key"),
             (Convert.ToBase64String(Rsa.ExportSubjectPublicKeyInfo()), "public key"),
             ($"mail._domainkey IN TXT ( \"v=DKIM1; k=ed25519; p={Public}\" )", "DNS record"),
-            (Rsa.ExportEncryptedPkcs8PrivateKeyPem("word", encryption), "passphrase"), ($"{pem}\n{pem}", "more than one"),
+            (Rsa.ExportEncryptedPkcs8PrivateKeyPem("word", encryption), "passphrase"),
+            ($"{pem}\n{pem}", "more than one"),
             (pem[..400], "incomplete"), (curve.ExportPkcs8PrivateKeyPem(), "neither"),
             (curve.ExportECPrivateKeyPem(), "neither"), (small.ExportRSAPrivateKeyPem(), "1024 to 4096"),
             (new string('A', 100_000), "too large"),
@@ -92,6 +93,8 @@ public sealed class DkimKeyTextTests
 
     private static byte[] Sign(RSA key) => key.SignData("text"u8, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
 
-    private static string RecordOf(byte[] file) => DkimKeyText.Parse(DkimKeyText.OfFile(file), out var problem) is { } key
-        ? SigningKeys.RecordText(new("example.test", "mail", key.Algorithm, key.PrivateKey, default, false)) : problem;
+    private static string RecordOf(byte[] file) =>
+        DkimKeyText.Parse(DkimKeyText.OfFile(file), out var problem) is { } key
+            ? SigningKeys.RecordText(new("example.test", "mail", key.Algorithm, key.PrivateKey, default, false))
+            : problem;
 }

@@ -55,7 +55,8 @@ public sealed class DkimTests : IAsyncLifetime
         var (entries, _) = await _node.Node.Services.GetRequiredService<AuditLog>().ListAsync(
             new(null, null, null, "dkim", null, null, null), long.MaxValue, 9, Cancelled);
         Assert.Equal(["dkim.activate", "dkim.import"], entries.Select(static entry => entry.Action));
-        Assert.Equal(["s1.mail", "s1.mail", "ed25519-sha256"], entries.SelectMany(one => one.Changes).Select(one => one.New));
+        Assert.Equal(
+            ["s1.mail", "s1.mail", "ed25519-sha256"], entries.SelectMany(one => one.Changes).Select(one => one.New));
     }
 
     [Fact]
@@ -89,8 +90,8 @@ public sealed class DkimTests : IAsyncLifetime
 
         Assert.DoesNotContain("mail._domainkey", await RunAsync("domain", "dns", Domain), StringComparison.Ordinal);
         Assert.Equal("ed unused, rsa signing", await StatesAsync());
-        var active = Assert.Single(await _node.Node.Store.SigningKeys.ListAsync(Domain, Cancelled), key => key.IsActive);
-        Assert.Equal("rsa-sha256", active.Algorithm);
+        var stored = await _node.Node.Store.SigningKeys.ListAsync(Domain, Cancelled);
+        Assert.Equal("rsa-sha256", Assert.Single(stored, static key => key.IsActive).Algorithm);
         await RunAsync("domain", "key", "settings", Domain, "--algorithms", "both");
         Assert.Equal("ed signing, rsa signing", await StatesAsync());
     }

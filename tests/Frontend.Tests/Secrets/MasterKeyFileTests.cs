@@ -55,7 +55,8 @@ public sealed class MasterKeyFileTests : IDisposable
     {
         var master = KeyOfHex();
         var key = DataKey.Unwrap(
-            Convert.FromBase64String("R8/5hkJVoDb1WFdS+iSktDZb3NtX1eQ4U83CfEf+pUrdoXxxUZ9QIpVUlK9PSbb1o6CoaxxbWmkVSFY5"),
+            Convert.FromBase64String(
+                "R8/5hkJVoDb1WFdS+iSktDZb3NtX1eQ4U83CfEf+pUrdoXxxUZ9QIpVUlK9PSbb1o6CoaxxbWmkVSFY5"),
             master);
         var stored = Convert.FromBase64String("AHNlYWxlZDFzU6gj08bIYB84+0etdTcS5RX247pt2NuAwl9akBqgsauwESzR/zCrC8k=");
 

@@ -21,7 +21,7 @@ internal static class CertificateCheck
     {
         var options = context.Options;
         List<Finding> findings = [];
-        var unnamed = RemoteMail.HostsOf(options).Names.ToList();
+        var unnamed = PublicServices.Of(options).HostNames.ToList();
         var loaded = 0;
         foreach (var pair in options.Tls.Certificates)
         {

@@ -114,7 +114,8 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
             throw new CommandException(ExitCode.Refused, "Nothing was changed. To delete them, add --yes.");
         }
 
-        _ = await ChangeAsync("discard", "unreadable secrets", session => DiscardAsync(session, key), cancellationToken);
+        _ = await ChangeAsync(
+            "discard", "unreadable secrets", session => DiscardAsync(session, key), cancellationToken);
         terminal.Line("The unreadable secrets were discarded. Mail and passwords were not changed.");
         terminal.Line(KeyFile is null || File.Exists(KeyFile) ? "You can now start the nodes."
             : $"Before you start the nodes, run: mailcluster master-key create {CommandHints.Quote(KeyFile)}");
