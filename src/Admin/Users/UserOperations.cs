@@ -2,12 +2,13 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
 internal sealed class UserOperations(
     CallerDirectory lookup, IDirectoryStore directory, IPasswordStore passwords, IRemovedStore removed,
-    AccountOptions options)
+    SuspensionStore suspensions, AccountOptions options)
 {
     public async Task<Outcome<Page<UserView>>> ListAsync(
         Caller caller, string domain, PageRequest page, CancellationToken cancellationToken)
@@ -126,11 +127,11 @@ internal sealed class UserOperations(
             return Refusal.NotFound("user", address);
         }
 
-        using var audit = caller.Audit(isSuspended ? "user.suspend" : "user.resume", user)
-            .Set("suspended", user.Suspended, isSuspended);
-        return Refusal.From(
-            await directory.SetSuspendedAsync(user.LocalPart, user.DomainName, isSuspended, cancellationToken),
-            "user", address);
+        using var audit = caller.Audit(isSuspended ? "user.suspend" : "user.resume", user);
+        var change = await suspensions.SetAsync(user, isSuspended, caller.IsHost, audit, cancellationToken);
+        return change == DirectoryChange.Conflict
+            ? Refusal.Forbidden($"The host has suspended {user.Address}, so only the host can resume this user.")
+            : Refusal.From(change, "user", address);
     }
 
     /// <param name="forGood">Also erases users of this name that were removed earlier. Nothing can be restored.</param>

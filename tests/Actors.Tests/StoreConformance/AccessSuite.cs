@@ -116,6 +116,18 @@ public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)
         static IEnumerable<Task<bool>> Times(Func<Task<bool>> attempt) => Enumerable.Range(0, 4).Select(_ => attempt());
     }
 
+    [Fact]
+    public async Task Only_the_host_lifts_its_suspension_of_a_user()
+    {
+        await Store.AddUserAsync();
+        var alice = (await Store.Directory.FindAccountAsync("alice", "example.test", Token))!;
+        var (store, audit) = (new SuspensionStore(Sql), new AuditEntry(s_actor, "user.suspend", null, "", null));
+
+        Assert.Equal(DirectoryChange.Done, await store.SetAsync(alice, true, byHost: true, audit, Token));
+        Assert.Equal(DirectoryChange.Conflict, await store.SetAsync(alice, false, byHost: false, audit, Token));
+        Assert.Equal(DirectoryChange.Done, await store.SetAsync(alice, false, byHost: true, audit, Token));
+    }
+
     private async Task RecordAsync(long tenant, string target)
     {
         using var audit = new AuditScope(s_actor, "user.add", new TenantId(tenant), target, null);

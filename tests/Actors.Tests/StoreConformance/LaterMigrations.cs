@@ -37,7 +37,8 @@ internal static class LaterMigrations
         "DROP TABLE web_session; DROP TABLE console_key; DROP TABLE activity; DROP TABLE recent_login; ";
 
     private const string UndoAccess =
-        "DROP TABLE administrator; DROP TABLE api_token; DROP TABLE audit; DROP TABLE domain_claim; ";
+        "DROP TABLE administrator; DROP TABLE api_token; DROP TABLE audit; DROP TABLE domain_claim; "
+        + "ALTER TABLE account DROP COLUMN suspended_by_host; ";
 
     private const string UndoSecrets =
         "DROP TABLE data_key; DROP TABLE wrapped_data_key; DROP TABLE IF EXISTS master_key_holder; ";

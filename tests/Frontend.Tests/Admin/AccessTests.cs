@@ -112,6 +112,22 @@ public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>
     }
 
     [Fact]
+    public async Task A_tenant_lifts_its_own_suspension_of_a_user_but_not_that_of_the_host()
+    {
+        var own = await node.AddTenantAsync("spam.test");
+        await node.OkAsync("user suspend ann@spam.test", own);
+        await node.OkAsync("user suspend ann@spam.test --undo", own);
+
+        await node.OkAsync("user suspend ann@spam.test");
+        await node.OkAsync("user suspend ann@spam.test", own);
+        await node.OkAsync("user remove ann@spam.test", own);
+        await node.OkAsync("user restore ann@spam.test", own);
+
+        await node.RefusedAsync("user suspend ann@spam.test --undo", own, "only the host");
+        await node.OkAsync("user suspend ann@spam.test --undo");
+    }
+
+    [Fact]
     public async Task A_restore_by_a_tenant_stays_within_the_quotas()
     {
         var own = await node.AddTenantAsync("full.test");

@@ -61,3 +61,7 @@ CREATE TABLE domain_claim (
     created INTEGER NOT NULL,
     PRIMARY KEY (tenant, ascii_name)
 );
+
+-- 1 while a suspension is the host's, which the tenant cannot lift. Until now, only the host could suspend a user.
+ALTER TABLE account ADD COLUMN suspended_by_host INTEGER NOT NULL DEFAULT 0;
+UPDATE account SET suspended_by_host = 1 WHERE suspended;
