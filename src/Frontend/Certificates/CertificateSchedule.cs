@@ -54,14 +54,14 @@ internal sealed class CertificateSchedule(string directory, int renewAtPercent)
             times.Where(time => time > now).Min()!.Value, isBlocked);
     }
 
-    /// <summary>Records a DNS check. A name that no longer points here loses its earlier failures.</summary>
+    /// <summary>Records a DNS check. Backoffs stay, so that changes in DNS cannot use up the orders.</summary>
     public static CertificateProgress Checked(CertificateProgress progress, NameProgress[] found)
     {
         var before = (progress.Names ?? []).ToDictionary(static name => name.Name);
         NameProgress[] names =
         [
             .. found.Select(name => before.TryGetValue(name.Name, out var old)
-                && name.Check is NameCheck.Here or NameCheck.Unknown
+                && name.Check is not (NameCheck.File or NameCheck.Host)
                     ? old with { Check = name.Check, Finding = name.Finding }
                     : name),
         ];

@@ -1,4 +1,7 @@
+using System.Net;
+using System.Net.Sockets;
 using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Tests.Conformance;
 using MailCluster.Remote.Acme;
 using Xunit;
 
@@ -31,6 +34,23 @@ public sealed class AuthorityFaultTests
         await rig.RunAsync(TimeSpan.FromMinutes(16));
         Assert.Empty((await rig.ListAsync(onlyStuck: true)).Items);
         Assert.Equal(6, rig.Ca.Orders.Count);
+    }
+
+    [Fact]
+    public async Task A_CA_that_accepts_and_stays_silent_times_out()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var time = new ManualTime();
+        using var http = new AcmeHttp(new SocketsHttpHandler { UseProxy = false }, time);
+
+        var request = http.SendAsync(HttpMethod.Get, $"https://{listener.LocalEndpoint}/directory", null, Token);
+        using var accepted = await listener.AcceptSocketAsync(Token);
+        time.Advance(AcmeHttp.Timeout);
+
+        var error = await Assert.ThrowsAsync<AcmeException>(() => request);
+        Assert.Equal(AcmeFailure.Unavailable, error.Failure);
+        Assert.Contains("did not answer in time", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

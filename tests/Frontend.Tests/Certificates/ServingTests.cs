@@ -1,8 +1,11 @@
+using System.Buffers;
+using System.IO.Pipelines;
 using System.Net.Security;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Tests.Setup;
+using Microsoft.AspNetCore.Connections;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Certificates;
@@ -162,12 +165,7 @@ public sealed class ServingTests
     [InlineData("http/1.1", null)]
     public async Task Only_a_hello_with_the_single_protocol_acme_tls_is_a_challenge(string protocols, string? name)
     {
-        using var sent = new MemoryStream();
-        await using var client = new SslStream(sent);
-        var offered = protocols.Split(' ').Select(one => new SslApplicationProtocol(one)).ToList();
-        _ = await Assert.ThrowsAsync<IOException>(() => client.AuthenticateAsClientAsync(
-            new() { TargetHost = "mail.a.test", ApplicationProtocols = offered }, Token));
-        var hello = sent.ToArray();
+        var hello = await HelloAsync(protocols);
 
         Assert.Equal(hello.Length, ClientHello.RecordSize(hello));
         Assert.Equal(name, ClientHello.ChallengedName(hello));
@@ -178,4 +176,36 @@ public sealed class ServingTests
             Assert.InRange(ClientHello.ChallengedName(damaged)?.Length ?? 0, 0, hello.Length);
         }
     }
+
+    [Fact]
+    public async Task An_ordinary_hello_that_arrives_in_pieces_is_passed_on_whole()
+    {
+        await using var rig = await AcmeRig.StartAsync();
+        var hello = await HelloAsync("http/1.1");
+        var pipe = new Pipe(new PipeOptions(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false));
+        await using var connection = new DefaultConnectionContext { Transport = new Loop(pipe.Reader, pipe.Writer) };
+        byte[]? passed = null;
+
+        var serving = rig.Get<AlpnChallenges>().InvokeAsync(
+            connection, async next => passed = (await next.Transport.Input.ReadAsync(Token)).Buffer.ToArray());
+        foreach (var piece in hello.Chunk(3))
+        {
+            _ = await pipe.Writer.WriteAsync(piece, Token);
+        }
+
+        await serving;
+        Assert.Equal(hello, passed);
+    }
+
+    private static async Task<byte[]> HelloAsync(string protocols)
+    {
+        using var sent = new MemoryStream();
+        await using var client = new SslStream(sent);
+        var offered = protocols.Split(' ').Select(one => new SslApplicationProtocol(one)).ToList();
+        _ = await Assert.ThrowsAsync<IOException>(() => client.AuthenticateAsClientAsync(
+            new() { TargetHost = "mail.a.test", ApplicationProtocols = offered }, Token));
+        return sent.ToArray();
+    }
+
+    private sealed record Loop(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }
