@@ -98,6 +98,7 @@ public sealed class CertificateTests : IDisposable
         Until.True(
             () => node.Log.Contains("set Acme.CaFile", StringComparison.Ordinal), "the node logs the cause",
             state: () => node.Log);
+        Assert.DoesNotContain("Registered the ACME account", node.Log, StringComparison.Ordinal);
     }
 
     [Fact]

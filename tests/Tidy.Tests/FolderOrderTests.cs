@@ -5,7 +5,7 @@ namespace MailCluster.Tidy.Tests;
 /// <summary>The compiler forbids cycles between projects. This test forbids them between Frontend's folders.</summary>
 public sealed class FolderOrderTests
 {
-    private static readonly string[] Order = ["Options", "Observability", "Sasl", "Edge", "Commands"];
+    private static readonly string[] Order = ["Options", "Observability", "Sasl", "Certificates", "Edge", "Commands"];
 
     [Fact]
     public void A_folder_of_Frontend_uses_only_the_folders_before_it() => Assert.Equal(

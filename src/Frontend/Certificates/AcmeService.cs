@@ -1,13 +1,13 @@
-using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Certificates;
 
 /// <summary>Runs the background work for ACME, and passes the store's change notices to it.</summary>
+/// <param name="refreshServed">Updates the certificates that the listeners serve.</param>
 internal sealed class AcmeService(
     ISqlEngine engine, AcmeSettings settings, CertificateSubjects subjects, CertificateStore store,
-    AcmeAccountStore accounts, CertificateWorker worker, StoredCertificates served, AcmeMetrics metrics,
-    TimeProvider time, ILogger<AcmeService> log) : IAsyncDisposable
+    AcmeAccountStore accounts, CertificateWorker worker, Func<CancellationToken, Task> refreshServed,
+    AcmeMetrics metrics, TimeProvider time, ILogger<AcmeService> log) : IAsyncDisposable
 {
     /// <summary>In a cluster, the certificate of a node's own name outlasts an outage of that node.</summary>
     private static readonly TimeSpan UnusedHostLifetime = TimeSpan.FromDays(7);
@@ -34,7 +34,7 @@ internal sealed class AcmeService(
     private async Task RunAsync(CancellationToken cancellationToken)
     {
         var prepared = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var index = new BackgroundRefresh("reading the list of certificates", served.RefreshAsync, Hour, time, log);
+        var index = new BackgroundRefresh("reading the list of certificates", refreshServed, Hour, time, log);
         var counts = new BackgroundRefresh(
             "counting certificates", stop => metrics.CountNamesAsync(store, accounts, time, stop), Minute, time, log);
         var hosts = new BackgroundRefresh("recording the host's names", KeepHostsAsync, Hour, time, log);

@@ -26,6 +26,9 @@ internal sealed class StoredCertificates(
     private const int PageRows = 2000;
     private const int ChainsMax = 64;
 
+    /// <summary>About what OpenSSL allocates for one certificate and its context.</summary>
+    private const int NativeBytes = 24 * 1024;
+
     private readonly ConcurrentDictionary<string, Slot> _byName = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<CertificateId, Slot> _byId = [];
     private readonly TaskCompletionSource _listed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -204,6 +207,10 @@ internal sealed class StoredCertificates(
             else
             {
                 (oldest.Options, oldest.Previous, oldest.IsQueued) = (null, null, false);
+
+                // Only a full collection frees OpenSSL's memory, which the collector cannot see. Report the turnover.
+                GC.AddMemoryPressure(NativeBytes);
+                GC.RemoveMemoryPressure(NativeBytes);
             }
         }
 

@@ -1,4 +1,5 @@
 using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Options;
@@ -7,7 +8,7 @@ using MailCluster.Remote.Dns;
 using MailCluster.Storage.Stores;
 using RouteOptions = MailCluster.Remote.Routing.RouteOptions;
 
-namespace MailCluster.Frontend.Certificates;
+namespace MailCluster.Frontend;
 
 /// <summary>Registers the services for ACME, if it is configured.</summary>
 internal static class AcmeServices
@@ -47,8 +48,9 @@ internal static class AcmeServices
         services.AddSingleton(provider => new NameChecker(
             UncachedDns(provider), provider.GetRequiredService<CertificateSubjects>(), settings,
             provider.GetRequiredService<CertificateCache>().HasFile, provider.GetRequiredService<TimeProvider>()));
-        services.AddSingleton<OrderSteps>().AddSingleton<CertificateSteps>().AddSingleton<CertificateWorker>()
-            .AddSingleton<AcmeService>();
+        services.AddSingleton<OrderSteps>().AddSingleton<CertificateSteps>().AddSingleton<CertificateWorker>();
+        services.AddSingleton(static provider => ActivatorUtilities.CreateInstance<AcmeService>(
+            provider, (Func<CancellationToken, Task>)provider.GetRequiredService<StoredCertificates>().RefreshAsync));
         services.AddSingleton<StoredCertificates>().AddSingleton<OpenChallenges>().AddSingleton<AlpnChallenges>();
         services.AddSingleton(
             WebArea.At("acme", HttpChallenges.Path, static provider =>
