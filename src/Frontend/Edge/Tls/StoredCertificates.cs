@@ -27,7 +27,7 @@ internal sealed class StoredCertificates(
     private const int ChainsMax = 64;
 
     /// <summary>About what OpenSSL allocates for one certificate and its context.</summary>
-    private const int NativeBytes = 24 * 1024;
+    private const int NativeBytes = 16 * 1024;
 
     private readonly ConcurrentDictionary<string, Slot> _byName = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<CertificateId, Slot> _byId = [];
