@@ -48,7 +48,8 @@ else
   install -d "$manual/docs/decisions"
   install -m 0644 LICENSE "$manual/copyright"
   install -m 0644 README.md CHANGELOG.md CONTRIBUTING.md LICENSE "$manual"
-  install -m 0644 docs/*.md "$manual/docs"
+  install -m 0644 src/Web/Assets/htmx-license.txt "$manual"
+  install -m 0644 docs/*.md docs/*.png "$manual/docs"
   install -m 0644 docs/decisions/*.md "$manual/docs/decisions"
   # A comment in the packaged configuration names this path.
   ln -s docs/configuration.md "$manual/configuration.md"

@@ -123,6 +123,7 @@ configure() { # NODE: ports as those of a lone node, each node on an address of 
         { "Name": "imaps", "Endpoint": "$address:2993", "Tls": "Implicit" }
       ]
     },
+    "Web": { "Bindings": [{ "Name": "web", "Endpoint": "$address:2080", "Tls": "None" }] },
     "Cluster": { "Endpoint": "$address:7000" },
     "Http": { "Endpoint": "$address:8080", "AdminTokenFile": "$data/admin.token" }
   }
@@ -170,11 +171,11 @@ for node in $(seq "$count"); do
 done
 
 export MAILCLUSTER_ADMIN_URL=http://$(address_of 1):8080
-sed -n '/^The node serves/,/^Ctrl-C/{/^Ctrl-C/d;/^{/d;p}' "$data/node1/node.log" # without lines of the log
+sed -n '/^The node is running/,/^Ctrl-C/{/^Ctrl-C/d;/^{/d;p}' "$data/node1/node.log" # without lines of the log
 echo "Nodes (data and log in $data):"
 for node in $(seq "$count"); do
   echo "  node$node  pid ${pids[$node]}  SMTP $(address_of "$node"):2525  submission :2587 :2465  POP3 :2110 :2995" \
-    " IMAP :2143 :2993  HTTP :8080"
+    " IMAP :2143 :2993  console :2080  HTTP :8080"
 done
 "$program" cluster status --token-file "$data/admin.token"
 echo

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
+using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
@@ -78,7 +79,7 @@ public sealed partial class PackageTests
             },
         };
         File.Copy(Made("mailcluster-*-linux-*"), settings.Program);
-        using Node node = Node.Start(settings);
+        using Node node = StartWithConsole(settings);
         node.Deliver(1, "Subject: one file\r\n\r\nbody\r\n");
         Assert.Contains("Subject: one file", Assert.Single(node.Mailbox(1)).Text, StringComparison.Ordinal);
         Assert.Equal(0, node.Stop());
@@ -101,7 +102,7 @@ public sealed partial class PackageTests
 
         NodeSettings settings = new(workplace) { SeedUsers = 1, Program = workplace.File("tools/mailcluster") };
         settings.MoreArguments.Add("--demo");
-        using Node node = Node.Start(settings);
+        using Node node = StartWithConsole(settings);
         string password = File.ReadLines(Path.Combine(workplace.DataDirectory, "demo.txt")).First().Split(' ')[1];
         using (Dialogue dialogue = Dialogue.Smtp(node.Smtp))
         {
@@ -174,5 +175,26 @@ public sealed partial class PackageTests
         string[] found = Directory.Exists(Folder) ? Directory.GetFiles(Folder, pattern) : [];
         Assert.True(found.Length == 1, $"{Folder} has {found.Length} files {pattern}; ./test.sh makes them by ./package.sh");
         return found[0];
+    }
+
+    /// <summary>Starts the node, and checks that the package contains the console with its files and notices.</summary>
+    private static Node StartWithConsole(NodeSettings settings)
+    {
+        settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
+        Node node = Node.Start(settings);
+        try
+        {
+            Assert.Contains("<h1>Log in</h1>", Fetch("login"), StringComparison.Ordinal);
+            Assert.Contains("htmx", Fetch("assets/htmx.min.js"), StringComparison.Ordinal);
+            Assert.Contains("Zero-Clause BSD", Fetch("assets/htmx-license.txt"), StringComparison.Ordinal);
+            return node;
+        }
+        catch
+        {
+            node.Dispose();
+            throw;
+        }
+
+        string Fetch(string path) => Tool.Run("curl", "-sSf", $"http://{node.Endpoint("web")}/console/{path}");
     }
 }

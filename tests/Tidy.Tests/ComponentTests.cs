@@ -18,7 +18,8 @@ public sealed partial class ComponentTests
     public void No_member_of_a_component_is_longer_than_70_lines() =>
         Offences.None(
             from file in Repository.Components
-            from member in CodeText.Members("class Component " + Repository.Read(file).Split("@code ").Skip(1).LastOrDefault("{}"))
+            from member in CodeText.Members(
+                "class Component " + Repository.Read(file).Split("@code ").Skip(1).LastOrDefault("{}"))
             where member.Lines > 70
             select $"{file}: {member.Declaration}");
 

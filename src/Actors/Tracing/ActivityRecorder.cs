@@ -86,7 +86,9 @@ internal sealed class ActivityRecorder : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _write.DisposeAsync();
 
-    /// <summary>Leaves addresses and host names out of a reply, so that replies of one kind are counted together.</summary>
+    /// <summary>
+    /// Leaves addresses and host names out of a reply, so that replies of one kind are counted together.
+    /// </summary>
     private static string Generalize(string reply)
     {
         var words = reply.Split(' ').Select(static (word, index) =>

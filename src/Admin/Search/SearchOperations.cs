@@ -73,7 +73,8 @@ internal sealed class SearchOperations(
 
         var now = time.GetUtcNow();
         var totals = await search.SumAsync(filter.Value.Tenant, (now.Year * 100) + now.Month, cancellationToken);
-        var name = filter.Value.Tenant is { } id ? (await directory.FindTenantAsync(id, cancellationToken))?.Name : null;
+        var name = filter.Value.Tenant is { } id
+            ? (await directory.FindTenantAsync(id, cancellationToken))?.Name : null;
         return new TotalsView(
             name, totals.Tenants, totals.Domains, totals.Users, totals.Messages, totals.Octets, totals.Received);
     }

@@ -19,8 +19,9 @@ internal sealed class DemoTenant
     private static readonly string[] Users = ["alice", "bob"];
 
     private readonly string[] _passwords;
+    private readonly DemoConsole _console;
 
-    private DemoTenant(string[] passwords) => _passwords = passwords;
+    private DemoTenant(string[] passwords, DemoConsole console) => (_passwords, _console) = (passwords, console);
 
     /// <summary>Creates the demo users if needed. Returns null if the store already has real domains.</summary>
     public static async Task<DemoTenant?> OpenAsync(Node node, CancellationToken cancellationToken)
@@ -55,7 +56,7 @@ internal sealed class DemoTenant
             await directory.AddAccountsAsync(Domain, hashed, cancellationToken);
         }
 
-        return new DemoTenant(passwords);
+        return new DemoTenant(passwords, await DemoConsole.OpenAsync(node, file, cancellationToken));
     }
 
     /// <summary>Prints the passwords, and commands that send and read a test message.</summary>
@@ -79,6 +80,7 @@ internal sealed class DemoTenant
             terminal.Line($"  {read}");
         }
 
+        _console.Show(node, terminal);
         terminal.Line("Ctrl-C stops it.");
         terminal.Line("");
     }

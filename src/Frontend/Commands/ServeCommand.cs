@@ -60,6 +60,12 @@ internal static class ServeCommand
         return command;
     }
 
+    /// <summary>The demo opens a web listener on loopback too, unless one is configured.</summary>
+    private static MailClusterOptions WithConsole(MailClusterOptions options, bool isDemo) =>
+        isDemo && options.Web.Bindings.IsEmpty
+            ? options with { Web = options.Web with { Bindings = [DemoConsole.Binding] } }
+            : options;
+
     /// <summary>The demo opens IMAP listeners too, unless some are configured.</summary>
     private static MailClusterOptions WithImap(MailClusterOptions options, bool isDemo) =>
         isDemo && options.Imap.Bindings.IsEmpty
@@ -69,7 +75,8 @@ internal static class ServeCommand
         Terminal terminal, ServeRequest request, CancellationToken cancellationToken)
     {
         var loaded = ConfigurationLoader.Load(request.Config, request.Data);
-        var options = PortOffset.Apply(WithImap(loaded.Options, request.Demo), request.PortOffset);
+        var options = PortOffset.Apply(
+            WithConsole(WithImap(loaded.Options, request.Demo), request.Demo), request.PortOffset);
         try
         {
             await using var health = new StartupHealth(options, TimeProvider.System);

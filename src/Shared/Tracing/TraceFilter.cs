@@ -8,6 +8,10 @@ public sealed record TraceFilter
 {
     public static readonly TraceFilter All = new();
 
+    // A tenant can have thousands of domains, so they are prepared once instead of being compared with each event.
+    private readonly HashSet<string>? _domains;
+    private readonly ulong[]? _domainKeys;
+
     /// <summary>Matches events at or after this time.</summary>
     public DateTimeOffset? Since { get; init; }
 
@@ -27,7 +31,16 @@ public sealed record TraceFilter
     public MailboxId? Mailbox { get; init; }
 
     /// <summary>A tenant's domains. The sender, recipient, forwarding target or user must be in one of them.</summary>
-    public ImmutableArray<string>? Domains { get; init; }
+    public ImmutableArray<string>? Domains
+    {
+        get;
+        init
+        {
+            field = value;
+            _domains = value?.Select(DomainName.ToAscii).ToHashSet();
+            _domainKeys = value?.Select(static domain => TraceKeys.Of(domain)).ToArray();
+        }
+    }
 
     /// <summary>A substring that the reason must contain, ignoring case.</summary>
     public string? Reason { get; init; }
@@ -48,7 +61,7 @@ public sealed record TraceFilter
         && (Messages is not { } messages || messages.Any(one => keys.MayHave(TraceKeys.Of(one))))
         && (Address is null || keys.MayHave(TraceKeys.Of(Address))
             || (Mailbox is { } mailbox && keys.MayHave(TraceKeys.Of(mailbox))))
-        && (Domains is not { } domains || domains.Any(domain => keys.MayHave(TraceKeys.Of(domain))));
+        && (_domainKeys is null || Array.Exists(_domainKeys, keys.MayHave));
 
     /// <summary>Checks the criteria that can be tested without decoding the event's strings.</summary>
     internal bool MayTake(long time, TraceKind kind, BodyId message) =>
@@ -59,7 +72,8 @@ public sealed record TraceFilter
 
     public bool Takes(in TraceEvent what) =>
         (Address is null || (Mailbox is { } mailbox && mailbox == what.Mailbox) || Names(what, Address))
-        && (Domains is not { } domains || IsOf(what, domains))
+        && (_domains is null || IsOwn(what.Recipient) || IsOwn(what.Sender) || IsOwn(what.User)
+            || IsOwn(TraceForwarding.TargetOf(what)))
         && (MessageId is null || MessageId.Equals(what.Reason, StringComparison.OrdinalIgnoreCase))
         && (Reason is null || what.Reason.Contains(Reason, StringComparison.OrdinalIgnoreCase));
 
@@ -67,18 +81,8 @@ public sealed record TraceFilter
         Is(what.Recipient, name) || Is(what.Sender, name) || Is(what.User, name)
         || Is(TraceForwarding.TargetOf(what), name);
 
-    private static bool IsOf(in TraceEvent what, ImmutableArray<string> domains)
-    {
-        foreach (var domain in domains)
-        {
-            if (Names(what, domain))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
+    private bool IsOwn(string address) =>
+        address.Length > 0 && _domains!.Contains(DomainName.ToAscii(address[(address.LastIndexOf('@') + 1)..]));
 
     /// <param name="name">An address, or the domain of one.</param>
     private static bool Is(string address, string name)

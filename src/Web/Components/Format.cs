@@ -10,6 +10,20 @@ internal static class Format
 
     public static string Size(long bytes) => StorageText.Size(bytes);
 
+    /// <summary>
+    /// Writes a size for a form field. It is never rounded, so that saving the form does not change it.
+    /// </summary>
+    public static string ExactSize(long bytes) => (bytes % (1L << 30), bytes % (1L << 20), bytes % 1024) switch
+    {
+        (0, _, _) => FormattableString.Invariant($"{bytes >> 30} GiB"),
+        (_, 0, _) => FormattableString.Invariant($"{bytes >> 20} MiB"),
+        (_, _, 0) => FormattableString.Invariant($"{bytes >> 10} KiB"),
+        _ => Digits(bytes),
+    };
+
+    /// <summary>Writes a number without separators, for a form field.</summary>
+    public static string Digits(long value) => value.ToString(CultureInfo.InvariantCulture);
+
     /// <summary>Returns "1 user" or "2 users".</summary>
     public static string Count(long value, string one, string? many = null) =>
         $"{Number(value)} {(value == 1 ? one : many ?? one + "s")}";

@@ -24,7 +24,9 @@ internal sealed class ConsoleAssets
         _assets[Logo] = ReadLogo(settings.LogoFile, log) ?? _assets["logo.svg"];
     }
 
-    /// <summary>The URL contains a hash of the content, so that browsers can cache it and still see an upgrade.</summary>
+    /// <summary>
+    /// The URL contains a hash of the content, so that browsers can cache it and still see an upgrade.
+    /// </summary>
     public string UrlOf(string name) => Urls.To(Prefix + name, ("v", _assets[name].Version));
 
     /// <returns>False if there is no such file.</returns>

@@ -31,11 +31,6 @@ public abstract class ConsolePage : ComponentBase
             Visit.Outcome = await method.CreateDelegate<Func<Task<PageResult>>>(this)();
         }
 
-        if (Visit.Outcome is PageResult.Refused { Refusal: { Kind: RefusalKind.Forbidden } denied })
-        {
-            Stop(denied);
-        }
-
         if (IsRendered(Visit.Outcome))
         {
             await LoadAsync();
@@ -61,6 +56,15 @@ public abstract class ConsolePage : ComponentBase
     [DoesNotReturn]
     internal static void Stop(Refusal refusal) => throw new PageRefusedException(refusal);
 
+    /// <summary>Keeps a page that only has a form from those whose form the operation would refuse.</summary>
+    internal void Require(Permission permission)
+    {
+        if (Caller.Require(permission) is { } denied)
+        {
+            Stop(denied);
+        }
+    }
+
     /// <summary>Shows an error beside a field.</summary>
     internal static PageResult Invalid(string field, string error) =>
         new PageResult.Refused(Refusal.Invalid("The form", error), field);
@@ -75,6 +79,10 @@ public abstract class ConsolePage : ComponentBase
     internal string? Optional(string field) => Text(field) is { Length: > 0 } text ? text : null;
 
     internal bool IsChecked(string field) => Text(field).Length > 0;
+
+    /// <summary>Completes a name without a domain, if the parameter "domain" names one.</summary>
+    internal string WithDomain(string name) =>
+        name.Contains('@', StringComparison.Ordinal) || Query("domain") is not { } domain ? name : $"{name}@{domain}";
 
     /// <summary>Splits a field at line ends, commas and semicolons.</summary>
     internal string[] Items(string field) => Text(field).Split(

@@ -17,6 +17,7 @@ internal sealed class ConsoleServices : IServiceProvider, IDisposable
         typeof(ConsoleKeys),
         typeof(LoginAttempts),
         typeof(Passkeys),
+        typeof(Pages.Users.UserFileImport),
     ];
 
     private readonly IServiceProvider _node;

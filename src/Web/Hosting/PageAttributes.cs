@@ -17,7 +17,9 @@ internal sealed class OpenFromAttribute(LoginStage stage) : Attribute
     public LoginStage Stage => stage;
 }
 
-/// <summary>Marks a method of a page that receives a form. It has no parameters and returns a Task of PageResult.</summary>
+/// <summary>
+/// Marks a method of a page that receives a form. It has no parameters and returns a Task of PageResult.
+/// </summary>
 /// <param name="action">The Action of the Form or Confirm component.</param>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class PostAttribute(string action) : Attribute

@@ -12,7 +12,8 @@ internal static class Urls
     public static string To(string page, params IEnumerable<(string Name, string? Value)> query)
     {
         var pairs = string.Join(
-            '&', query.Where(pair => pair.Value is not null).Select(pair => $"{Escape(pair.Name)}={Escape(pair.Value!)}"));
+            '&',
+            query.Where(pair => pair.Value is not null).Select(pair => $"{Escape(pair.Name)}={Escape(pair.Value!)}"));
         return pairs.Length == 0 ? Root + page : $"{Root}{page}?{pairs}";
     }
 

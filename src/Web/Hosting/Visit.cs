@@ -68,7 +68,9 @@ internal sealed class Visit(HttpContext http, string path)
 
     public bool WasRefused(string? action) => action is not null && action == Action && Outcome is PageResult.Refused;
 
-    /// <summary>Returns the error that belongs beside a field, if there is one and no other field has taken it.</summary>
+    /// <summary>
+    /// Returns the error that belongs beside a field, if there is one and no other field has taken it.
+    /// </summary>
     /// <param name="about">See the About parameter of the Field component.</param>
     public string? TakeError(string? action, string field, string about)
     {

@@ -38,7 +38,6 @@ internal static class Navigation
         new("Mailbox", "Overview", "mail", "/user", IsUser),
         new("Mailbox", "Forwarding", "forward", "/user/forwarding", IsUser),
         new("Mailbox", "Out of office", "calendar", "/user/reply", IsUser),
-        new("Mailbox", "Removed mail", "restore", "/user/removed", IsUser),
         new("Mailbox", "Client settings", "settings", "/user/clients", IsUser),
 
         new("Account", "Password", "lock", "/account/password", _ => true),
@@ -81,9 +80,9 @@ internal static class Navigation
     public static string StartOf(Caller caller) => Urls.To(Menu.First(entry => entry.IsShown(caller)).Path);
 
     /// <summary>Returns the entry that is marked as the current one, or null.</summary>
-    public static MenuEntry? Current(Caller caller, string path) =>
-        Menu.Where(entry => entry.IsShown(caller) && path.StartsWith(entry.Below ?? entry.Path, StringComparison.Ordinal))
-            .MaxBy(entry => (entry.Below ?? entry.Path).Length);
+    public static MenuEntry? Current(Caller caller, string path) => Menu
+        .Where(entry => entry.IsShown(caller) && path.StartsWith(entry.Below ?? entry.Path, StringComparison.Ordinal))
+        .MaxBy(entry => (entry.Below ?? entry.Path).Length);
 
     public static string TitleOf(Role role) => role switch
     {

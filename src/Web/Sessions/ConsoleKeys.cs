@@ -33,7 +33,9 @@ internal sealed class ConsoleKeys(WebSessionStore store, TimeProvider time)
         return _protection;
     }
 
-    /// <summary>The services get no logger, because they log an error for every stale cookie that a client sends.</summary>
+    /// <summary>
+    /// The services get no logger, because they log an error for every stale cookie that a client sends.
+    /// </summary>
     private static ServiceProvider Build(KeyList keys)
     {
         var services = new ServiceCollection().AddLogging();
@@ -45,7 +47,8 @@ internal sealed class ConsoleKeys(WebSessionStore store, TimeProvider time)
             (options.Cookie.Name, options.Cookie.Path) = ("mailcluster_form", Urls.Root);
 
             // With Strict, following a link from another site would replace the cookie and expire the open forms.
-            (options.Cookie.SameSite, options.Cookie.SecurePolicy) = (SameSiteMode.Lax, CookieSecurePolicy.SameAsRequest);
+            options.Cookie.SameSite = SameSiteMode.Lax;
+            options.Cookie.SecurePolicy = CookieSecurePolicy.SameAsRequest;
         });
         return services.BuildServiceProvider();
     }

@@ -60,7 +60,9 @@ internal sealed class LoginAttempts(SourceLimits limits, MailTrace trace, TimePr
         }
     }
 
-    /// <summary>Call it only when the whole login is complete, or a known password would reset the count of codes.</summary>
+    /// <summary>
+    /// Call it only when the whole login is complete, or a known password would reset the count of codes.
+    /// </summary>
     public void Succeeded(Visit visit, string name) => limits.Logons.Succeeded(LogonName.Of(name), SourceOf(visit));
 
     private static SourceKey SourceOf(Visit visit) => SourceKey.Of(visit.Client.GetAddressBytes());

@@ -60,3 +60,6 @@ public sealed class PostgresLargeChangeTests() : LargeChangeSuite(
     new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 
 public sealed class PostgresLargeMailboxTests() : LargeMailboxSuite(new PostgresEngine());
+
+public sealed class PostgresConsoleTests() : ConsoleSuite(
+    new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });

@@ -60,3 +60,6 @@ public sealed class SqliteLargeChangeTests() : LargeChangeSuite(
     new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 
 public sealed class SqliteLargeMailboxTests() : LargeMailboxSuite(new SqliteEngine());
+
+public sealed class SqliteConsoleTests() : ConsoleSuite(
+    new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });

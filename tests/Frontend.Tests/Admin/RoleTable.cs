@@ -133,6 +133,13 @@ internal static class RoleTable
     /// <summary>The queue is empty and there is no cluster, so these rows record nothing.</summary>
     private static readonly RoleRow[] s_host =
     [
+        new("GET activity", Who.ReadHost),
+        new("GET users/{address}/logins", Who.ReadMailbox),
+        new("GET search/users", Who.ReadTenant),
+        new("GET search/aliases", Who.ReadTenant) { Before = [AddAlias] },
+        new("GET search/domains", Who.ReadTenant),
+        new("GET search/tenants", Who.ReadTenant),
+        new("GET totals", Who.ReadTenant) { Path = "totals?tenant={tenant}" },
         new("GET queue", Who.ReadHost),
         new("POST queue/retry", Who.Host),
         new("POST queue/release", Who.Host),

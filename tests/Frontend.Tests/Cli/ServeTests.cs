@@ -55,6 +55,30 @@ public sealed class ServeTests : IDisposable
     }
 
     [Fact]
+    public async Task The_demo_prints_the_address_of_the_console_and_logins_that_stay_the_same()
+    {
+        string[] logins = [];
+        foreach (var isFirst in (bool[])[true, false])
+        {
+            await using var node = await StartAsync("--data", Data, "--demo");
+            await DemoLinesAsync(node);
+            var url = node.Output.Single(line => line.Contains("/console", StringComparison.Ordinal)).Split(' ')[^1];
+            string[] shown = [.. node.Output.Where(line => line.Contains(" administrator", StringComparison.Ordinal))];
+            Assert.Equal(2, shown.Length);
+            Assert.Equal(isFirst ? shown : logins, logins = shown);
+            var words = shown[1].Split(' ', StringSplitOptions.RemoveEmptyEntries);
+
+            var login = await ShellAsync(
+                $"jar={Data}/cookies; token=$(curl -sS -c $jar {url}/login | grep -o 'name=\"token\" value=\"[^\"]*'); "
+                + $"curl -sSL -b $jar -d \"name={words[0]}&password={words[1]}&token=${{token##*\\\"}}\" '{url}/login?do=login'; "
+                + "rm $jar");
+
+            Assert.Contains("<h1>demo</h1>", login.Output, StringComparison.Ordinal);
+            Assert.Equal(0, await node.StopAsync(Cancelled));
+        }
+    }
+
+    [Fact]
     public async Task Users_are_seeded_once_each_with_a_salt_of_its_own()
     {
         await using (var first = await StartAsync("--data", Data, "--seed-users", "12"))
@@ -164,6 +188,7 @@ public sealed class ServeTests : IDisposable
                 Smtp = new { Bindings = new[] { new { Name = "gateway", Endpoint = $"127.0.0.1:{smtpPort}" } } },
                 Pop3 = new { Bindings = new[] { new { Name = "pop3s", Endpoint = "127.0.0.1:0", Tls = "Implicit" } } },
                 Http = new { Endpoint = "127.0.0.1:0" },
+                Web = new { Bindings = new[] { new { Endpoint = "127.0.0.1:0", Tls = "None" } } },
             },
         }));
         return file;

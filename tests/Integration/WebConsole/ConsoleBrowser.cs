@@ -108,7 +108,9 @@ internal sealed class ConsoleBrowser
             [new() { MediaFeature = MediaFeature.PrefersColorScheme, Value = isDark ? "dark" : "light" }]);
     }
 
-    /// <summary>Returns axe-core's violations, any horizontal overflow, and errors of scripts and of the policy.</summary>
+    /// <summary>
+    /// Returns axe-core's violations, any horizontal overflow, and errors of scripts and of the policy.
+    /// </summary>
     public async Task<List<string>> AuditAsync()
     {
         Assert.SkipUnless(File.Exists(AxeFile) || Environment.IsPrivilegedProcess, "axe-core is not installed");
@@ -120,7 +122,11 @@ internal sealed class ConsoleBrowser
 
         List<string> found = [.. await Page.EvaluateFunctionAsync<string[]>("""
             async () => {
-              const { violations } = await axe.run({ resultTypes: ["violations"], preload: false });
+              const { violations } = await axe.run({
+                resultTypes: ["violations"], preload: false,
+                // The dark look differs only in its colors.
+                ...(matchMedia("(prefers-color-scheme: dark)").matches && { runOnly: ["cat.color"] }),
+              });
               const root = document.documentElement;
               return violations.map(one => `${one.id}: ${one.help}: ${one.nodes[0].html.slice(0, 200)}`)
                 .concat(root.scrollWidth > root.clientWidth ? [`the page is ${root.scrollWidth} pixels wide`] : []);

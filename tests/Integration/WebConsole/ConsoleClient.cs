@@ -70,7 +70,8 @@ internal sealed partial class ConsoleClient : IDisposable
         {
             { new StringContent(Token), "token" }, { new ByteArrayContent(file), "file", "users.csv" },
         };
-        foreach (string[] field in fields.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(one => one.Split('=')))
+        foreach (string[] field in fields.Split('&', StringSplitOptions.RemoveEmptyEntries)
+            .Select(one => one.Split('=')))
         {
             form.Add(new StringContent(Uri.UnescapeDataString(field[1])), field[0]);
         }

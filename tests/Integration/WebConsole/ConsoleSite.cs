@@ -11,17 +11,32 @@ namespace MailCluster.Integration.WebConsole;
 /// <summary>A node with a console, and a DNS server for it on loopback. The tests of one class share it.</summary>
 public sealed class ConsoleSite : IAsyncDisposable
 {
+    /// <summary>
+    /// A remote domain whose server defers all mail. Its reply to html@ contains <see cref="Markup"/>.
+    /// </summary>
+    internal const string BusyDomain = "busy.example";
+
+    /// <summary>Text that must never become an element of a page.</summary>
+    internal const string Markup = "<img/src=x/onerror=alert(1)>\"'&lt;";
+
     private static int s_tenants;
 
     private readonly HttpClient _api = new();
     private readonly Workplace _workplace = new();
+    private readonly OtherHosts _hosts = NewHosts();
     private readonly NodeCluster? _cluster;
     private readonly Node? _single;
 
     public ConsoleSite()
+        : this(_ => { })
+    {
+    }
+
+    internal ConsoleSite(Action<NodeSettings> change)
     {
         NodeSettings settings = new(_workplace) { SeedUsers = 0 };
         Configure(settings);
+        change(settings);
         _single = Node.Start(settings);
         Authorize(Path.Combine(_workplace.DataDirectory, "admin.token"));
     }
@@ -33,7 +48,7 @@ public sealed class ConsoleSite : IAsyncDisposable
         Authorize((string)_cluster.Settings(1).Root["Http"]!["AdminTokenFile"]!);
     }
 
-    internal LoopbackDns Dns { get; } = new();
+    internal LoopbackDns Dns => _hosts.Dns;
 
     internal Workplace Workplace => _workplace;
 
@@ -80,13 +95,24 @@ public sealed class ConsoleSite : IAsyncDisposable
         "sqlite3", "-cmd", ".timeout 30000", Directory.GetFiles(_workplace.DataDirectory, "*.db").Single(), statements)
         .Trim();
 
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _single?.Dispose();
         _cluster?.Dispose();
         _api.Dispose();
-        await Dns.DisposeAsync();
+        _hosts.Dispose();
         _workplace.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    private static OtherHosts NewHosts()
+    {
+        OtherHosts hosts = new();
+        hosts.Add(BusyDomain, command => ValueTask.FromResult(
+            !command.StartsWith("RCPT", StringComparison.OrdinalIgnoreCase) ? null
+            : command.Contains("<html@", StringComparison.Ordinal) ? $"451 4.7.1 {Markup}"
+            : "451 4.7.1 Greylisted, please try again later"));
+        return hosts;
     }
 
     private void Authorize(string tokenFile) =>
@@ -95,16 +121,14 @@ public sealed class ConsoleSite : IAsyncDisposable
     private void Configure(NodeSettings settings)
     {
         settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
-        settings.Root["Imap"] = JsonNode.Parse("""{ "Bindings": [{ "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" }] }""");
+        settings.Root["Imap"] = JsonNode.Parse(
+            """{ "Bindings": [{ "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" }] }""");
         settings.Root["Accounts"] = new JsonObject { ["MaxLogonDelay"] = "00:00:00" };
 
         // The CA's name has no address, so names are checked but nothing is ordered.
         settings.Root["Acme"] = new JsonObject { ["DirectoryUrl"] = "https://ca.invalid/directory" };
-
-        // The DNS server answers every question about other hosts with a failure or a denial, so no mail leaves.
-        settings.Root["Outbound"] = new JsonObject
-        {
-            ["Enabled"] = true, ["Resolvers"] = new JsonArray(Dns.EndPoint.ToString()),
-        };
+        _hosts.Connect(settings);
+        settings.Root["Outbound"]!["RetryAfter"] = "01:00:00";
+        settings.Root["Outbound"]!["MaxRetryAfter"] = "01:00:00";
     }
 }

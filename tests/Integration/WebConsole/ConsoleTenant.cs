@@ -64,7 +64,8 @@ internal sealed partial class ConsoleTenant(ConsoleSite site, string name, strin
         };
         if (who != Who.User && _administrators.Add(who))
         {
-            await site.ApiAsync(HttpMethod.Post, "administrators", new { name = login, password = Password, role, tenant });
+            await site.ApiAsync(
+                HttpMethod.Post, "administrators", new { name = login, password = Password, role, tenant });
         }
 
         return login;

@@ -12,6 +12,7 @@ public sealed class PageLookTests(ConsoleSite site) : IClassFixture<ConsoleSite>
     public async Task Every_page_passes_axe_and_fits_the_screen_wide_narrow_and_dark()
     {
         ConsoleTenant tenant = await site.AddTenantAsync("Example Ltd", "example.test");
+        await Showcase.FillAsync(tenant);
         foreach (Func<ConsoleTenant, Task>? prepare in PageTable.Selected.Select(row => row.Prepare).Distinct())
         {
             await (prepare?.Invoke(tenant) ?? Task.CompletedTask);
@@ -57,6 +58,6 @@ public sealed class PageLookTests(ConsoleSite site) : IClassFixture<ConsoleSite>
     }
 
     /// <summary>A page is shown to its usual visitor: a row without placeholders to the user, if allowed.</summary>
-    private static Who ViewerOf(PageRow row) => ((Who[])[Who.Anonymous, Who.User, Who.Admin, Who.Host])
+    private static Who ViewerOf(PageRow row) => row.Viewer ?? ((Who[])[Who.Anonymous, Who.User, Who.Admin, Who.Host])
         .First(who => row.Allowed.HasFlag(who) && (who != Who.User || !row.Url.Contains('{')));
 }

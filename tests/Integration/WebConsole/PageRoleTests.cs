@@ -111,7 +111,8 @@ public sealed class PageRoleTests(ConsoleSite site) : IClassFixture<ConsoleSite>
     private async Task<ConsoleTenant> PreparedTenantAsync(IEnumerable<PageRow> rows)
     {
         ConsoleTenant tenant = await site.AddTenantAsync();
-        foreach (Func<ConsoleTenant, Task> prepare in rows.Select(row => row.Prepare!).Where(one => one != null).Distinct())
+        foreach (Func<ConsoleTenant, Task> prepare in rows.Select(row => row.Prepare!)
+            .Where(one => one != null).Distinct())
         {
             await prepare(tenant);
         }

@@ -9,7 +9,10 @@ internal sealed record PageRow(string Url, Who Allowed, params FormRow[] Forms)
     /// <summary>Creates what the page and its forms need. It runs at most once for each tenant.</summary>
     public Func<ConsoleTenant, Task>? Prepare { get; init; }
 
-    /// <summary>False for a page that only redirects.</summary>
+    /// <summary>The role that the page is photographed for. Default: its usual visitor.</summary>
+    public Who? Viewer { get; init; }
+
+    /// <summary>False for a page that only redirects, and for a further row of a page.</summary>
     public bool IsShown { get; init; } = true;
 }
 
@@ -33,6 +36,9 @@ internal static partial class PageTable
     [
         .. LoginPages,
         .. DkimPages,
+        .. ServicePages,
+        .. DirectoryPages,
+        .. UserPages,
         .. CertificatePages,
         .. AccessPages,
         .. DirectoryPages,

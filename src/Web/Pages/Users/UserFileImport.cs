@@ -1,0 +1,141 @@
+using System.IO.Compression;
+using System.Security.Cryptography;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Import;
+using MailCluster.Import.Users;
+using MailCluster.Web.Components;
+using MailCluster.Web.Sessions;
+using Microsoft.AspNetCore.DataProtection;
+
+namespace MailCluster.Web.Pages.Users;
+
+/// <param name="Domain">Completes names without a domain.</param>
+internal sealed record UserFile(byte[] Content, string? Domain, string? Tenant, bool KeepsExisting);
+
+/// <param name="Rows">What was read from the file.</param>
+/// <param name="Summary">
+/// What was or would be imported, with the faults and warnings of the file and of the store.
+/// </param>
+internal sealed record UserFileReport(UserList Rows, ImportView Summary);
+
+/// <summary>Imports an uploaded list of users with the readers of "mailcluster import users".</summary>
+internal sealed class UserFileImport(
+    ImportOperations imports, ConsoleKeys keys, AccountOptions options, TimeProvider time)
+{
+    /// <summary>
+    /// A longer file is refused before it is parsed. It allows for comments and for one target a row.
+    /// </summary>
+    private const int LinesMax = 5 * ImportOperations.RowsMax;
+
+    private static readonly TimeSpan PreviewLifetime = TimeSpan.FromHours(1);
+
+    /// <summary>Imports all rows or none.</summary>
+    /// <param name="isPreview">Checks the rows but writes nothing.</param>
+    public async Task<Outcome<UserFileReport>> RunAsync(
+        Caller caller, UserFile file, bool isPreview, CancellationToken cancellationToken)
+    {
+        var read = caller.Require(Permission.ChangeTenant) ?? Read(file);
+        if (read.IsRefused)
+        {
+            return read.Refusal;
+        }
+
+        var rows = read.Value;
+        var isDryRun = isPreview || rows.Faults.Count > 0;
+        List<ImportedUserRow> users = [.. rows.Users.Select(user => WithKeys(user, isDryRun, cancellationToken))];
+        var result = await imports.ImportAsync(
+            caller, new NewImport(users, rows.Aliases, file.Tenant, file.KeepsExisting, isDryRun), cancellationToken);
+        return result.IsRefused ? result.Refusal : new UserFileReport(rows, result.Value with
+        {
+            Faults = Merge(rows.Faults, result.Value.Faults), Warnings = Merge(rows.Warnings, result.Value.Warnings),
+        });
+    }
+
+    /// <summary>
+    /// Encrypts the file for a hidden field of the preview. The confirmation can then reach any node, and no node has
+    /// to keep the file's passwords.
+    /// </summary>
+    public async Task<string> SealAsync(Login login, byte[] content, CancellationToken cancellationToken)
+    {
+        using var packed = new MemoryStream();
+        await using (var packer = new BrotliStream(packed, CompressionLevel.Fastest, leaveOpen: true))
+        {
+            await packer.WriteAsync(content, cancellationToken);
+        }
+
+        var protector = await ProtectorAsync(login, cancellationToken);
+        return Convert.ToBase64String(protector.Protect(packed.ToArray(), time.GetUtcNow() + PreviewLifetime));
+    }
+
+    /// <returns>Null if the preview has expired, is damaged or was made for somebody else.</returns>
+    public async Task<byte[]?> UnsealAsync(Login login, string text, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var packed = (await ProtectorAsync(login, cancellationToken)).Unprotect(Convert.FromBase64String(text));
+            using var content = new MemoryStream();
+            await using var unpacker = new BrotliStream(new MemoryStream(packed), CompressionMode.Decompress);
+            await unpacker.CopyToAsync(content, cancellationToken);
+            return content.ToArray();
+        }
+        catch (Exception exception) when (exception is CryptographicException or FormatException)
+        {
+            return null;
+        }
+    }
+
+    private static ImportNote[] Merge(IEnumerable<ImportNote> ofFile, IEnumerable<ImportNote> ofStore) =>
+        [.. ofFile.Concat(ofStore).Distinct().OrderBy(static note => note.Line)];
+
+    private async Task<ITimeLimitedDataProtector> ProtectorAsync(Login login, CancellationToken cancellationToken) =>
+        (await keys.GetAsync(cancellationToken)).Data.CreateProtector("import", Format.Digits(login.Id))
+            .ToTimeLimitedDataProtector();
+
+    private Outcome<UserList> Read(UserFile file)
+    {
+        string text;
+        try
+        {
+            text = TextFile.Decode(file.Content);
+        }
+        catch (SourceFault fault)
+        {
+            return Refusal.Invalid("The file", $"The file cannot be read: {fault.Message}.");
+        }
+
+        var tooLong = Refusal.Invalid(
+            "The file", $"Import at most {Format.Number(ImportOperations.RowsMax)} users and aliases at a time.");
+        if (Math.Max(text.AsSpan().Count('\n'), text.AsSpan().Count('\r') / 2) > LinesMax)
+        {
+            return tooLong;
+        }
+
+        var rows = new UserList(file.Domain?.TrimStart('@'));
+        if (PasswdFile.IsOne(text))
+        {
+            PasswdFile.Read(text, rows, time.GetUtcNow());
+        }
+        else
+        {
+            CsvUsers.Read(text, rows);
+        }
+
+        return rows.Users.Count + rows.Aliases.Count > ImportOperations.RowsMax ? tooLong : rows;
+    }
+
+    /// <summary>
+    /// Hashes a clear-text password. A dry run leaves it out instead, because hashing is the slow part.
+    /// </summary>
+    private ImportedUserRow WithKeys(ImportedUserRow user, bool isDryRun, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        return user.Password is { } text && ForeignPassword.Parse(text, out _) is ForeignPassword.Clear clear
+            ? user with
+            {
+                Password = isDryRun ? null
+                    : ScramKeysText.Write(PasswordHasher.Hash(clear.Password, options.Iterations)),
+            }
+            : user;
+    }
+}

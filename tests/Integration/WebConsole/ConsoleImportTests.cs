@@ -1,0 +1,98 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Xunit;
+
+namespace MailCluster.Integration.WebConsole;
+
+[Trait("Group", "console")]
+public sealed partial class ConsoleImportTests(ConsoleSite site) : IClassFixture<ConsoleSite>
+{
+    private const string Page = "/users/import";
+
+    [Theory]
+    [InlineData("utf-8", "address,password\nzoë@D,pässword\n")]
+    [InlineData("utf-8", "\uFEFFUsers of D\r\n\r\nE-Mail;Password\r\nzoë@D;\"pässword\"\r\n")]
+    [InlineData("utf-16", "\uFEFFAddress\tPassword\r\nzoë@D\tpässword\r\n")]
+    [InlineData("utf-8", "zoë@D:{PLAIN}pässword::::::\n")]
+    public async Task A_file_as_programs_save_it_is_previewed_and_imported_only_when_confirmed(
+        string encoding, string text)
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+        byte[] file = Encoding.GetEncoding(encoding)
+            .GetBytes(text.Replace("D", tenant.Domain, StringComparison.Ordinal));
+
+        Answer preview = await admin.UploadAsync(Page, "preview", file);
+
+        Assert.Contains($"zoë@{tenant.Domain}", preview.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("pässword", preview.Text, StringComparison.Ordinal);
+        Assert.Equal(2, await UsersOfAsync(tenant));
+        Assert.Equal("/console/users", (await admin.PostAsync(Page, "import", FormOf(preview))).Location);
+        using ConsoleClient user = new(site.Url);
+        await user.LogInAsync($"zoë@{tenant.Domain}", "pässword");
+    }
+
+    [Theory]
+    [InlineData("", "the file is empty")]
+    [InlineData("address\nzo\u00EB@D\n", "line 2 is not UTF-8")]
+    [InlineData("PK\u0003\u0004", "it is a workbook")]
+    [InlineData("address\nann@D\nno domain\n", "Line 3: no domain has no domain; enter a default domain")]
+    [InlineData("address\nann@D\nalice@D\n", "Line 3:")]
+    [InlineData("address\nann@D\nann@not-proved.test\n", "Line 3:")]
+    public async Task A_file_with_an_error_names_it_and_cannot_be_confirmed(string text, string error)
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+
+        Answer answer = await admin.UploadAsync(
+            Page, "preview", Encoding.Latin1.GetBytes(text.Replace("D", tenant.Domain, StringComparison.Ordinal)));
+
+        Assert.Contains(error, answer.Text, StringComparison.Ordinal);
+        Assert.DoesNotMatch(Content(), answer.Html);
+        Assert.Equal(2, await UsersOfAsync(tenant));
+    }
+
+    [Theory]
+    [InlineData(9, 413, "at most a file of 8 MiB")]
+    [InlineData(40, 413, "at most a file of 8 MiB")]
+    [InlineData(7, 422, "at most 20,000 users")]
+    public async Task An_oversized_upload_gets_a_clear_page(int mebibytes, int status, string error)
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+        string rows = string.Concat(Enumerable.Repeat("a@bb.cc\n", mebibytes * 1024 * 1024 / 8));
+
+        Answer answer = await admin.UploadAsync(Page, "preview", Encoding.UTF8.GetBytes("address\n" + rows));
+
+        Assert.Equal(status, answer.Status);
+        Assert.Contains(error, answer.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_largest_import_works_and_nobody_else_can_confirm_its_preview()
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+        using ConsoleClient other = await ConsoleClient.OfAsync(await site.AddTenantAsync(), Who.Admin);
+
+        // The API takes only 1,000 passwords in clear text.
+        IEnumerable<string> rows = Enumerable.Range(0, 20_000)
+            .Select(number => $"u{number}@{tenant.Domain},{(number <= 1000 ? $"secret{number}" : "")}\n");
+        Answer preview = await admin.UploadAsync(
+            Page, "preview", Encoding.UTF8.GetBytes("address,password\n" + string.Concat(rows)));
+
+        Assert.Equal(409, (await other.PostAsync(Page, "import", FormOf(preview))).Status);
+        Assert.Equal(2, await UsersOfAsync(tenant));
+        Assert.Equal(303, (await admin.PostAsync(Page, "import", FormOf(preview))).Status);
+        Assert.Equal(20_002, await UsersOfAsync(tenant));
+    }
+
+    private static string FormOf(Answer preview) =>
+        $"content={Uri.EscapeDataString(Content().Match(preview.Text).Groups[1].Value)}";
+
+    [GeneratedRegex("name=\"content\" value=\"([^\"]+)\"")]
+    private static partial Regex Content();
+
+    private async Task<int> UsersOfAsync(ConsoleTenant tenant) =>
+        (await site.ApiAsync(tenant.Fill("totals?tenant={tenant}"))).GetProperty("users").GetInt32();
+}

@@ -1,0 +1,163 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Xunit;
+
+namespace MailCluster.Integration.WebConsole;
+
+[Trait("Group", "console")]
+public sealed partial class ConsoleInputTests(ConsoleSite site) : IClassFixture<ConsoleSite>
+{
+    private const string Markup = ConsoleSite.Markup;
+
+    [Fact]
+    public async Task Names_subjects_and_remote_replies_that_contain_html_stay_text()
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync(Markup);
+        await ConsoleMail.QueueAsync(tenant, "html");
+        await site.ApiAsync(HttpMethod.Post, $"users/{tenant.User}/app-passwords", new { name = Markup });
+        await site.ApiAsync(
+            HttpMethod.Put, $"users/{tenant.User}/reply", new { subject = Markup, text = "</textarea>" + Markup });
+        using ConsoleClient host = await ConsoleClient.OfAsync(tenant, Who.Host);
+        using ConsoleClient stranger = new(site.Url);
+        List<Answer> answers = [await stranger.TryLogInAsync(Markup, "guess")];
+        foreach (string page in (string[])
+        [
+            "/tenants", "/tenant?tenant={tenant}", "/tenant/limits?tenant={tenant}", "/domains", "/users", "/usage",
+            "/users?q={tenant}", "/user?address={tenant}", "/queue", "/queue/message?id={entry}", "/trace",
+            "/user/app-passwords?address={user}", "/user/reply?address={user}",
+        ])
+        {
+            answers.Add(await host.GetAsync(tenant.Fill(page)));
+        }
+
+        string heading = Markup.Replace("\"", "\"\"", StringComparison.Ordinal);
+        answers.Add(await host.UploadAsync(
+            "/users/import", "preview", Encoding.UTF8.GetBytes($"address,\"{heading}\"\na@{tenant.Domain},1\n")));
+
+        // The next page shows a message with the tenant's name.
+        await host.PostAsync(tenant.Fill("/tenant/limits?tenant={tenant}"), "resume");
+        answers.Add(await host.GetAsync("/cluster"));
+
+        Assert.All(answers, answer => Assert.Contains(Markup, answer.Text, StringComparison.Ordinal));
+        Assert.All(answers, answer => Assert.DoesNotContain("<img/", answer.Html, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_token_of_another_login_and_a_missing_one_give_a_clear_page()
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+        using ConsoleClient user = await ConsoleClient.OfAsync(tenant, Who.User);
+        foreach (string token in (string[])[user.Token, "", "damaged"])
+        {
+            admin.Token = token;
+            Answer answer = await admin.PostAsync(tenant.Fill("/user?address={user}"), "remove");
+
+            Assert.Equal(400, answer.Status);
+            Assert.Contains("The form has expired", answer.Text, StringComparison.Ordinal);
+        }
+
+        Assert.Equal(200, (await user.GetAsync("/user")).Status);
+    }
+
+    [Theory]
+    [InlineData("/nothing", 404)]
+    [InlineData("/users?q=%00", 400)]
+    [InlineData("/users?after=%F0%9F", 200)]
+    [InlineData("/user", 404)]
+    [InlineData("/user?address=@", 404)]
+    [InlineData("/domain", 404)]
+    [InlineData("/domains?q=%25_!", 200)]
+    [InlineData("/queue?after=x", 422)]
+    [InlineData("/queue?q=@", 200)]
+    [InlineData("/queue/message?id=99999999999999999999", 404)]
+    [InlineData("/trace?q=FFFFFFFFFFFFFFFFFF&hours=65535&event=x", 200)]
+    [InlineData("/trace?q=%3C", 200)]
+    [InlineData("/usage?month=May", 422)]
+    public async Task A_damaged_address_gives_a_page_and_no_error_in_the_log(string page, int status)
+    {
+        using ConsoleClient host = await ConsoleClient.OfAsync(await site.AddTenantAsync(), Who.Host);
+
+        Answer answer = await host.GetAsync(page);
+
+        Assert.Equal(status, answer.Status);
+        Assert.Contains("<h1>", answer.Html, StringComparison.Ordinal);
+        Assert.DoesNotContain("The console page", site.Node.Log, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("/users/new", "add", "address=no+address", "address", "no address")]
+    [InlineData("/users/new", "add", "address={user}", "address", "{user}")]
+    [InlineData("/users/new", "add", "address=a@unknown.test", "address", "a@unknown.test")]
+    [InlineData("/aliases/new", "add", "address=a@{domain}&targets=nowhere", "targets", "nowhere")]
+    [InlineData("/domains/new", "add", "domain=a..b", "domain", "a..b")]
+    [InlineData("/domains/new", "add", "domain=a.test&tenant=Mistyped", "tenant", "Mistyped")]
+    [InlineData("/tenants/new", "add", "name=N&storage=lots", "storage", "lots")]
+    [InlineData("/user?address={user}", "limits", "warning=101", "warning", "101")]
+    [InlineData("/user/forwarding?address={user}", "save", "targets=nowhere", "targets", "nowhere")]
+    [InlineData("/user/reply?address={user}", "save", "text=x&first=2030-01-02&last=2030-01-01", "last", "2030-01-01")]
+    public async Task An_error_stands_beside_its_field_which_keeps_what_was_typed(
+        string page, string action, string form, string field, string typed)
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient host = await ConsoleClient.OfAsync(tenant, Who.Host);
+
+        Answer answer = await host.PostAsync(tenant.Fill(page), action, tenant.Fill(form));
+
+        Assert.InRange(answer.Status, 400, 499);
+        string marked = Assert.Single(InvalidField().Matches(answer.Text)).Value;
+        Assert.Contains($"name=\"{field}\"", marked, StringComparison.Ordinal);
+        Assert.Contains(Uri.UnescapeDataString(tenant.Fill(typed)), marked, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Saving_limits_unchanged_keeps_their_exact_values()
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        string path = $"quotas/mailboxes/{tenant.User}";
+        await site.ApiAsync(HttpMethod.Patch, path, new { storage = "1000000001", retention = "45" });
+        string before = (await site.ApiAsync(path)).ToString();
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+        string page = tenant.Fill("/user?address={user}");
+        string form = string.Join('&', FilledField().Matches((await admin.GetAsync(page)).Html)
+            .Select(field => $"{field.Groups[2]}={Uri.EscapeDataString(field.Groups[1].Value)}"));
+
+        Assert.Equal(303, (await admin.PostAsync(page, "limits", form)).Status);
+        Assert.Equal(403, (await admin.PostAsync(page, "limits", "storage=none")).Status);
+        Assert.Equal(before, (await site.ApiAsync(path)).ToString());
+    }
+
+    [Fact]
+    public async Task Paging_shows_every_user_once()
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        await site.ApiAsync(HttpMethod.Post, "imports", new
+        {
+            users = Enumerable.Range(0, 120)
+                .Select(number => new { address = $"u{number}@{number % 3}.{tenant.Domain}" }),
+            aliases = Array.Empty<object>(), tenant = tenant.Name,
+        });
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+        List<string> seen = [];
+        for (string page = "/users?q=U"; page.Length > 0;)
+        {
+            string html = (await admin.GetAsync(page)).Text;
+            seen.AddRange(UserLink().Matches(html).Select(link => link.Groups[1].Value));
+            page = NextLink().Match(html).Groups[1].Value;
+        }
+
+        Assert.Equal((120, 120), (seen.Count, seen.Distinct().Count()));
+    }
+
+    [GeneratedRegex("""<(input|textarea)[^>]*aria-invalid="true"[^>]*>[^<]*(</textarea>)?\s*<p class="error""")]
+    private static partial Regex InvalidField();
+
+    [GeneratedRegex("""<input type="text" value="([^"]+)"[^>]* name="(\w+)"[^>]*>""")]
+    private static partial Regex FilledField();
+
+    [GeneratedRegex("""href="/console/user\?address=([^"]+)">""")]
+    private static partial Regex UserLink();
+
+    [GeneratedRegex("""rel="next" href="/console([^"]+)">""")]
+    private static partial Regex NextLink();
+}
