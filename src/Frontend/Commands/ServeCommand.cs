@@ -1,7 +1,6 @@
 using System.CommandLine;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Remote.Certificates;

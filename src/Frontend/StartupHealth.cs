@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using MailCluster.Frontend.Edge;
+using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http.Features;
@@ -9,7 +10,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 
-namespace MailCluster.Frontend.Observability;
+namespace MailCluster.Frontend;
 
 /// <summary>
 /// Answers health probes on Http.Endpoint while the node opens its store, which can take long when it migrates or waits
