@@ -13,10 +13,15 @@ public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
 {
     private readonly TimeProvider _time = NodeSetup.Starting.Time;
     private readonly long _started;
+    private readonly bool _alignsTimers;
     private volatile bool _isOver;
 
     public TimeProviderScheduler(Config config, ILoggingAdapter log)
-        : base(config, log) => _started = _time.GetTimestamp();
+        : base(config, log)
+    {
+        _started = _time.GetTimestamp();
+        _alignsTimers = config.GetBoolean("mailcluster.align-timers");
+    }
 
     public override TimeSpan MonotonicClock => _time.GetElapsedTime(_started);
 
@@ -59,6 +64,12 @@ public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
 
         // A timer must not keep the caller's execution context alive.
         using var _ = ExecutionContext.IsFlowSuppressed() ? default : ExecutionContext.SuppressFlow();
+        if (_alignsTimers && AlignedTimer.Suits(interval))
+        {
+            AlignedTimer.Start(_time, delay, interval, () => _isOver, action, cancelable?.Token ?? default);
+            return;
+        }
+
         ITimer? timer = null;
         timer = _time.CreateTimer(
             _ =>
