@@ -14,6 +14,7 @@ import datetime
 import json
 import os
 import random
+import signal
 import socket
 import sqlite3
 import ssl
@@ -155,6 +156,8 @@ def main() -> int:
     parser.add_argument("--max-loaded", type=int, help="sets Acme.MaxLoadedCertificates")
     parser.add_argument("--program", type=Path, default=PROGRAM)
     options = parser.parse_args()
+    # Stop the nodes also when this script is terminated.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     authority = Authority()
     client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     client.load_verify_locations(cadata=authority.pem)
