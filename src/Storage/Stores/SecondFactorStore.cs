@@ -49,7 +49,7 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
     /// <returns>Conflict if <paramref name="change"/> returned null.</returns>
     public async Task<DirectoryChange> ChangeAsync(
         long owner, Func<ImmutableArray<FactorRow>, IEnumerable<FactorRow>?> change,
-        CancellationToken cancellationToken) => (await engine.ChangeAsync<(DirectoryChange Result, string? Domain)>(
+        CancellationToken cancellationToken) => (await engine.ChangeAsync<(DirectoryChange Change, string? Domain)>(
         async session =>
         {
             var account = owner > 0 ? await session.FindAccountAsync(new AccountId(owner)).ConfigureAwait(false) : null;
@@ -68,7 +68,7 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
             await WriteAsync(session, owner, old, wanted).ConfigureAwait(false);
             return (DirectoryChange.Done, account?.DomainName);
         },
-        static done => new ChangeNotice(done.Domain), cancellationToken).ConfigureAwait(false)).Result;
+        static done => new ChangeNotice(done.Domain), cancellationToken).ConfigureAwait(false)).Change;
 
     /// <summary>Returns false if this or a later time step was accepted before, on any node (RFC 6238 §5.2).</summary>
     public async Task<bool> TryTakeStepAsync(long owner, string id, long step, CancellationToken cancellationToken) =>
