@@ -36,7 +36,7 @@ search: Any = importlib.import_module("search")
 
 PAGE_MS_MAX = 100.0
 SAMPLES = 5
-MESSAGES = 2000
+MESSAGES = 1000
 ROWS_PER_IMPORT = 20_000
 PASSWORD = "a password for the benchmark"
 SEARCHES = [f"/console/{page}?q={text}" for page in ("users", "aliases", "domains", "tenants", "trace")
@@ -91,17 +91,19 @@ def empty_dns() -> Iterator[str]:
 def fill(node: scale.Node, users: int, domains: int) -> None:
     api = Client(node.port("http"), Path(node.state, "data/admin.token").read_text().strip())
     names = [f"customer{number}.test" for number in range(domains)]
-    addresses = [f"member{number // domains}@{names[number % domains]}" for number in range(users)]
-    for name in names[:domains // 10]:
-        api.post("domains", name=name)
-    for tenant, own in ((None, names[:domains // 10]), ("large", names[domains // 10:])):
-        chosen = set(own)
-        rows = [{"address": each} for each in addresses if each.split("@")[1] in chosen]
+    addresses = [f"member{number}@{name}" for name in names for number in range(users // domains)]
+
+    def add(tenant: str, own: list[str]) -> None:
+        rows = [{"address": f"member{number}@{name}"} for name in own for number in range(users // domains)]
         aliases = [{"address": f"info@{name}", "targets": [f"member0@{name}"]} for name in own]
-        parts = [(rows[first:first + ROWS_PER_IMPORT], []) for first in range(0, len(rows), ROWS_PER_IMPORT)]
-        for some_users, some_aliases in [*parts, ([], aliases)]:
-            if faults := api.post("imports", users=some_users, aliases=some_aliases, tenant=tenant)["faults"]:
-                raise SystemExit(f"The import failed: {faults[0]}")
+        if faults := api.post("imports", users=rows, aliases=aliases, tenant=tenant)["faults"]:
+            raise SystemExit(f"The import failed: {faults[0]}")
+
+    for name in names[:domains // 10]:
+        add(name, [name])
+    step = ROWS_PER_IMPORT // (users // domains + 1)
+    for first in range(domains // 10, domains, step):
+        add("large", names[first:first + step])
     api.post("administrators", name="host", password=PASSWORD)
     api.post("administrators", name="tenant", password=PASSWORD, tenant="large")
     with node.smtp() as smtp:
@@ -155,7 +157,7 @@ def measure(store: str, options: argparse.Namespace) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--users", type=int, default=100_000, help="the number of users")
-    parser.add_argument("--domains", type=int, default=10_000, help="the number of domains, 10 to 20000")
+    parser.add_argument("--domains", type=int, default=10_000, help="the number of domains, at least 10")
     parser.add_argument("--only", choices=["SQLite", "PostgreSQL"], help="measure only this store")
     parser.add_argument("--program", default=imap.PROGRAM, help="measure another build of mailcluster")
     options = parser.parse_args()

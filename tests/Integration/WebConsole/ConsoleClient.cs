@@ -11,6 +11,8 @@ internal sealed record Answer(int Status, string Location, string Html, Dictiona
     /// <summary>The page with its character references decoded.</summary>
     public string Text => WebUtility.HtmlDecode(Html);
 
+    public override string ToString() => $"{Status} {Location} {Text.Split("<h1>")[^1].Split('<')[0]}";
+
     public bool IsSentToLogin =>
         Status == 303 && Location.Split('?')[0].Equals("/console/login", StringComparison.Ordinal);
 }

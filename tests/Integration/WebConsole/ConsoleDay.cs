@@ -123,7 +123,7 @@ internal sealed class ConsoleDay(ConsoleTenant tenant, Dictionary<Who, ConsoleBr
     {
         await ConsoleMail.DeliverAndDeleteAsync(tenant);
         await admin.GoAsync(tenant.Fill("/user/removed?address={user}"));
-        await admin.FollowAsync(tenant.Values["message"]);
+        await admin.FollowAsync(tenant.Fill("Message {message}"));
         Assert.Matches("(?s)Delivered to alice.*Fetched from alice.*Deleted from alice", await admin.TextAsync());
         await InspectAsync(admin, "timeline");
         int before = Maildrop.Count(Node.Pop3, tenant.User, ConsoleTenant.Password);

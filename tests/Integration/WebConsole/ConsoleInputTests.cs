@@ -22,7 +22,8 @@ public sealed partial class ConsoleInputTests(ConsoleSite site) : IClassFixture<
         List<Answer> answers = [await stranger.TryLogInAsync(Markup, "guess")];
         foreach (string page in (string[])
         [
-            "/tenants", "/tenant?tenant={tenant}", "/tenant/limits?tenant={tenant}", "/domains", "/users", "/usage",
+            "/tenants?q=img", "/tenant?tenant={tenant}", "/tenant/limits?tenant={tenant}", "/usage?tenant={tenant}",
+            "/domains?q={domain}", "/users?q={domain}",
             "/users?q={tenant}", "/user?address={tenant}", "/queue", "/queue/message?id={entry}", "/trace",
             "/user/app-passwords?address={user}", "/user/reply?address={user}",
         ])
