@@ -23,7 +23,7 @@ internal static partial class PageTable
         new("/usage?tenant={tenant}", Who.Staff) { IsShown = false },
     ];
 
-    private static PageRow[] DirectoryPages =>
+    private static PageRow[] UserAndDomainPages =>
     [
         new("/tenants", Who.Staff) { Viewer = Who.Host },
         new("/tenants/new", Who.Host, new FormRow("add", Who.Host, "name=New+{tenant}&users=5&storage=1+GiB")),

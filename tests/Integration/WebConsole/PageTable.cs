@@ -41,7 +41,7 @@ internal static partial class PageTable
         .. UserPages,
         .. CertificatePages,
         .. AccessPages,
-        .. DirectoryPages,
+        .. UserAndDomainPages,
     ];
 
     /// <summary>The rows whose path contains a word of MAILCLUSTER_PAGES, or all rows if it is not set.</summary>
