@@ -19,12 +19,6 @@ if (args is ["maildrop", .. var large])
     return;
 }
 
-if (args is ["links", .. var links])
-{
-    await LinksMeasurement.RunAsync(links);
-    return;
-}
-
 if (args is ["trace", .. var trace])
 {
     await TraceMeasurement.RunAsync(trace);

@@ -4,6 +4,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Storage.Postgres;
@@ -23,14 +24,14 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     private static readonly TimeSpan HomesPatience = TimeSpan.FromSeconds(10);
 
     private readonly PostgresClusterStore _store;
-    private readonly LinkIdentity _identity;
+    private readonly NodeIdentity _identity;
     private readonly ClusterNodeOptions _options;
     private readonly TimeProvider _time;
     private KnownNames? _names;
 
     private ClusterNode(
         PostgresDatabase database, PostgresClusterStore store, PostgresMailStore mail, NodeLinks links,
-        ClusterMember member, LinkIdentity identity, ClusterNodeOptions options, TimeProvider time)
+        ClusterMember member, NodeIdentity identity, ClusterNodeOptions options, TimeProvider time)
     {
         Database = database;
         _store = store;
@@ -130,7 +131,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
             member = new ClusterMember(
                 store,
                 new NodeRegistration(
-                    options.Name, options.AdvertisedAddress, ProgramVersion.Text, LinkIdentity.Newest),
+                    options.Name, options.AdvertisedAddress, ProgramVersion.Text, WireFrames.Version),
                 new MembershipOptions { LeaseDuration = options.LeaseDuration }, time,
                 new ClusterMetrics(meters), loggers);
             var self = await member.JoinAsync(cancellationToken);
@@ -146,7 +147,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
             mail.Remember(history);
             return new ClusterNode(
                 database, store, mail, links, member,
-                new LinkIdentity(table.Cluster, self, options.Name, ProgramVersion.Text), options, time);
+                new NodeIdentity(table.Cluster, self, options.Name), options, time);
         }
         catch
         {
@@ -162,15 +163,14 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     /// </summary>
     /// <exception cref="IOException">The cluster port cannot be opened.</exception>
     public async Task StartAsync(
-        ShardAsks asks, IShardResidents residents, ILoggerFactory loggers, IMeterFactory meters, Action drain,
+        ShardActors entities, IShardResidents residents, ILoggerFactory loggers, IMeterFactory meters, Action drain,
         CancellationToken cancellationToken)
     {
         Member.DrainRequested += drain;
-        Links.Listen(asks);
         var node = new NodeSetup(_time, loggers, new ActorsMetrics(meters));
         var address = new ClusterAddress(
             _options.Endpoint, _options.AdvertisedAddress, _options.Links.Tls is not null);
-        var place = new ClusterPlace(address, _identity, node, Links.At(address));
+        var place = new ClusterPlace(address, _identity, node, entities);
         try
         {
             await Member.StartAsync(new ClusterSystems(place, Links), residents, Mail).ConfigureAwait(false);
@@ -209,7 +209,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         await _store.DisposeAsync();
     }
 
-    private bool KnowsHomes() => Member.Homes.Table is { } table && table.Shards.All(
+    private bool KnowsHomes() => Links.Region is not null && Member.Homes.Table is { } table && table.Shards.All(
         shard => Member.Homes.Find(shard.Shard).Kind is HomeKind.Here or HomeKind.There);
 
     private sealed record KnownNames(ImmutableArray<NodeRow> Of, ImmutableArray<string> Names);

@@ -2,6 +2,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Shards;
 using ActorSystem = Akka.Actor.ActorSystem;
 
 namespace MailCluster.Frontend.Cluster;
@@ -14,9 +15,17 @@ internal static class ClusterServices
         services.AddSingleton(cluster).AddSingleton<IShardDrain>(cluster);
         services.AddSingleton<IShardHomes>(cluster.Member.Homes);
         services.AddSingleton<AskMetrics>().AddSingleton<MaildropMetrics>();
-        services.AddSingleton(provider => new ShardAsks(
-            provider.GetRequiredService<ActorSystem>(), cluster.Member.Homes, cluster.Links, new ShardAsksOptions(),
+        services.AddSingleton(provider => new EntityRelay(
+            provider.GetRequiredService<ActorSystem>(), cluster.Member.Homes, cluster.Links, new RelayOptions(),
             provider.GetRequiredService<AskMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
+        services.AddSingleton(provider => new ShardActors(provider.GetRequiredService<ActorSystem>())
+        {
+            Relay = provider.GetRequiredService<EntityRelay>(),
+            Passivate = MailRegion.Passivate,
+        });
+        services.AddSingleton(provider => new Maildrops(
+            provider.GetRequiredService<MailboxRegion>(), new MaildropLinkOptions(),
+            provider.GetRequiredService<MaildropMetrics>()));
         services.AddSingleton<MailResidents>();
         services.AddSingleton<IShardResidents>(provider => new ShardResidents(
             provider.GetRequiredService<MailResidents>(),

@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Streams;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Text;
 
@@ -14,29 +16,32 @@ internal sealed record ClusterAddress(IPEndPoint Listens, string Advertised, boo
 {
     public const string System = "mailcluster";
 
-    /// <summary>Scheme of the node's address; Akka puts "akka." before it.</summary>
-    public string Scheme => SchemeOf(IsTls);
-
     /// <summary>Converts host:port to an Akka address. Returns null if it cannot be parsed.</summary>
     public static Address? Of(string advertised, bool isTls) =>
         HostAndPort.TryParse(advertised, out var host, out var port)
             ? new Address("akka." + SchemeOf(isTls), System, HostOf(host), port)
             : null;
 
-    /// <summary>Address of this node, before Akka adds its part to the scheme.</summary>
-    /// <param name="port">The bound port, used if the advertised port is 0.</param>
-    public Address Self(int port)
-    {
-        var self = Of(Advertised, IsTls) ?? throw new InvalidOperationException($"{Advertised} is not host:port.");
-        return new Address(Scheme, System, self.Host, self.Port is > 0 ? self.Port : port);
-    }
+    /// <summary>The address at which other nodes reach this one.</summary>
+    public Address Self =>
+        Of(Advertised, IsTls) ?? throw new InvalidOperationException($"{Advertised} is not host:port.");
 
     /// <summary>
-    /// The Akka address of an inbound connection's peer. Its port is ephemeral and cannot be dialled.
+    /// Akka resolves host names to one address family only. Returns true if that must be IPv6, because this node's own
+    /// name has no IPv4 address, or because it listens on IPv6 and its name cannot be resolved yet.
     /// </summary>
-    public Address Caller(IPEndPoint from) => new(
-        Scheme, System, HostOf((from.Address.IsIPv4MappedToIPv6 ? from.Address.MapToIPv4() : from.Address).ToString()),
-        from.Port);
+    public bool ResolvesToIPv6()
+    {
+        try
+        {
+            return Dns.GetHostAddresses(Self.Host!.Trim('[', ']'))
+                .All(static address => address.AddressFamily == AddressFamily.InterNetworkV6);
+        }
+        catch (SocketException)
+        {
+            return Listens.AddressFamily == AddressFamily.InterNetworkV6;
+        }
+    }
 
     private static string SchemeOf(bool isTls) => isTls ? "ssl.tcp" : "tcp";
 
@@ -52,18 +57,30 @@ internal sealed record ClusterAddress(IPEndPoint Listens, string Advertised, boo
 internal static class ClusterSettings
 {
     private static readonly Config Common = ConfigurationFactory.FromResource(
-        "MailCluster.Frontend.Cluster.cluster.conf", typeof(ClusterSettings).Assembly);
+        "MailCluster.Frontend.Cluster.cluster.conf", typeof(ClusterSettings).Assembly)
+        .WithFallback(ActorMaterializer.DefaultConfig());
 
-    public static Config Of(NodePeer self, TimeSpan lease)
+    public static Config Of(NodePeer self, TimeSpan lease, ClusterAddress address)
     {
         // A fraction of the lease. Small fractions are capped at Akka's default of one second.
         string Part(double part) => string.Create(
-            CultureInfo.InvariantCulture, $"{Math.Min(lease.TotalMilliseconds * part, 1000 * Math.Max(1, part * 10)):0}ms");
+            CultureInfo.InvariantCulture,
+            $"{Math.Min(lease.TotalMilliseconds * part, 1000 * Math.Max(1, part * 10)):0}ms");
         return ConfigurationFactory.ParseString(
             $$"""
             akka {
               remote {
                 retry-gate-closed-for = {{Part(0.1)}}
+                handshake-timeout = {{Part(1)}}
+                dot-netty.tcp {
+                  hostname = "{{address.Listens.Address}}"
+                  port = {{address.Listens.Port}}
+                  public-hostname = "{{address.Self.Host}}"
+                  public-port = {{address.Self.Port}}
+                  enable-ssl = {{(address.IsTls ? "on" : "off")}}
+                  dns-use-ipv6 = {{(address.ResolvesToIPv6() ? "on" : "off")}}
+                  connection-timeout = {{Part(1)}}
+                }
                 transport-failure-detector {
                   heartbeat-interval = {{Part(0.2)}}
                   acceptable-heartbeat-pause = {{Part(1)}}

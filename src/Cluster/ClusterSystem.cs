@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
-using Akka.Cluster.Sharding;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared.Cluster;
@@ -24,6 +23,8 @@ internal sealed class ClusterSystem : IClusterSystem
     private readonly ShardClaims _claims;
     private readonly ActorSystem _system;
     private readonly Akka.Cluster.Cluster _cluster;
+    private readonly ShutdownGuard _guard;
+    private readonly long[] _knownEpochs = new long[ShardGroup.Count];
     private readonly long[] _wokenAt = new long[ShardGroup.Count];
     private IActorRef _region = ActorRefs.Nobody;
     private volatile ImmutableHashSet<Address> _draining = [];
@@ -41,9 +42,11 @@ internal sealed class ClusterSystem : IClusterSystem
         _place = place;
         _claims = new(parts, lease, homes);
         _system = NodeActors.Create(
-            ClusterAddress.System, place.Node, ClusterSettings.Of(lease.Self, parts.Options.LeaseDuration),
-            new ClusterSetup(_claims), place.Links);
+            ClusterAddress.System, place.Node,
+            ClusterSettings.Of(lease.Self, parts.Options.LeaseDuration, place.Address),
+            [new ClusterSetup(_claims), .. links.Setups(place.Entities.Relay!, place.Identity.Cluster)]);
         _cluster = Akka.Cluster.Cluster.Get(_system);
+        _guard = new ShutdownGuard(_system);
     }
 
     public static async Task<ClusterSystem> StartAsync(
@@ -51,12 +54,10 @@ internal sealed class ClusterSystem : IClusterSystem
     {
         // Akka blocks the creating thread until its port is open.
         var made = await Task.Run(() => new ClusterSystem(parts, lease, homes, place, links)).ConfigureAwait(false);
-        made._region = await ClusterSharding.Get(made._system).StartAsync(
-            ShardRegions.Name, entity => place.Entity(made._claims, homes, entity),
-            ClusterShardingSettings.Create(made._system), new ShardRegions.Extractor(),
-            new ShardPlacement(address => made._draining.Contains(address)), ShardEntity.GiveUp.Instance)
+        made._region = await MailRegion.StartAsync(
+            made._system, place.Entities, made._claims, address => made._draining.Contains(address))
             .ConfigureAwait(false);
-        links.Join(place.Identity with { Self = lease.Self }, made._system);
+        links.Join(place.Identity with { Self = lease.Self }, made._system, place.Entities.Relay!);
         return made;
     }
 
@@ -73,6 +74,7 @@ internal sealed class ClusterSystem : IClusterSystem
         }
 
         _hasJoined = true;
+        _links.Region = _region;
         _system.Scheduler.Advanced.ScheduleRepeatedly(
             _parts.Options.RetryAfter, _parts.Options.RetryAfter, WakeAfterRemoval);
     }
@@ -104,10 +106,13 @@ internal sealed class ClusterSystem : IClusterSystem
     /// </param>
     public async Task EndAsync(bool isPlanned)
     {
+        _links.Region = null;
+        _place.Entities.Relay!.RegionStopped();
         try
         {
             if (isPlanned && _hasJoined && _cluster.State.Members.Count > 1)
             {
+                _guard.Release();
                 await CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClusterLeavingReason.Instance)
                     .WaitAsync(s_longestEnd, _parts.Time).ConfigureAwait(false);
             }
@@ -212,7 +217,8 @@ internal sealed class ClusterSystem : IClusterSystem
     }
 
     /// <summary>
-    /// Asks Akka to start every shard group that has no owner. All groups must run, even those without traffic.
+    /// Asks Akka to start every shard group that has no owner. All groups must run, even those without traffic. It also
+    /// makes the region look up every group that has moved, so that no request has to wait for the coordinator.
     /// </summary>
     private void Wake()
     {
@@ -229,7 +235,16 @@ internal sealed class ClusterSystem : IClusterSystem
             if (last == 0 || _parts.Time.GetElapsedTime(last) > _parts.Options.PollEvery)
             {
                 last = now;
-                _region.Tell(ShardRegions.Start(group));
+                _region.Tell(MailRegion.Start(group));
+            }
+        }
+
+        for (var number = 0; number < table.Shards.Length / ShardGroup.Size; number++)
+        {
+            if (table.Shards[number * ShardGroup.Size] is { Owner: not null, Epoch: var epoch }
+                && Interlocked.Exchange(ref _knownEpochs[number], epoch) != epoch)
+            {
+                _region.Tell(MailRegion.Start(new ShardGroup(number)));
             }
         }
     }

@@ -1,21 +1,16 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.Actor.Setup;
 using MailCluster.Actors.Cluster;
-using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Shards;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>The settings shared by the successive actor systems with which a node joins the cluster.</summary>
 /// <param name="Identity">The node's identity under its first lease. Each later lease has a new incarnation.</param>
-/// <param name="Links">The transport setup from <see cref="NodeLinks.At"/>.</param>
-internal sealed record ClusterPlace(ClusterAddress Address, LinkIdentity Identity, NodeSetup Node, Setup Links)
-{
-    /// <summary>Creates the single Akka entity of a shard group. The default is ShardEntity.</summary>
-    public Func<ShardClaims, ShardOwners, string, Props> Entity { get; init; } = ShardEntity.Props;
-}
+internal sealed record ClusterPlace(
+    ClusterAddress Address, NodeIdentity Identity, NodeSetup Node, ShardActors Entities);
 
 /// <summary>Creates the node's cluster ActorSystem for each lease, and gives access to its links.</summary>
 internal sealed class ClusterSystems(ClusterPlace place, NodeLinks links) : IClusterSystems

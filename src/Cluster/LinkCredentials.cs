@@ -1,14 +1,14 @@
-using System.Net.Security;
-using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Akka.IO;
+using Akka.Remote.Transport.DotNetty;
 using MailCluster.Remote.Certificates;
 
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// This node's certificate and the CA for mutual TLS on links. Host names are not verified; the Hello identifies the
-/// peer. The files are checked every <see cref="LoadedFiles.CheckInterval"/>. Changed files apply to new links;
+/// This node's certificate and the CA for mutual TLS on links. Host names are not verified; the Introduction identifies
+/// the peer. The files are checked every <see cref="LoadedFiles.CheckInterval"/>. Changed files apply to new links;
 /// invalid ones are logged and the previous ones stay in use.
 /// </summary>
 internal sealed class LinkCredentials : IDisposable
@@ -17,10 +17,8 @@ internal sealed class LinkCredentials : IDisposable
     private readonly TimeProvider _time;
     private readonly LoadedFiles<Loaded> _loaded;
 
-    /// <param name="Shown">This node's certificate with its intermediates, as presented to peers.</param>
     private sealed record Loaded(
-        X509Certificate2 Own, SslStreamCertificateContext Shown, X509Certificate2Collection Between,
-        X509Certificate2Collection Authorities);
+        X509Certificate2 Own, X509Certificate2Collection Between, X509Certificate2Collection Authorities);
 
     public LinkCredentials(LinkTlsFiles files, LinkDependencies around)
     {
@@ -39,55 +37,20 @@ internal sealed class LinkCredentials : IDisposable
 
     public void Dispose() => _loaded.Dispose();
 
-    /// <summary>Performs the TLS handshake on an outbound connection, with the current certificates.</summary>
-    /// <exception cref="LinkFaultException">The peer's certificate is rejected, or the handshake fails.</exception>
-    public Task<Stream> DialAsync(Stream plain, string host, CancellationToken cancellationToken)
-    {
-        var now = _loaded.Value;
-        return SecureAsync(plain, now, (tls, judge) => tls.AuthenticateAsClientAsync(
-            new SslClientAuthenticationOptions
-            {
-                TargetHost = host,
-                ClientCertificateContext = now.Shown,
-                RemoteCertificateValidationCallback = judge,
-            },
-            cancellationToken));
-    }
-
-    /// <summary>Performs the TLS handshake on an inbound connection.</summary>
-    /// <exception cref="LinkFaultException">As for <see cref="DialAsync"/>.</exception>
-    public Task<Stream> AnswerAsync(Stream plain, CancellationToken cancellationToken)
-    {
-        var now = _loaded.Value;
-        return SecureAsync(plain, now, (tls, judge) => tls.AuthenticateAsServerAsync(
-            new SslServerAuthenticationOptions
-            {
-                ServerCertificateContext = now.Shown,
-                ClientCertificateRequired = true,
-                RemoteCertificateValidationCallback = judge,
-            },
-            cancellationToken));
-    }
-
-    private async Task<Stream> SecureAsync(
-        Stream plain, Loaded now, Func<SslStream, RemoteCertificateValidationCallback, Task> shakeHandsAsync)
-    {
-        LinkFault? fault = null;
-        var tls = new SslStream(plain);
-        try
+    /// <summary>Returns the TLS setup of Akka.Remote. Each new connection uses the current files.</summary>
+    public DotNettySslSetup ToSetup(HandshakeFaults faults) => DotNettySslSetup.FromSource(
+        TlsCertificateSource.FromCallback(() => Own), suppressValidation: false, requireMutualAuthentication: true,
+        validateCertificateHostname: false,
+        (certificate, chain, peer, _, _) =>
         {
-            await shakeHandsAsync(tls, (_, certificate, chain, _) =>
+            if (JudgeOf(certificate, chain, _loaded.Value) is not { } fault)
             {
-                fault = JudgeOf(certificate as X509Certificate2, chain, now);
-                return fault is null;
-            }).ConfigureAwait(false);
-            return tls;
-        }
-        catch (Exception failure) when (failure is AuthenticationException or IOException)
-        {
-            throw new LinkFaultException(fault ?? LinkFault.TlsFailed, failure.GetBaseException().Message);
-        }
-    }
+                return true;
+            }
+
+            faults.CertificateRefused(fault, peer);
+            return false;
+        });
 
     /// <summary>Returns why a certificate is rejected, or null if it chains to a trusted CA and is valid now.</summary>
     private LinkFault? JudgeOf(X509Certificate2? certificate, X509Chain? sent, Loaded known)
@@ -132,8 +95,7 @@ internal sealed class LinkCredentials : IDisposable
             authorities.ImportFromPemFile(_files.CaFile);
             // Re-import the certificate: not every TLS back end can use the key that CreateFromPemFile returns.
             var leaf = X509CertificateLoader.LoadPkcs12(pair.Export(X509ContentType.Pkcs12), null);
-            var loaded = new Loaded(
-                leaf, SslStreamCertificateContext.Create(leaf, sent, offline: true), sent, authorities);
+            var loaded = new Loaded(leaf, sent, authorities);
             if (JudgeOf(leaf, null, loaded) is { } fault)
             {
                 throw new CertificateException(

@@ -9,8 +9,7 @@ internal sealed record LinkDependencies(
 {
     private readonly long[] _warned = new long[Enum.GetValues<LinkFault>().Length];
 
-    /// <summary>Set before the first link.</summary>
-    public ILinkListener Listener { get; set; } = NoListener.Instance;
+    public HandshakeFaults Handshakes => LazyInitializer.EnsureInitialized(ref field, () => new(Refused));
 
     /// <summary>
     /// Counts and logs a refused connection to the cluster port. Each kind of fault is a warning only once per
@@ -29,23 +28,6 @@ internal sealed record LinkDependencies(
         {
             var text = $"{LinkFaults.TextOf(fault)} ({detail})";
             LinkLog.HandshakeRefused(Log, level, source, text);
-        }
-    }
-
-    private sealed class NoListener : ILinkListener
-    {
-        public static readonly NoListener Instance = new();
-
-        public void Up(NodePeer peer, int wireVersion)
-        {
-        }
-
-        public void Down(NodePeer peer)
-        {
-        }
-
-        public void Received(NodePeer from, ReadOnlyMemory<byte> frame)
-        {
         }
     }
 }

@@ -3,16 +3,16 @@ namespace MailCluster.Frontend.Cluster;
 /// <summary>Why an established link ended.</summary>
 internal enum LinkEnd
 {
-    /// <summary>The peer's process or host is gone, or frames are missing.</summary>
+    /// <summary>The peer's process or host is gone.</summary>
     Lost,
 
-    /// <summary>The peer sent a Goodbye.</summary>
+    /// <summary>The peer said that it is stopping, or that it has dropped this node.</summary>
     PeerLeft,
 
     /// <summary>Akka missed the peer's heartbeats and closed the connection.</summary>
     Silent,
 
-    /// <summary>The peer opened a new link before this node noticed that the old one had ended.</summary>
+    /// <summary>No longer occurs. The metric keeps its series.</summary>
     Replaced,
 
     /// <summary>This node closed the link because the peer is no longer in the table of nodes.</summary>
@@ -21,7 +21,7 @@ internal enum LinkEnd
     /// <summary>This node closed the link because it is stopping or has a new incarnation.</summary>
     Leaving,
 
-    /// <summary>The handler of received frames threw an exception.</summary>
+    /// <summary>No longer occurs. The metric keeps its series.</summary>
     ListenerFault,
 }
 

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
@@ -67,11 +68,11 @@ internal static class LinkFaults
         _ => "the nodes have no protocol version in common: upgrade through the intermediate release",
     };
 
-    public static LinkFault Of(RefusalReason refusal) => refusal switch
+    public static LinkFault Of(IntroductionAnswer.Types.Verdict refusal) => refusal switch
     {
-        RefusalReason.Cluster => LinkFault.Cluster,
-        RefusalReason.UnknownNode => LinkFault.UnknownNode,
-        RefusalReason.Incarnation => LinkFault.Incarnation,
+        IntroductionAnswer.Types.Verdict.OtherCluster => LinkFault.Cluster,
+        IntroductionAnswer.Types.Verdict.UnknownNode => LinkFault.UnknownNode,
+        IntroductionAnswer.Types.Verdict.OtherIncarnation => LinkFault.Incarnation,
         _ => LinkFault.Version,
     };
 
@@ -81,8 +82,3 @@ internal static class LinkFaults
     public static bool IsPassing(LinkFault fault) => fault is LinkFault.UnknownNode or LinkFault.Incarnation;
 }
 
-/// <summary>Thrown when an Akka.Remote connection fails, with the reason to show to the administrator.</summary>
-internal sealed class LinkFaultException(LinkFault fault, string detail) : Exception(detail)
-{
-    public LinkFault Fault => fault;
-}

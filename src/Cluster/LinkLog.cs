@@ -22,7 +22,7 @@ internal static partial class LinkLog
         "Refused a connection from {Source} on the cluster port: {Problem}")]
     public static partial void HandshakeRefused(ILogger log, LogLevel level, string source, string problem);
 
-    [LoggerMessage(3104, LogLevel.Error, "Internal error while handling a frame from node {Node}; the link is closed")]
+    [LoggerMessage(3104, LogLevel.Error, "Internal error while monitoring the links of node {Node}")]
     public static partial void ListenerFault(ILogger log, int node, Exception fault);
 
     [LoggerMessage(3106, LogLevel.Information, "Reloaded the cluster link certificate {File}")]

@@ -65,8 +65,7 @@ internal sealed class LinkMetrics
             .WithSeries(("reason", ["no_link", "full", "too_long"]));
         _flushes = meter.CreateCounter<long>(
             "mailcluster.links.flushes", "{flush}",
-            "Batches of frames passed to Akka.Remote. Divide the number of frames sent by this to get the average "
-            + "batch size.");
+            "Messages passed to Akka.Remote. Each holds one frame, so this equals the number of frames sent.");
         _addresses = meter.CreateCounter<long>(
             "mailcluster.links.address.failures", "{attempt}",
             "Failed attempts to connect to the advertised address of a node that can itself reach this node.");
@@ -95,30 +94,20 @@ internal sealed class LinkMetrics
     public void HandshakeRefused(LinkFault fault) =>
         _refusedPeers.Add(1, new KeyValuePair<string, object?>("reason", LinkFaults.NameOf(fault)));
 
-    public void Sent(Pack pack)
+    public void Sent(int octets, bool isBulk)
     {
         _flushes.Add(1);
-        Count(_framesSent, _octetsSent, pack.Asks, AsksTag);
-        Count(_framesSent, _octetsSent, pack.Bulk, BulkTag);
+        _framesSent.Add(1, isBulk ? BulkTag : AsksTag);
+        _octetsSent.Add(octets, isBulk ? BulkTag : AsksTag);
     }
 
-    public void Received(Pack pack)
+    public void Received(int octets, bool isBulk)
     {
-        Count(_framesReceived, _octetsReceived, pack.Asks, AsksTag);
-        Count(_framesReceived, _octetsReceived, pack.Bulk, BulkTag);
+        _framesReceived.Add(1, isBulk ? BulkTag : AsksTag);
+        _octetsReceived.Add(octets, isBulk ? BulkTag : AsksTag);
     }
 
     /// <param name="reason">One of the fixed labels that the instrument lists.</param>
     public void FrameRefused(string reason) =>
         _refusedFrames.Add(1, new KeyValuePair<string, object?>("reason", reason));
-
-    private static void Count(
-        Counter<long> frames, Counter<long> octets, RepeatedField<ByteString> sent, KeyValuePair<string, object?> lane)
-    {
-        if (sent.Count > 0)
-        {
-            frames.Add(sent.Count, lane);
-            octets.Add(sent.Sum(static frame => (long)frame.Length), lane);
-        }
-    }
 }

@@ -1,17 +1,12 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Akka.Actor;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
-/// <summary>The send queue and the actor of a link that is up.</summary>
-internal sealed record OpenLink(FrameQueue Frames, IActorRef Actor);
-
-/// <summary>The open links and their status. Link actors write to it, and readers need no lock.</summary>
+/// <summary>The status of the links. <see cref="PeerMonitor"/> writes it, and readers need no lock.</summary>
 internal sealed class LinkTable
 {
-    private readonly ConcurrentDictionary<NodePeer, OpenLink> _open = new();
     private readonly ConcurrentDictionary<NodeId, LinkStatus> _status = new();
     private readonly Lock _writing = new();
     private HashSet<NodeId> _expected = [];
@@ -20,15 +15,10 @@ internal sealed class LinkTable
     public ImmutableArray<LinkStatus> Status =>
         [.. _status.ToArray().Select(static pair => pair.Value).OrderBy(static status => status.Peer.Id)];
 
-    public OpenLink? Find(NodePeer peer) => _open.GetValueOrDefault(peer);
+    public bool IsUp(NodePeer peer) =>
+        _status.TryGetValue(peer.Id, out var status) && status.Peer == peer && status.UpSince is not null;
 
-    public void Open(NodePeer peer, OpenLink link) => _open[peer] = link;
-
-    public void Close(NodePeer peer) => _open.TryRemove(peer, out _);
-
-    /// <summary>
-    /// Stores a link's status. Ignores unexpected peers, whose link actors still report while stopping.
-    /// </summary>
+    /// <summary>Stores a link's status. Ignores peers that are no longer expected.</summary>
     public void Say(LinkStatus status)
     {
         lock (_writing)

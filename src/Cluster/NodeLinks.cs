@@ -2,26 +2,28 @@ using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
 using Akka.Actor;
 using Akka.Actor.Setup;
-using Google.Protobuf;
+using Akka.Streams;
 using MailCluster.Actors.Cluster;
-using MailCluster.Actors.Cluster.Wire;
-using MailCluster.Frontend.Cluster.Transport;
+using MailCluster.Actors.Runtime;
 using MailCluster.Remote.Certificates;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>
-/// Maintains links to all expected peers through Akka.Remote. Call <see cref="Listen"/> first, then
+/// This node's side of Akka.Remote, across the actor systems with which it joins the cluster. Call
 /// <see cref="Join"/> for each new actor system, and <see cref="Expect"/> whenever the table of nodes changes.
 /// </summary>
-internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
+internal sealed class NodeLinks : IClusterTransport, IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly LinkDependencies _around;
     private readonly LinkCredentials? _credentials;
-    private IActorRef _hub = ActorRefs.Nobody;
+    private IActorRef _monitor = ActorRefs.Nobody;
     private volatile Akka.Cluster.Cluster? _cluster;
+    private volatile IMaterializer? _materializer;
+    private volatile Dictionary<NodePeer, IActorRef> _relays = [];
+    private volatile ICanTell? _region;
     private ImmutableArray<NodeRow> _expected = [];
 
     /// <summary>Throws <see cref="CertificateException"/> if the configured TLS files cannot be used.</summary>
@@ -38,27 +40,40 @@ internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
     public ImmutableArray<LinkStatus> Status => _around.Table.Status;
 
     /// <summary>Members that this node's Akka.Cluster failure detector considers unreachable.</summary>
-    public ImmutableArray<NodePeer> Silent => _cluster is not { } cluster ? [] :
-    [
-        .. cluster.State.Members.Where(member => !cluster.FailureDetector.IsAvailable(member.Address))
-            .Select(MemberIdentity.Of).OfType<NodePeer>(),
-    ];
+    public ImmutableArray<NodePeer> Silent => _cluster is not { } cluster
+        ? []
+        : [
+            .. cluster.State.Members.Where(member => !cluster.FailureDetector.IsAvailable(member.Address))
+                .Select(MemberIdentity.Of).OfType<NodePeer>(),
+        ];
 
-    /// <summary>Returns the transport setup for a cluster actor system: its address and its TLS credentials.</summary>
-    public Setup At(ClusterAddress address) => new LinkSetup(address, _around, _credentials);
-
-    public void Listen(ILinkListener listener) => _around.Listener = listener;
-
-    /// <summary>
-    /// Sets this node's identity and actor system. The previous system and its links must have stopped.
-    /// </summary>
-    public void Join(LinkIdentity self, ActorSystem system)
+    public ICanTell? Region
     {
+        get => _region;
+        set => _region = value;
+    }
+
+    public IMaterializer? Materializer => _materializer;
+
+    public bool ReachesAllMembers => _cluster is { } cluster && cluster.State.Members.All(member =>
+        member.UniqueAddress == cluster.SelfUniqueAddress || (MemberIdentity.Of(member) is { } peer && IsUp(peer)));
+
+    /// <summary>Returns the setups for a cluster actor system: its serializer's, and its certificates.</summary>
+    public Setup[] Setups(EntityRelay relay, string cluster) => _credentials is null
+        ? [new WireSetup(relay, cluster, _around.Metrics)]
+        : [new WireSetup(relay, cluster, _around.Metrics), _credentials.ToSetup(_around.Handshakes)];
+
+    /// <summary>Sets this node's identity and actor system. The previous system must have stopped.</summary>
+    public void Join(NodeIdentity self, ActorSystem system, EntityRelay relay)
+    {
+        system.ActorOf(Props.Create<RelayActor>(relay).WithDispatcher(NodeActors.InlineDispatcher), RelayActor.Name);
         lock (_gate)
         {
             _cluster = Akka.Cluster.Cluster.Get(system);
-            _hub = system.ActorOf(Props.Create(() => new LinkHub(self, _around)), LinkHub.Name);
-            _hub.Tell(_expected);
+            // It is created now, because running a stream blocks the thread until the materializer's actor has started.
+            _materializer = system.Materializer();
+            _monitor = system.ActorOf(Props.Create<PeerMonitor>(self, relay, _around), PeerMonitor.Name);
+            Publish();
         }
     }
 
@@ -73,56 +88,42 @@ internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
             {
                 _expected = expected;
                 _around.Table.Expect(expected.Select(static row => row.Id));
-                _hub.Tell(_expected);
+                Publish();
             }
         }
     }
 
-    public bool IsUp(NodePeer peer) => _around.Table.Find(peer) is not null;
+    public bool IsUp(NodePeer peer) => _around.Table.IsUp(peer);
 
-    public bool TrySend(NodePeer to, IMessage frame, LinkLane lane = LinkLane.Asks)
+    public bool TrySend(NodeEnvelope envelope)
     {
-        if (_around.Table.Find(to) is not { } link)
+        if (!_relays.TryGetValue(envelope.To, out var relay))
         {
-            _around.Metrics.FrameRefused("no_link");
+            CountUnsent(isFull: false);
             return false;
         }
 
-        if (frame.CalculateSize() > LinkFrames.OctetsMax)
-        {
-            _around.Metrics.FrameRefused("too_long");
-            return false;
-        }
-
-        if (!link.Frames.TryAppend(frame.ToByteString(), lane, out var wakes))
-        {
-            _around.Metrics.FrameRefused("full");
-            return false;
-        }
-
-        if (wakes)
-        {
-            link.Actor.Tell(PeerLink.Wake.Instance, ActorRefs.NoSender);
-        }
-
+        relay.Tell(envelope, ActorRefs.NoSender);
         return true;
     }
 
-    /// <summary>Sends a Goodbye on every link, within a time limit.</summary>
+    public void CountUnsent(bool isFull) => _around.Metrics.FrameRefused(isFull ? "full" : "no_link");
+
+    /// <summary>Tells all peers that this node is stopping, within a time limit.</summary>
     public async Task LeaveAsync()
     {
-        IActorRef hub;
+        IActorRef monitor;
         lock (_gate)
         {
-            (hub, _hub) = (_hub, ActorRefs.Nobody);
+            (monitor, _monitor) = (_monitor, ActorRefs.Nobody);
         }
 
-        if (!hub.IsNobody())
+        if (!monitor.IsNobody() && _cluster is { IsTerminated: false })
         {
             try
             {
-                var patience = _around.Options.GoodbyeTimeout;
-                _ = await hub.GracefulStop(patience, LinkHub.Leave.Instance).ConfigureAwait(false);
+                _ = await monitor.GracefulStop(_around.Options.GoodbyeTimeout, PeerMonitor.Signal.Leave)
+                    .ConfigureAwait(false);
             }
             catch (TaskCanceledException)
             {
@@ -135,5 +136,26 @@ internal sealed class NodeLinks : INodeLinks, IAsyncDisposable
     {
         await LeaveAsync().ConfigureAwait(false);
         _credentials?.Dispose();
+    }
+
+    private void Publish()
+    {
+        if (_cluster is not { IsTerminated: false } cluster)
+        {
+            return;
+        }
+
+        var relays = new Dictionary<NodePeer, IActorRef>();
+        foreach (var row in _expected)
+        {
+            if (ClusterAddress.Of(row.Address, _credentials is not null) is { } address)
+            {
+                relays[row.Peer] =
+                    cluster.System.Provider.ResolveActorRef(new RootActorPath(address) / "user" / RelayActor.Name);
+            }
+        }
+
+        _relays = relays;
+        _monitor.Tell(_expected);
     }
 }

@@ -31,8 +31,8 @@ public sealed class ShardLease(LeaseSettings settings, ActorSystem system) : Lea
             return false;
         }
 
-        // Start the entity now; no other message would start it.
-        ClusterSharding.Get(system).ShardRegion(ShardRegions.Name).Tell(ShardRegions.Start(_group));
+        // The spool must be delivered even if no client sends anything to this shard.
+        ClusterSharding.Get(system).ShardRegion(MailRegion.Name).Tell(MailRegion.Start(_group));
         return true;
     }
 

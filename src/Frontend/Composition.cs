@@ -33,6 +33,7 @@ using MailCluster.Shared;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.Logging;
 using ActorSystem = Akka.Actor.ActorSystem;
 
 namespace MailCluster.Frontend;
@@ -177,12 +178,16 @@ internal static class Composition
 
     private static void AddActors(IServiceCollection services, MailClusterOptions options, ClusterNode? cluster)
     {
-        services.AddSingleton(provider =>
+        if (cluster is null)
         {
-            var shards = new ShardActors(provider.GetRequiredService<ActorSystem>());
-            shards.StartAll();
-            return shards;
-        });
+            services.AddSingleton(provider =>
+            {
+                var shards = new ShardActors(provider.GetRequiredService<ActorSystem>());
+                shards.StartAll();
+                return shards;
+            });
+            services.AddSingleton(provider => new Maildrops(provider.GetRequiredService<MailboxRegion>()));
+        }
         services.AddSingleton(new AccountOptions
         {
             Iterations = options.Accounts.ScramIterations,
@@ -196,11 +201,6 @@ internal static class Composition
         services.AddSingleton<AccountMetrics>().AddSingleton<AccountDirectory>().AddDirectories(options.Directories);
         services.AddSingleton<AppPasswordUses>().AddSingleton<UsersWithoutKeys>();
         services.AddSingleton(new MailboxOptions()).AddSingleton<MailboxMetrics>();
-        services.AddSingleton(provider => provider.GetService<ShardAsks>() is { } asks
-            ? new Maildrops(
-                provider.GetRequiredService<MailboxRegion>(), asks, new MaildropLinkOptions(),
-                provider.GetRequiredService<MaildropMetrics>())
-            : new Maildrops(provider.GetRequiredService<MailboxRegion>()));
         services.AddSingleton(provider => new MailboxRegion(
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<IMailStore>().Mailboxes,
             provider.GetRequiredService<IMailStore>().Committer, provider.GetRequiredService<MailboxOptions>(),
@@ -222,22 +222,24 @@ internal static class Composition
         });
         services.AddSingleton<LimitsMetrics>().AddSingleton(provider => new SourceLimits(
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<SourceLimitOptions>(),
-            provider.GetRequiredService<LimitsMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
-            provider.GetService<ShardAsks>()));
+            provider.GetRequiredService<LimitsMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
         services.AddSingleton<SpoolMetrics>().AddSingleton(provider => new Spool(
             provider.GetRequiredService<ActorSystem>(), provider.GetRequiredService<MailboxRegion>(),
             provider.GetRequiredService<ISpoolStore>(), new SpoolOptions(),
             provider.GetRequiredService<SpoolMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
-            provider.GetService<ShardAsks>(), provider.GetRequiredService<MailTrace>(),
+            provider.GetRequiredService<MailTrace>(),
             provider.GetRequiredService<ElsewhereRows>(), provider.GetRequiredService<SenderReports>()));
         services.AddSingleton(new DeliveryOptions()).AddSingleton<DeliveryMetrics>();
         services.AddSingleton(provider => new MessageAcceptor(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<Spool>(),
             provider.GetRequiredService<IMailStore>().Bodies, provider.GetRequiredService<DeliveryOptions>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<DeliveryMetrics>(),
-            provider.GetRequiredService<ILoggerFactory>(), provider.GetService<ShardAsks>(),
+            provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<DeliveryAnswers>()));
-        services.AddSingleton<MessageImporter>();
+        services.AddSingleton(provider => new MessageImporter(
+            provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<IMailboxStore>(),
+            provider.GetRequiredService<DeliveryOptions>(), provider.GetRequiredService<TimeProvider>(),
+            provider.GetRequiredService<DeliveryMetrics>(), provider.GetRequiredService<OpenFolders>()));
         services.AddSingleton(provider => provider.GetRequiredService<IMailStore>().Mailboxes);
     }
 
@@ -304,8 +306,7 @@ internal static class Composition
         services.AddSingleton<SaslOffer>().AddSingleton<SecurityContexts>();
         services.AddSingleton<Logins>().AddSingleton<LoginWatch>().AddMessages();
         services.AddSingleton(provider => new OpenFolders(
-            provider.GetRequiredService<IMailStore>().Folders, provider.GetRequiredService<MailboxRegion>(),
-            provider.GetService<ShardAsks>()));
+            provider.GetRequiredService<IMailStore>().Folders, provider.GetRequiredService<MailboxRegion>()));
         services.AddSingleton<EdgeServices>().AddSingleton<Connections>();
         services.AddSingleton(new OriginOptions
         {

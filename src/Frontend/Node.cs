@@ -7,6 +7,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Certificates;
@@ -21,6 +22,7 @@ using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.Logging;
 using ActorSystem = Akka.Actor.ActorSystem;
 
 namespace MailCluster.Frontend;
@@ -97,11 +99,11 @@ internal sealed class Node(
         app.Services.GetService<AcmeService>()?.Start();
         if (cluster is not null)
         {
-            // Register the handler for requests from other nodes before the first link opens.
-            _ = app.Services.GetRequiredService<MessageImporter>();
+            // Register the handlers for requests from other nodes before the node joins.
+            _ = (app.Services.GetRequiredService<MessageImporter>(), app.Services.GetRequiredService<Maildrops>());
             _ = app.Services.GetRequiredService<Admin.NodeQuestions>();
             await cluster.StartAsync(
-                app.Services.GetRequiredService<ShardAsks>(), app.Services.GetRequiredService<IShardResidents>(),
+                app.Services.GetRequiredService<ShardActors>(), app.Services.GetRequiredService<IShardResidents>(),
                 foundation.Loggers, foundation.Meters, app.Lifetime.StopApplication, cancellationToken);
         }
 

@@ -24,6 +24,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 using MailCluster.Storage;
+using Microsoft.Extensions.Logging;
 using ActorSystem = Akka.Actor.ActorSystem;
 using Route = MailCluster.Remote.Routing.Route;
 using RouteOptions = MailCluster.Remote.Routing.RouteOptions;
@@ -51,7 +52,7 @@ internal static class RemoteMail
             [hostName, DomainName.ToAscii(options.Node.Name), .. mail.Exchangers.Select(DomainName.ToAscii)];
         var authorities = Authorities(mail.AuthorityFile);
         services.AddSingleton(mail.Queue).AddSingleton<OutboundMetrics>().AddSingleton<SenderStatusCheck>();
-        services.AddSingleton(provider => new OutboundTells(provider.GetService<ShardAsks>()));
+        services.AddSingleton(provider => new OutboundTells(provider.GetService<EntityRelay>()));
         services.AddSingleton(new SenderRewriting([ForwardingSecret(options, cluster)]))
             .AddSingleton<ForwardedSenders>().AddSingleton<RecipientRoutes>().AddSingleton<ElsewhereRows>();
         services.AddSingleton(provider => new SenderReports(

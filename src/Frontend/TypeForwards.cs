@@ -57,7 +57,9 @@ using MailCluster.Frontend.Cluster;
 [assembly: TypeForwardedTo(typeof(WantedFolders))]
 [assembly: TypeForwardedTo(typeof(WantedMessages))]
 [assembly: TypeForwardedTo(typeof(LeaseDowningProvider))]
+#pragma warning disable CS0618 // The forward keeps this obsolete type available.
 [assembly: TypeForwardedTo(typeof(LinkSerializer))]
+#pragma warning restore CS0618
 [assembly: TypeForwardedTo(typeof(RefusingSerializer))]
 [assembly: TypeForwardedTo(typeof(ShardLease))]
 [assembly: TypeForwardedTo(typeof(ThrottledLogger))]

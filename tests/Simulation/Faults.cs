@@ -168,9 +168,9 @@ internal sealed class Faults(World world)
     private async Task MisplaceAsync(Chance chance)
     {
         world.Sharding.EndsMembers = chance.OneIn(2);
-        world.Sharding.Errors = chance.Between(1, 30) / 100.0;
+        world.Network.RegionErrors = world.Sharding.Errors = chance.Between(1, 30) / 100.0;
         await world.WaitAsync(chance.Milliseconds(500, 5000));
-        world.Sharding.Errors = 0;
+        world.Network.RegionErrors = world.Sharding.Errors = 0;
     }
 
     private Task JumpAsync(Chance chance)

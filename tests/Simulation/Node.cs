@@ -195,19 +195,21 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
         _ = await Member.ReadFirstAsync(CancellationToken.None);
         var (meters, log, time) = (_world.Meters, _log, _process.Time);
         Store = new NodeStore(_world.Database, _process, peer, _chance) { IsCutOff = _isCutOff };
-        _links = new NodeLinks(_world.Network, peer, _process);
         var system = SimulatedActors.Start(_process.Post, time, log, meters);
-        var shards = new ShardActors(system);
-        var asks = new ShardAsks(system, Member.Homes, _links, new ShardAsksOptions(), new AskMetrics(meters), log);
+        var transport = new SimulatedTransport(_world.Network, peer, Member.Homes, system, meters, log)
+        {
+            Process = _process.Deliver,
+        };
+        _links = new NodeLinks(_world.Network, transport, _process);
+        var shards = transport.Entities;
         var region = new MailboxRegion(
             shards, Store, Store.Committer, new MailboxOptions(), new MailboxMetrics(meters), log, null, Member.Homes);
-        Maildrops = new Maildrops(region, asks, new MaildropLinkOptions(), new MaildropMetrics(meters));
-        Folders = new OpenFolders(new NodeFolderStore(Store, _world.Database.Rows), region, asks);
-        var spool = new Spool(system, region, Store, SpoolPaces, new SpoolMetrics(meters), log, asks);
+        Maildrops = new Maildrops(region, new MaildropLinkOptions(), new MaildropMetrics(meters));
+        Folders = new OpenFolders(new NodeFolderStore(Store, _world.Database.Rows), region);
+        var spool = new Spool(system, region, Store, SpoolPaces, new SpoolMetrics(meters), log);
         Acceptor = new MessageAcceptor(
-            region, spool, Store, new DeliveryOptions(), time, new DeliveryMetrics(meters), log, asks);
-        Limits = new SourceLimits(shards, new SourceLimitOptions(), new LimitsMetrics(meters), log, asks);
-        _links.Listen(asks);
+            region, spool, Store, new DeliveryOptions(), time, new DeliveryMetrics(meters), log);
+        Limits = new SourceLimits(shards, new SourceLimitOptions(), new LimitsMetrics(meters), log);
         var residents = new ShardResidents(new MailResidents(region, spool), Limits.Residents!);
         await Member.StartAsync(this, residents, this);
         IsStarted = true;

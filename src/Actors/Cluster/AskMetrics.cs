@@ -37,7 +37,7 @@ public sealed class AskMetrics
         _handled = meter.CreateCounter<long>(
             "mailcluster.cluster.asks.handled", "{ask}",
             "Requests and notifications received from other nodes, by kind.")
-            .WithSeries(("kind", Envelope.Descriptor.Oneofs[0].Fields.Select(field => field.Name)));
+            .WithSeries(("kind", Body.Descriptor.Oneofs[0].Fields.Select(field => field.Name)));
         _waits = meter.CreateCounter<long>(
             "mailcluster.cluster.asks.waits", "{wait}",
             "Times a request waited because its shard was moving or the owning node was unreachable.");
@@ -49,10 +49,15 @@ public sealed class AskMetrics
             "Replies to other nodes that could not be sent because the link was down or its queue was full.");
     }
 
-    internal void Local() => _local.Add(1);
+    internal void Ended(object request, bool isLocal, TimeSpan duration, AskFailure? why)
+    {
+        if (isLocal)
+        {
+            _local.Add(1);
+            return;
+        }
 
-    internal void Remote(Envelope.BodyOneofCase kind, TimeSpan duration, AskFailure? why) =>
-        _remote.Record(duration.TotalSeconds, Kinds[(int)kind], why switch
+        _remote.Record(duration.TotalSeconds, Kinds[(int)EntityWire.KindOf(request)], why switch
         {
             null => Answered,
             AskFailure.NotHere => Elsewhere,
@@ -61,8 +66,9 @@ public sealed class AskMetrics
             AskFailure.MailboxFull => Full,
             _ => Failed,
         });
+    }
 
-    internal void Handled(Envelope.BodyOneofCase kind) => _handled.Add(1, Kinds[(int)kind]);
+    internal void Handled(Body.KindOneofCase kind) => _handled.Add(1, Kinds[(int)kind]);
 
     internal void Waited() => _waits.Add(1);
 
@@ -72,7 +78,7 @@ public sealed class AskMetrics
 
     private static KeyValuePair<string, object?>[] MakeKinds()
     {
-        var fields = Envelope.Descriptor.Oneofs[0].Fields;
+        var fields = Body.Descriptor.Oneofs[0].Fields;
         var kinds = new KeyValuePair<string, object?>[fields.Max(field => field.FieldNumber) + 1];
         Array.Fill(kinds, new("kind", "unknown"));
         foreach (var field in fields)

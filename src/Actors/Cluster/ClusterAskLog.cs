@@ -7,8 +7,8 @@ internal static partial class ClusterAskLog
 {
     [LoggerMessage(
         3200, LogLevel.Warning,
-        "Node {Peer} sent a frame that cannot be parsed, so it was dropped. Check that the nodes run compatible "
-        + "versions.")]
+        "Node {Peer} sent a message that cannot be parsed, so it was dropped. Check that the nodes run compatible "
+            + "versions.")]
     public static partial void Unreadable(ILogger log, NodePeer peer, Exception failure);
 
     [LoggerMessage(3201, LogLevel.Error, "Could not handle a request from node {Peer}.")]

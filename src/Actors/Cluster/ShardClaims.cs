@@ -32,6 +32,18 @@ internal sealed class ShardClaims
     /// <summary>Returns this node's ownership of the group, or null if it does not own it under this lease.</summary>
     public ShardTenure? Find(ShardGroup group) => _homes.Find(group, _lease);
 
+    /// <summary>Like <see cref="Find"/>, and starts to serve the group if it has only been taken so far.</summary>
+    public ShardTenure? Open(ShardGroup group)
+    {
+        var tenure = Find(group);
+        if (tenure is { At: ShardTenure.Stage.Taken, Ending: null })
+        {
+            _homes.Open(tenure);
+        }
+
+        return tenure;
+    }
+
     /// <summary>
     /// Takes ownership of a group. Returns false if it is no longer wanted here or the lease is lost.
     /// </summary>

@@ -141,8 +141,7 @@ internal sealed class DirectDelivery(
         var asks = new Task<MailboxProtocol.Prepared>[mailboxes.Length];
         for (var i = 0; i < asks.Length; i++)
         {
-            asks[i] = region.AskAsync<MailboxProtocol.Prepared>(
-                mailboxes[i], new MailboxProtocol.Prepare(), patience).AsTask();
+            asks[i] = region.PrepareAsync(mailboxes[i], patience).AsTask();
         }
 
         MailboxProtocol.Prepared[] prepared;

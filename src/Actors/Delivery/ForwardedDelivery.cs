@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Google.Protobuf;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -11,28 +12,28 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Forwards a message, with its body, to the one other node that owns all its mailboxes. That node commits it once,
-/// whereas the spool would need two commits. This is safe because a body id can be committed only once: if no reply
-/// arrives, this node spools the message under the same id, and the store accepts only one of the two commits
-/// (invariant I2).
+/// Sends a message, with its body, through the region to its first mailbox, when one other node owns all its mailboxes.
+/// That node commits it once, whereas the spool would need two commits. This is safe because a body id can be committed
+/// only once: if no reply arrives, this node spools the message under the same id, and the store accepts only one of
+/// the two commits (invariant I2).
 /// </summary>
 internal sealed class ForwardedDelivery
 {
     private readonly DirectDelivery _direct;
-    private readonly ShardAsks _asks;
+    private readonly EntityRelay _relay;
     private readonly IBodyStore _bodies;
     private readonly DeliveryOptions _options;
     private readonly DeliveryMetrics _metrics;
 
     public ForwardedDelivery(
-        DirectDelivery direct, ShardAsks asks, IBodyStore bodies, DeliveryOptions options, DeliveryMetrics metrics)
+        DirectDelivery direct, EntityRelay relay, IBodyStore bodies, DeliveryOptions options, DeliveryMetrics metrics)
     {
         _direct = direct;
-        _asks = asks;
+        _relay = relay;
         _bodies = bodies;
         _options = options;
         _metrics = metrics;
-        asks.HandleAsync(Envelope.BodyOneofCase.DeliverMessage, OnDeliverAsync);
+        relay.Answer<DeliverMessage>(OnDeliverAsync);
     }
 
     /// <summary>
@@ -49,7 +50,7 @@ internal sealed class ForwardedDelivery
         NodePeer? one = null;
         foreach (var mailbox in mailboxes)
         {
-            var home = _asks.Homes.Find(ShardId.Of(mailbox));
+            var home = _relay.Homes.Find(ShardId.Of(mailbox));
             if (home.Kind != HomeKind.There || (one is { } before && before != home.Peer))
             {
                 return null;
@@ -71,26 +72,26 @@ internal sealed class ForwardedDelivery
     {
         return MailSpans.Begin("forward", parent, ActivityKind.Client) is { } span
             ? TraceAsync(span)
-            : AskAsync(home, body, command, mailboxes, patience, null);
+            : AskAsync(body, command, mailboxes, patience, null);
 
         async ValueTask<ForwardEnd> TraceAsync(Activity span)
         {
             span.SetTag("mailcluster.node", home.Id.Value);
-            var end = await AskAsync(home, body, command, mailboxes, patience, span);
+            var end = await AskAsync(body, command, mailboxes, patience, span);
             span.End(end.IsDelivered ? null : end.IsUnknown ? "no answer" : "returned");
             return end;
         }
     }
 
     private async ValueTask<ForwardEnd> AskAsync(
-        NodePeer home, StoreOperation.InsertBody body, MailboxCommand.Deliver command,
+        StoreOperation.InsertBody body, MailboxCommand.Deliver command,
         ImmutableArray<MailboxId> mailboxes, TimeSpan patience, Activity? span)
     {
         var ask = new DeliverMessage
         {
             Body = body.Body.Value,
-            // No copy is needed, because the request is serialized before this method returns.
-            Head = UnsafeByteOperations.UnsafeWrap(body.Head),
+            // The region may hold the request after the session has given up and has reused its buffer.
+            Head = ByteString.CopyFrom(body.Head.Span),
             Octets = body.Octets,
             Chunks = body.Chunks,
             WireOctets = command.WireOctets,
@@ -104,16 +105,7 @@ internal sealed class ForwardedDelivery
 
         try
         {
-            var answer = await _asks.AskAsync(
-                home,
-                new Envelope { Shard = ShardAsks.NumberOf(ShardId.Of(mailboxes[0])), DeliverMessage = ask },
-                patience * 2,
-                LinkLane.Bulk);
-            if (answer.MessageDelivered is not { } end)
-            {
-                _metrics.Forwarded(ForwardVerdict.Unknown);
-                return new ForwardEnd(false, mailboxes, true);
-            }
+            var end = await _relay.AskOnceAsync<MessageDelivered>(EntityAddress.Of(mailboxes[0]), ask, patience * 2);
 
             _metrics.Forwarded(end.Delivered ? ForwardVerdict.Delivered : ForwardVerdict.Returned);
             return end.Delivered
@@ -144,14 +136,12 @@ internal sealed class ForwardedDelivery
         }
     }
 
-    private async ValueTask OnDeliverAsync(RemoteAsk ask)
+    private async ValueTask<object> OnDeliverAsync(EntityEnvelope envelope, DeliverMessage deliver)
     {
-        var deliver = ask.Envelope.DeliverMessage;
         ImmutableArray<MailboxId> mailboxes = [.. deliver.Mailboxes.Select(static mailbox => new MailboxId(mailbox))];
         if (!IsSound(deliver, mailboxes))
         {
-            ask.Fail(AskFailure.Failed);
-            return;
+            throw new AskFailedException(AskFailure.Failed);
         }
 
         var end = new DirectEnd(CommitOutcome.Refused, mailboxes);
@@ -163,13 +153,13 @@ internal sealed class ForwardedDelivery
                 new StoreOperation.InsertBody(body, deliver.Head.Memory, deliver.Octets, deliver.Chunks),
                 new MailboxCommand.Deliver(body, checked((uint)deliver.Octets), deliver.WireOctets, traits),
                 mailboxes,
-                ask.Patience / 2,
+                envelope.TimeLeft(_relay.Time) / 2,
                 MailSpans.FromWire(deliver.TraceParent));
         }
 
         var answer = new MessageDelivered { Delivered = end.Outcome == CommitOutcome.Committed };
         answer.Mailboxes.AddRange(end.Mailboxes.Select(static mailbox => mailbox.Value));
-        ask.Answer(new Envelope { MessageDelivered = answer });
+        return answer;
     }
 
     /// <summary>

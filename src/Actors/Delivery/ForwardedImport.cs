@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Shards;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
@@ -14,33 +15,33 @@ namespace MailCluster.Actors.Delivery;
 /// </summary>
 internal sealed class ForwardedImport
 {
-    private readonly ShardAsks _asks;
+    private readonly EntityRelay _relay;
     private readonly DeliveryOptions _options;
 
     /// <param name="import">
     /// Imports a message into a mailbox that this node owns. Its code up to the first await runs in request order.
     /// </param>
     public ForwardedImport(
-        ShardAsks asks, DeliveryOptions options, Func<ImportedMessage, Task<ImportVerdict>> import)
+        EntityRelay relay, DeliveryOptions options, Func<ImportedMessage, Task<ImportVerdict>> import)
     {
-        _asks = asks;
+        _relay = relay;
         _options = options;
-        asks.HandleAsync(Envelope.BodyOneofCase.ImportMessage, ask => AnswerAsync(ask, import));
+        relay.Answer<ImportMessage>((_, request) => AnswerAsync(request, import));
     }
 
     /// <summary>
     /// Sends the request before it returns its task. The result is <see cref="ImportVerdict.Unavailable"/> also if the
     /// outcome is unknown.
     /// </summary>
-    public async Task<ImportVerdict> AskAsync(NodePeer home, ImportedMessage message)
+    public async Task<ImportVerdict> AskAsync(ImportedMessage message)
     {
         var ask = new ImportMessage
         {
             Mailbox = message.Mailbox.Value,
             Key = message.Key,
             Body = message.Body.Value,
-            // No copy is needed, because the request is serialized before this method returns.
-            Head = UnsafeByteOperations.UnsafeWrap(message.Head),
+            // The region may hold the request after the importer has given up and has reused its buffer.
+            Head = ByteString.CopyFrom(message.Head.Span),
             Octets = message.Octets,
             Chunks = message.Chunks,
             WireOctets = message.WireOctets,
@@ -54,12 +55,9 @@ internal sealed class ForwardedImport
 
         try
         {
-            var answer = await _asks.AskAsync(
-                home,
-                new Envelope { Shard = ShardAsks.NumberOf(ShardId.Of(message.Mailbox)), ImportMessage = ask },
-                _options.ImportPatience * 2,
-                LinkLane.Bulk);
-            return answer.MessageImported?.Outcome switch
+            var answer = await _relay.AskOnceAsync<MessageImported>(
+                EntityAddress.Of(message.Mailbox), ask, _options.ImportPatience * 2);
+            return answer.Outcome switch
             {
                 MessageImported.Types.Outcome.Stored => ImportVerdict.Stored,
                 MessageImported.Types.Outcome.AlreadyThere => ImportVerdict.AlreadyThere,
@@ -73,35 +71,18 @@ internal sealed class ForwardedImport
         }
     }
 
-    private static async ValueTask AnswerAsync(RemoteAsk ask, Func<ImportedMessage, Task<ImportVerdict>> import)
-    {
-        if (Read(ask.Envelope.ImportMessage) is not { } message)
+    private static async ValueTask<object> AnswerAsync(
+        ImportMessage request, Func<ImportedMessage, Task<ImportVerdict>> import) => new MessageImported
         {
-            ask.Fail(AskFailure.Failed);
-            return;
-        }
-
-        var verdict = await import(message);
-        if (verdict == ImportVerdict.NotHere)
-        {
-            ask.Fail(AskFailure.NotHere);
-            return;
-        }
-
-        ask.Answer(new Envelope
-        {
-            MessageImported = new MessageImported
+            Outcome = await import(Read(request) ?? throw new AskFailedException(AskFailure.Failed)) switch
             {
-                Outcome = verdict switch
-                {
-                    ImportVerdict.Stored => MessageImported.Types.Outcome.Stored,
-                    ImportVerdict.AlreadyThere => MessageImported.Types.Outcome.AlreadyThere,
-                    ImportVerdict.UniqueIdTaken => MessageImported.Types.Outcome.UniqueIdTaken,
-                    _ => MessageImported.Types.Outcome.Unavailable,
-                },
+                ImportVerdict.NotHere => throw new AskFailedException(AskFailure.NotHere),
+                ImportVerdict.Stored => MessageImported.Types.Outcome.Stored,
+                ImportVerdict.AlreadyThere => MessageImported.Types.Outcome.AlreadyThere,
+                ImportVerdict.UniqueIdTaken => MessageImported.Types.Outcome.UniqueIdTaken,
+                _ => MessageImported.Types.Outcome.Unavailable,
             },
-        });
-    }
+        };
 
     /// <summary>Returns null for an invalid request, which comes from another version or a bug.</summary>
     private static ImportedMessage? Read(ImportMessage ask)

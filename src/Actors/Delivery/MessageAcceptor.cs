@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
@@ -18,7 +19,7 @@ namespace MailCluster.Actors.Delivery;
 /// in time, one write batch writes the body and its spool rows instead. The verdict always comes from the outcome of a
 /// write batch: a timeout can cancel a mailbox's contribution, but never decides a commit.
 /// </summary>
-public sealed class MessageAcceptor
+public sealed partial class MessageAcceptor
 {
     private static readonly Comparer<MailboxId> ByNumber =
         Comparer<MailboxId>.Create(static (left, right) => left.Value.CompareTo(right.Value));
@@ -32,7 +33,6 @@ public sealed class MessageAcceptor
     private readonly MailTrace? _trace;
     private readonly DeliveryAnswers? _answers;
 
-    /// <param name="asks">Null on a single node.</param>
     /// <param name="trace">Records deliveries in the message trace. May be null.</param>
     /// <param name="answers">Sends DSNs and out-of-office replies. If null, none are sent.</param>
     public MessageAcceptor(
@@ -43,13 +43,12 @@ public sealed class MessageAcceptor
         TimeProvider time,
         DeliveryMetrics metrics,
         ILoggerFactory log,
-        ShardAsks? asks = null,
         MailTrace? trace = null,
         DeliveryAnswers? answers = null)
     {
         _answers = answers;
         _direct = new DirectDelivery(region, options, time, metrics, log.CreateLogger("MailCluster.Delivery"));
-        _forwarded = asks is null ? null : new ForwardedDelivery(_direct, asks, bodies, options, metrics);
+        _forwarded = region.Relay is { } relay ? new ForwardedDelivery(_direct, relay, bodies, options, metrics) : null;
         _spool = spool;
         _options = options;
         _time = time;

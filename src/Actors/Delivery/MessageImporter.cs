@@ -13,7 +13,7 @@ namespace MailCluster.Actors.Delivery;
 /// Imports messages from other servers into a mailbox exactly once. The commit that stores a message also stores its
 /// import key, and the store rejects a duplicate key.
 /// </summary>
-public sealed class MessageImporter
+public sealed partial class MessageImporter
 {
     private readonly MailboxRegion _region;
     private readonly IMailboxStore _store;
@@ -23,14 +23,13 @@ public sealed class MessageImporter
     private readonly ForwardedImport? _forwarded;
     private readonly OpenFolders? _folders;
 
-    /// <param name="asks">
-    /// Null on a single node. In a cluster, create the importer before the first link opens, because other nodes may
-    /// send requests at once.
-    /// </param>
+    /// <summary>
+    /// In a cluster, create the importer before the node joins: other nodes may send requests at once.
+    /// </summary>
     /// <param name="folders">May be null if no message has a <see cref="ImportedMessage.Place"/>.</param>
     public MessageImporter(
         MailboxRegion region, IMailboxStore store, DeliveryOptions options, TimeProvider time, DeliveryMetrics metrics,
-        ShardAsks? asks = null, OpenFolders? folders = null)
+        OpenFolders? folders = null)
     {
         _folders = folders;
         _region = region;
@@ -38,7 +37,7 @@ public sealed class MessageImporter
         _options = options;
         _time = time;
         _metrics = metrics;
-        _forwarded = asks is null ? null : new ForwardedImport(asks, options, ImportHereAsync);
+        _forwarded = region.Relay is { } relay ? new ForwardedImport(relay, options, ImportHereAsync) : null;
     }
 
     /// <summary>
@@ -75,9 +74,9 @@ public sealed class MessageImporter
     /// </param>
     public Task<ImportVerdict> ImportAsync(ImportedMessage message, NodePeer? home) =>
         message.Place is { } place ? PutAsync(message, place)
-        : home is not { } there ? ImportHereAsync(message)
+        : home is null ? ImportHereAsync(message)
         : _forwarded is null || HomeOf(message.Mailbox) != home ? Task.FromResult(ImportVerdict.NotHere)
-        : _forwarded.AskAsync(there, message);
+        : _forwarded.AskAsync(message);
 
     private async Task<ImportVerdict> PutAsync(ImportedMessage message, ImportPlace place)
     {

@@ -17,7 +17,7 @@ namespace MailCluster.Actors.Delivery;
 /// The queue of accepted messages that could not be delivered to their mailboxes immediately. One write batch stores
 /// the body and a row per mailbox. Delivery then continues in the background and survives restarts.
 /// </summary>
-public sealed class Spool
+public sealed partial class Spool
 {
     private readonly ISpoolStore _store;
     private readonly ICommitter _committer;
@@ -31,7 +31,6 @@ public sealed class Spool
     private readonly ILogger _log;
 
     /// <summary>Creates the spool and immediately starts delivering the rows that are already stored.</summary>
-    /// <param name="asks">Null on a single node.</param>
     /// <param name="trace">Records queued and delivered copies in the message trace. May be null.</param>
     /// <param name="elsewhere">May be null if no message has remote recipients.</param>
     /// <param name="reports">Creates bounces and other DSNs. If null, none are sent.</param>
@@ -42,7 +41,6 @@ public sealed class Spool
         SpoolOptions options,
         SpoolMetrics metrics,
         ILoggerFactory log,
-        ShardAsks? asks = null,
         MailTrace? trace = null,
         ElsewhereRows? elsewhere = null,
         SenderReports? reports = null)
@@ -56,7 +54,7 @@ public sealed class Spool
         _log = log.CreateLogger("MailCluster.Delivery");
         _waits = new AcknowledgementWaits(options.WaitersMax, _time);
         metrics.Observe(() => store.Count, () => _waits.Count, _time);
-        _tells = new SpoolNotifications(asks, _waits, options, metrics, WakeHere);
+        _tells = new SpoolNotifications(region.Relay, _waits, options, metrics, WakeHere);
         var courier = new SpoolSender(region, store, _tells, options, _time, metrics, trace, reports, Committed, _log);
         _actor = system.ActorOf(
             SpoolActor.Props(courier, store, options, metrics, region.Homes, _time), "spool");

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Shards;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 
@@ -14,51 +15,49 @@ namespace MailCluster.Actors.Delivery;
 /// </summary>
 internal sealed class SpoolNotifications
 {
-    private const int HopsMax = 2;
-
     private readonly Lock _gate = new();
     private readonly SortedDictionary<long, (MailboxId Mailbox, NodePeer Told)> _awaited = [];
     private readonly RemoteWaits _foreign;
-    private readonly ShardAsks? _asks;
+    private readonly EntityRelay? _relay;
     private readonly AcknowledgementWaits _waits;
     private readonly SpoolOptions _options;
     private readonly SpoolMetrics _metrics;
     private readonly Action<ImmutableArray<MailboxId>> _wake;
 
-    /// <param name="asks">Null on a single node.</param>
+    /// <param name="relay">Null on a single node.</param>
     /// <param name="wake">Triggers delivery to the given mailboxes on this node.</param>
     public SpoolNotifications(
-        ShardAsks? asks,
+        EntityRelay? relay,
         AcknowledgementWaits waits,
         SpoolOptions options,
         SpoolMetrics metrics,
         Action<ImmutableArray<MailboxId>> wake)
     {
-        _asks = asks;
+        _relay = relay;
         _waits = waits;
         _options = options;
         _metrics = metrics;
         _wake = wake;
         _foreign = new RemoteWaits(options.ForeignRowsMax);
-        if (asks is not null)
+        if (relay is not null)
         {
-            asks.Handle(Envelope.BodyOneofCase.SpoolArrived, OnArrived);
-            asks.Handle(Envelope.BodyOneofCase.SpoolEnded, OnEnded);
-            asks.Homes.Changed += OnHomesChanged;
-            asks.LinkDown += _foreign.Drop;
+            relay.Handle<SpoolArrived>((sent, arrived) => OnArrived(sent.From, arrived));
+            relay.Handle<SpoolEnded>((_, ended) => EndWaits(ended.Rows));
+            relay.Homes.Changed += OnHomesChanged;
+            relay.LinkDown += _foreign.Drop;
         }
     }
 
     /// <summary>Triggers delivery to mailboxes that have due rows for which no session waits.</summary>
     public void Wake(ImmutableArray<MailboxId> mailboxes)
     {
-        if (_asks is null)
+        if (_relay is null)
         {
             _wake(mailboxes);
         }
         else
         {
-            Tell([.. mailboxes.Select(static mailbox => (mailbox, 0L))], _asks.Homes.Self, hops: 0);
+            Tell([.. mailboxes.Select(static mailbox => (mailbox, 0L))]);
         }
     }
 
@@ -70,7 +69,7 @@ internal sealed class SpoolNotifications
     {
         ImmutableArray<MailboxId> awaited =
         [
-            .. _foreign.Mailboxes.Where(mailbox => _asks!.Homes.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here),
+            .. _foreign.Mailboxes.Where(mailbox => _relay!.Homes.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here),
         ];
         if (!awaited.IsEmpty)
         {
@@ -82,7 +81,7 @@ internal sealed class SpoolNotifications
     /// <param name="isAwaited">True if a session waits for their delivery.</param>
     public void Committed(ImmutableArray<SpoolId> rows, ImmutableArray<MailboxId> mailboxes, bool isAwaited)
     {
-        if (_asks is null)
+        if (_relay is null)
         {
             _wake(mailboxes);
             return;
@@ -100,13 +99,13 @@ internal sealed class SpoolNotifications
             }
         }
 
-        Tell(told, _asks.Homes.Self, hops: 0);
+        Tell(told);
     }
 
     /// <summary>Stops tracking rows for which no session waits any more.</summary>
     public void Forget(ImmutableArray<SpoolId> rows)
     {
-        if (_asks is null)
+        if (_relay is null)
         {
             return;
         }
@@ -128,7 +127,7 @@ internal sealed class SpoolNotifications
             _waits.Ended(row);
         }
 
-        if (_asks is null)
+        if (_relay is null)
         {
             return;
         }
@@ -137,7 +136,7 @@ internal sealed class SpoolNotifications
         {
             var ended = new SpoolEnded();
             ended.Rows.AddRange(group.Rows);
-            _asks.Tell(group.Peer, new Envelope { SpoolEnded = ended });
+            _relay.Tell(group.Peer, ended);
         }
     }
 
@@ -145,29 +144,23 @@ internal sealed class SpoolNotifications
     public ImmutableArray<SpoolId> ForeignRows(MailboxId mailbox) => _foreign.Of(mailbox);
 
     /// <summary>Notifies each mailbox's owner, which may be this node, about waiting rows.</summary>
-    private void Tell(ImmutableArray<(MailboxId Mailbox, long Row)> rows, NodePeer acceptor, uint hops)
+    private void Tell(ImmutableArray<(MailboxId Mailbox, long Row)> rows)
     {
         List<MailboxId> here = [];
-        SortedDictionary<(NodeId, Incarnation), SpoolArrived> there = [];
-        foreach (var (mailbox, row) in rows)
+        foreach (var shard in rows.GroupBy(static row => ShardId.Of(row.Mailbox)))
         {
-            var home = _asks!.Homes.Find(ShardId.Of(mailbox));
-            if (home.Kind == HomeKind.There)
-            {
-                Note(row, home.Peer);
-                Add(there, home.Peer, mailbox, row, acceptor, hops);
-                continue;
-            }
-
-            // Record the wait even if the mailbox is still moving here: the accepting node notifies only once.
-            if (acceptor != _asks.Homes.Self && row != 0)
-            {
-                _foreign.Add(new SpoolId(row), mailbox, acceptor);
-            }
-
+            // The owner of a shard that is moving is notified when it is known.
+            var home = _relay!.Homes.Find(shard.Key);
             if (home.Kind == HomeKind.Here)
             {
-                here.Add(mailbox);
+                here.AddRange(shard.Select(static row => row.Mailbox));
+            }
+            else if (home.Kind == HomeKind.There)
+            {
+                foreach (var part in shard.Chunk(_options.RowsPerTell))
+                {
+                    Send(shard.Key, home.Peer, part);
+                }
             }
         }
 
@@ -175,47 +168,26 @@ internal sealed class SpoolNotifications
         {
             _wake([.. here]);
         }
-
-        foreach (var ((node, incarnation), arrived) in there)
-        {
-            Send(new NodePeer(node, incarnation), arrived);
-        }
     }
 
-    private void Add(
-        SortedDictionary<(NodeId, Incarnation), SpoolArrived> there, NodePeer peer, MailboxId mailbox, long row,
-        NodePeer acceptor, uint hops)
+    private void Send(ShardId shard, NodePeer owner, (MailboxId Mailbox, long Row)[] rows)
     {
-        if (!there.TryGetValue((peer.Id, peer.Incarnation), out var arrived))
+        var arrived = new SpoolArrived();
+        foreach (var (mailbox, row) in rows)
         {
-            arrived = new SpoolArrived
-            {
-                Node = acceptor.Id.Value, Incarnation = acceptor.Incarnation.Value, Hops = hops,
-            };
-            there.Add((peer.Id, peer.Incarnation), arrived);
+            Note(row, owner);
+            arrived.Mailboxes.Add(mailbox.Value);
+            arrived.Rows.Add(row);
         }
 
-        arrived.Mailboxes.Add(mailbox.Value);
-        arrived.Rows.Add(row);
-        if (arrived.Rows.Count == _options.RowsPerTell)
+        if (_relay!.Tell(EntityAddress.Of(shard), arrived))
         {
-            Send(peer, arrived);
-            there.Remove((peer.Id, peer.Incarnation));
+            _metrics.Told(rows.Length);
         }
-    }
-
-    private void Send(NodePeer peer, SpoolArrived arrived)
-    {
-        if (_asks!.Tell(peer, new Envelope { SpoolArrived = arrived }))
+        else
         {
-            _metrics.Told(arrived.Rows.Count);
-            return;
-        }
-
-        // An unreachable node cannot report back. The message is durable, so do not delay its 250.
-        foreach (var row in arrived.Rows)
-        {
-            _waits.Ended(new SpoolId(row));
+            // An unreachable node cannot report back. The message is durable, so do not delay its 250.
+            EndWaits(arrived.Rows);
         }
     }
 
@@ -230,21 +202,24 @@ internal sealed class SpoolNotifications
         }
     }
 
-    private void OnArrived(RemoteAsk tell)
+    private void OnArrived(NodePeer acceptor, SpoolArrived arrived)
     {
-        var arrived = tell.Envelope.SpoolArrived;
-        if (arrived.Mailboxes.Count == arrived.Rows.Count && arrived.Hops <= HopsMax)
+        ImmutableArray<MailboxId> mailboxes = [.. arrived.Mailboxes.Select(static mailbox => new MailboxId(mailbox))];
+        foreach (var (mailbox, row) in mailboxes.Zip(arrived.Rows))
         {
-            Tell(
-                [.. arrived.Mailboxes.Zip(arrived.Rows, static (mailbox, row) => (new MailboxId(mailbox), row))],
-                new NodePeer(new(arrived.Node), new(arrived.Incarnation)),
-                arrived.Hops + 1);
+            // Record the wait even if the mailbox is still moving here: the accepting node notifies only once.
+            if (acceptor != _relay!.Homes.Self && row != 0)
+            {
+                _foreign.Add(new SpoolId(row), mailbox, acceptor);
+            }
         }
+
+        _wake(mailboxes);
     }
 
-    private void OnEnded(RemoteAsk tell)
+    private void EndWaits(IEnumerable<long> rows)
     {
-        foreach (var row in tell.Envelope.SpoolEnded.Rows)
+        foreach (var row in rows)
         {
             _waits.Ended(new SpoolId(row));
         }
@@ -260,9 +235,9 @@ internal sealed class SpoolNotifications
         {
             foreach (var (row, (mailbox, told)) in _awaited)
             {
-                var home = _asks!.Homes.Find(ShardId.Of(mailbox));
+                var home = _relay!.Homes.Find(ShardId.Of(mailbox));
                 if ((home.Kind == HomeKind.There && home.Peer != told)
-                    || (home.Kind == HomeKind.Here && told != _asks.Homes.Self))
+                    || (home.Kind == HomeKind.Here && told != _relay.Homes.Self))
                 {
                     moved.Add((mailbox, row));
                 }
@@ -270,13 +245,13 @@ internal sealed class SpoolNotifications
 
             foreach (var (mailbox, row) in moved)
             {
-                _awaited[row] = (mailbox, _asks!.Homes.Self);
+                _awaited[row] = (mailbox, _relay!.Homes.Self);
             }
         }
 
         if (moved.Count > 0)
         {
-            Tell([.. moved], _asks!.Homes.Self, hops: 0);
+            Tell([.. moved]);
         }
     }
 }

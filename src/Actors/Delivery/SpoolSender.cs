@@ -61,8 +61,7 @@ internal sealed class SpoolSender(
         try
         {
             var since = time.GetTimestamp();
-            var prepared = await region.AskAsync<MailboxProtocol.Prepared>(
-                mailbox, new MailboxProtocol.Prepare(), options.VisitDeadline);
+            var prepared = await region.PrepareAsync(mailbox, options.VisitDeadline);
             if (prepared.Readiness == MailboxReadiness.Gone)
             {
                 return await ParkAsync(mailbox, rows, guard);

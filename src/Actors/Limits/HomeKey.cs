@@ -1,3 +1,4 @@
+using System.Globalization;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -11,6 +12,9 @@ namespace MailCluster.Actors.Limits;
 /// </summary>
 internal readonly record struct HomeKey
 {
+    /// <summary>The start of an entity id, by the number of the kind.</summary>
+    private static readonly string[] Prefixes = ["", "ipv4", "ipv6", "user", "name", "listener"];
+
     private readonly Kind _kind;
     private readonly ulong _value;
     private readonly string? _binding;
@@ -18,8 +22,6 @@ internal readonly record struct HomeKey
     private HomeKey(Kind kind, ulong value, string? binding) => (_kind, _value, _binding) = (kind, value, binding);
 
     public bool IsSource => _kind is Kind.Ipv4 or Kind.Ipv6;
-
-    public bool HoldsPermits => IsSource || _kind == Kind.User;
 
     /// <summary>
     /// The shard that counts this key; the same in every process and version. This hash needs no secret: a client that
@@ -61,6 +63,20 @@ internal readonly record struct HomeKey
         subject is { Kind: > Kind.Unknown and <= Kind.Binding }
             ? new(subject.Kind, subject.Value, subject.Kind == Kind.Binding ? subject.Binding : null)
             : null;
+
+    /// <summary>Parses the result of <see cref="ToEntityId"/>.</summary>
+    public static HomeKey OfEntityId(string id)
+    {
+        var parts = id.Split('-', 3);
+        return new(
+            (Kind)Array.IndexOf(Prefixes, parts[0]),
+            ulong.Parse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture),
+            parts.Length > 2 ? parts[2] : null);
+    }
+
+    /// <summary>Returns the id of the key's entity, such as "ipv4-c0000201" or "listener-0-gateway".</summary>
+    public string ToEntityId() => string.Create(
+        CultureInfo.InvariantCulture, $"{Prefixes[(int)_kind]}-{_value:x}{(_binding is null ? "" : "-")}{_binding}");
 
     public LimitSubject ToWire() => new() { Kind = _kind, Value = _value, Binding = _binding ?? "" };
 

@@ -12,7 +12,7 @@ internal static partial class LimitsLog
 
     [LoggerMessage(
         2101, LogLevel.Warning,
-        "The limits actor of {Shard} was restarted. Its message rate counters were reset; this node's {Permits} "
-        + "counted connections are kept.")]
+        "The limits actor of {Shard} was restarted. Its message rate counters were reset; its {Permits} counted "
+            + "connections are kept.")]
     public static partial void BeginsAnew(ILogger log, string shard, int permits);
 }

@@ -6,18 +6,16 @@ namespace MailCluster.Actors.Limits;
 
 /// <summary>
 /// Limits failed logins across all connections, protocols and nodes. Failures are counted per client address and per
-/// login name, each on the node that owns its shard (decision 10).
+/// login name, each by its source entity (decision 10).
 /// </summary>
 public sealed class LogonLimits
 {
     private readonly ShardActors _shards;
-    private readonly LimitPeers? _peers;
     private readonly TimeSpan _deadline;
     private readonly LimitsMetrics _metrics;
 
-    internal LogonLimits(
-        ShardActors shards, LimitPeers? peers, TimeSpan deadline, LimitsMetrics metrics) =>
-        (_shards, _peers, _deadline, _metrics) = (shards, peers, deadline, metrics);
+    internal LogonLimits(ShardActors shards, TimeSpan deadline, LimitsMetrics metrics) =>
+        (_shards, _deadline, _metrics) = (shards, deadline, metrics);
 
     /// <summary>
     /// Call before checking a password. If the owning node does not reply in time, the attempt is allowed.
@@ -62,10 +60,8 @@ public sealed class LogonLimits
     {
         try
         {
-            var ask = new LogonAsk(_shards, home, from);
-            return await (_peers is null || _peers.IsHere(home)
-                ? ask.AskHere(_deadline)
-                : _peers.Asks.RouteAsync<LogonAsk, LogonVerdict>(ask, _deadline));
+            return await _shards.AskAsync<LogonVerdict>(
+                EntityAddress.Of(home), new SourceProtocol.JudgeLogon(from), _deadline, isRepeatable: true);
         }
         catch (AskFailedException)
         {
@@ -73,27 +69,10 @@ public sealed class LogonLimits
         }
     }
 
-    /// <summary>Notifies the key's owner. If the shard is moving or unreachable, this attempt goes uncounted.</summary>
-    private void Tell(HomeKey home, SourceKey? from, bool isSuccess)
-    {
-        if (_peers is null || _peers.IsHere(home))
-        {
-            _shards.TellAtOnce(
-                home.Shard,
-                isSuccess && from is { } source
-                    ? new SourceProtocol.LogonSucceeded(home, source)
-                    : new SourceProtocol.LogonFailed(home, from));
-            return;
-        }
-
-        _peers.Tell(home, new Envelope
-        {
-            LogonEnded = new LogonEnded
-            {
-                Subject = home.ToWire(),
-                Source = from is { } other ? HomeKey.Of(other).ToWire() : null,
-                IsSuccess = isSuccess,
-            },
-        });
-    }
+    /// <summary>Notifies the key's entity. If it is unreachable, this attempt goes uncounted.</summary>
+    private void Tell(HomeKey home, SourceKey? from, bool isSuccess) => _shards.Tell(
+        EntityAddress.Of(home),
+        isSuccess && from is { } source
+            ? new SourceProtocol.LogonSucceeded(source)
+            : new SourceProtocol.LogonFailed(from));
 }

@@ -11,7 +11,7 @@ public sealed record SourceLimitOptions
 
     /// <summary>
     /// Maximum addresses, users and listeners with open connections or messages in the last minute. The default of
-    /// 250,000 (100 MB if each has both) allows 4000 new senders a second. Beyond it, a new client gets
+    /// 250,000 (about 1.1 KB each, or 1.9 KB with both) allows 4000 new senders a second. Beyond it, a new client gets
     /// <see cref="Admission.Unreachable"/>.
     /// </summary>
     public int HomesMax { get; init; } = 250_000;

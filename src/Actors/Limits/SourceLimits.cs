@@ -10,49 +10,42 @@ namespace MailCluster.Actors.Limits;
 
 /// <summary>
 /// Cluster-wide limits: open connections, message rates, failed logins and tarpit delays. Each client address or user
-/// is counted by exactly one shard actor in the cluster (invariant I6).
+/// is counted by exactly one source entity in the cluster (invariant I6).
 /// </summary>
-public sealed class SourceLimits
+public sealed partial class SourceLimits
 {
     private static readonly TimeSpan LateLogInterval = TimeSpan.FromMinutes(1);
 
     private readonly ShardActors _shards;
     private readonly HeldPermits _held;
     private readonly Refusals _refusals;
-    private readonly LimitPeers? _peers;
+    private readonly LimitResidents? _residents;
     private readonly TimeSpan _deadline;
     private readonly LimitsMetrics _metrics;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private long _lateLogged = long.MinValue;
 
-    /// <param name="asks">Sends requests to other nodes; null on a single node.</param>
-    public SourceLimits(
-        ShardActors shards, SourceLimitOptions options, LimitsMetrics metrics, ILoggerFactory log,
-        ShardAsks? asks = null)
+    public SourceLimits(ShardActors shards, SourceLimitOptions options, LimitsMetrics metrics, ILoggerFactory log)
     {
         _shards = shards;
         var comparer = new HomeKey.Comparer(options.HashSecret);
         _metrics = metrics;
         _time = NodeSetup.Of(shards.System).Time;
         _log = log.CreateLogger("MailCluster.Limits");
-        _held = new HeldPermits(comparer, isPartOfCluster: asks is not null);
+        _held = new HeldPermits(comparer, isPartOfCluster: shards.Relay is not null);
         _refusals = new Refusals(options, _time, comparer);
-        _peers = asks is null ? null : new LimitPeers(shards, asks, _held, _refusals, options, metrics, comparer);
-        _deadline = asks is null ? options.AskDeadline : options.ClusterAskDeadline;
-        var debts = new TarpitDelays(options, _time, comparer);
-        var failures = new LogonFailures(options.Logons, _time, comparer);
-        var remembered = new OwnerCache(options.HomesMax);
-        shards.Sources = SourcesActor.Props(new SourceDependencies(
-            options, comparer, remembered, _held, _peers?.Known, debts, failures,
-            _peers is null ? _refusals.Free : _peers.Freed, _time, _log));
-        _peers?.Start();
-        Logons = new LogonLimits(shards, _peers, options.AskDeadline, metrics);
-        metrics.Observe(() => remembered.Count, () => _held.Count, () => debts.Count, () => failures.Count);
-        if (_peers is not null)
-        {
-            metrics.Observe(() => _peers.Known.Count, () => _peers.Known.CountOfSilent);
-        }
+        _deadline = shards.Relay is null ? options.AskDeadline : options.ClusterAskDeadline;
+        Entities = new LiveEntities(shards.System, options.IdleTimeout / SourceActor.SweepsPerIdleTimeout);
+        var parts = new SourceDependencies(
+            shards, options, Entities, shards.Relay is { } relay ? new PermitReports(relay, _held, comparer) : null,
+            new TarpitDelays(options, _time, comparer), new LogonFailures(options.Logons, _time, comparer), _refusals,
+            _time, _log);
+        shards.Sources = SourceActor.Props(parts);
+        _residents = shards.Relay is null ? null : new LimitResidents(parts, _held, metrics);
+        Logons = new LogonLimits(shards, options.AskDeadline, metrics);
+        metrics.Observe(
+            () => parts.Occupied.Count, () => _held.Count, () => parts.Debts.Count, () => parts.Failures.Count);
     }
 
     /// <summary>Returns the shard that counts this key. It is the same in every process and version.</summary>
@@ -68,7 +61,10 @@ public sealed class SourceLimits
     public static ShardId ShardOf(string binding, RateKey key) => HomeKey.Of(binding, key).Shard;
 
     /// <summary>Must be notified when this node gains or loses shards; null on a single node.</summary>
-    public IShardResidents? Residents => _peers;
+    public IShardResidents? Residents => _residents;
+
+    /// <summary>The source entities that run on this node.</summary>
+    internal LiveEntities Entities { get; }
 
     public LogonLimits Logons { get; }
 
@@ -93,7 +89,7 @@ public sealed class SourceLimits
         Release(HomeKey.Of(user), connection);
 
     /// <summary>
-    /// Admits a connection after an <see cref="Admission.Unreachable"/> result, unless the connections known to this
+    /// Admits a connection after an <see cref="Admission.Unreachable"/> result, unless the connections of this
     /// node already reach the limit. If it returns true, the connection holds a permit that must be released as usual;
     /// the shard's owner learns of it from the next report.
     /// </summary>
@@ -101,12 +97,19 @@ public sealed class SourceLimits
     public bool TryHoldUnasked(string binding, SourceKey source, long connection, int limit)
     {
         var home = HomeKey.Of(source);
-        if (!_held.TryHold(home, binding, connection, limit, _peers?.Known.CountOf(home, binding) ?? 0, out _, true))
+        var version = _held.Request(home, binding, connection);
+        if (!_held.TryHold(home, binding, connection, limit))
         {
+            Release(home, connection);
             return false;
         }
 
-        _peers?.ReportSoon(home);
+        if (_residents is null)
+        {
+            _shards.Tell(EntityAddress.Of(home), new SourceProtocol.Admit(binding, connection, int.MaxValue, version));
+        }
+
+        _residents?.ReportSoon(home.Shard);
         _metrics.AdmittedUnasked();
         return true;
     }
@@ -118,28 +121,18 @@ public sealed class SourceLimits
     public ValueTask<RateVerdict> TakeMessageAsync(string binding, RateKey key, int perMinute)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(perMinute, 1);
-        var ask = new RateAsk(_shards, HomeKey.Of(binding, key), binding, perMinute);
-        var answer = _peers is null || _peers.IsHere(ask.Home)
-            ? ask.AskHere(_deadline)
-            : _peers.Asks.RouteAsync<RateAsk, RateVerdict>(ask, _deadline);
+        // The request is not repeated after a lost reply, because the message would count twice.
+        var answer = _shards.AskAsync<RateVerdict>(
+            EntityAddress.Of(HomeKey.Of(binding, key)), new SourceProtocol.Take(binding, perMinute), _deadline,
+            isRepeatable: false);
         return answer.IsCompletedSuccessfully ? new(Counted(answer.Result)) : VerdictAsync(answer);
     }
 
     /// <summary>
     /// Records that this client was tarpitted, so its next connection is delayed too (OXSMTP-EV-19). Does not wait.
     /// </summary>
-    public void OweTarpit(SourceKey source)
-    {
-        var home = HomeKey.Of(source);
-        if (_peers is null || _peers.IsHere(home))
-        {
-            _shards.TellAtOnce(home.Shard, new SourceProtocol.OweTarpit(home));
-        }
-        else
-        {
-            _peers.Tell(home, new Envelope { OweTarpit = new OweTarpit { Subject = home.ToWire() } });
-        }
-    }
+    public void OweTarpit(SourceKey source) =>
+        _shards.Tell(EntityAddress.Of(HomeKey.Of(source)), new SourceProtocol.OweTarpit());
 
     private ValueTask<Admission> AdmitAsync(string binding, HomeKey home, long connection, int limit)
     {
@@ -150,63 +143,33 @@ public sealed class SourceLimits
             return new(Admission.TooMany);
         }
 
-        var asked = new Asked(_refusals.Freed(home), _time.GetTimestamp());
-        var ask = new AdmissionAsk(_shards, _held, _peers, home, binding, new Permit(default, connection), limit);
-        if (_peers is null || _peers.IsHere(home))
-        {
-            var answer = ask.AskHere(_deadline);
-            return answer.IsCompletedSuccessfully ? new(Answered(ask, asked, answer.Result))
-                : AnswerAsync(ask, asked, answer, isRouted: false);
-        }
-
-        return AnswerAsync(ask, asked, _peers.Asks.RouteAsync<AdmissionAsk, Admission>(ask, _deadline), true);
+        var admit = new SourceProtocol.Admit(binding, connection, limit, _held.Request(home, binding, connection));
+        var asked = new Asked(home, admit, _refusals.Freed(home), _time.GetTimestamp());
+        var answer = _shards.AskAsync<Admission>(EntityAddress.Of(home), admit, _deadline, isRepeatable: true);
+        return answer.IsCompletedSuccessfully ? new(Answered(asked, answer.Result)) : AnswerAsync(asked, answer);
     }
 
     private void Release(HomeKey home, long connection)
     {
-        var isHeld = GiveBack(home, connection, isOfAsk: false);
-        if (isHeld)
+        if (_held.Remove(home, connection) is { } version)
         {
-            // Safe even if the actor is busy: the next connection's request queues behind this release.
+            _shards.Tell(EntityAddress.Of(home), new SourceProtocol.GiveBack(connection, version));
+
+            // This is safe even if the entity is busy: the next connection's request queues behind the release.
             _refusals.Free(home);
         }
     }
 
-    private bool GiveBack(HomeKey home, long connection, bool isOfAsk)
-    {
-        if (_peers is not null && !_peers.IsHere(home))
-        {
-            return _peers.GiveBack(home, connection);
-        }
-
-        var isHeld = _held.Contains(home, connection);
-        _shards.TellAtOnce(home.Shard, new SourceProtocol.GiveBack(home, new Permit(default, connection), isOfAsk));
-        return isHeld;
-    }
-
-    /// <param name="isRouted">False if the request went straight to the local actor and may still need routing.</param>
-    private async ValueTask<Admission> AnswerAsync(
-        AdmissionAsk ask, Asked asked, ValueTask<Admission> answer, bool isRouted)
+    private async ValueTask<Admission> AnswerAsync(Asked asked, ValueTask<Admission> answer)
     {
         try
         {
-            try
-            {
-                return Answered(ask, asked, await answer);
-            }
-            catch (AskFailedException moved)
-                when (moved.Why == AskFailure.NotHere && !isRouted && _peers is not null)
-            {
-                // The shard left this node after the look-up, so retry at its new owner.
-            }
-
-            return Answered(
-                ask, asked, await _peers.Asks.RouteAsync<AdmissionAsk, Admission>(ask, _deadline));
+            return Answered(asked, await answer);
         }
         catch (AskFailedException failed)
         {
             NoteFailure(failed.Why);
-            return Answered(ask, asked, Admission.Unreachable);
+            return Answered(asked, Admission.Unreachable);
         }
     }
 
@@ -223,17 +186,25 @@ public sealed class SourceLimits
         }
     }
 
-    private Admission Answered(in AdmissionAsk ask, in Asked asked, Admission verdict)
+    private Admission Answered(in Asked asked, Admission verdict)
     {
-        switch (verdict)
+        var (home, admit) = (asked.Home, asked.Request);
+        var isGranted = verdict is Admission.Admitted or Admission.AdmittedOwing;
+        if (isGranted && !_held.TryHold(home, admit.Binding, admit.Connection, admit.Limit))
         {
-            case Admission.TooMany:
-                _refusals.Add(ask.Binding, ask.Home, ask.Limit, asked.Freed);
-                break;
-            case Admission.Unreachable:
-                // The connection may have been counted anyway. This release follows the request and undoes it.
-                GiveBack(ask.Home, ask.Permit.Connection, isOfAsk: true);
-                break;
+            Release(home, admit.Connection);
+            verdict = Admission.TooMany;
+        }
+        else if (!isGranted && _held.Remove(home, admit.Connection) is { } version
+            && (verdict == Admission.Unreachable || _held.IsReported(admit.Version)))
+        {
+            // The entity may count the connection anyway, after a lost reply or from a report of the pending request.
+            _shards.Tell(EntityAddress.Of(home), new SourceProtocol.GiveBack(admit.Connection, version));
+        }
+
+        if (verdict == Admission.TooMany)
+        {
+            _refusals.Add(admit.Binding, home, admit.Limit, asked.Freed);
         }
 
         _metrics.Admitted(verdict, _time.GetElapsedTime(asked.Since));
@@ -264,5 +235,5 @@ public sealed class SourceLimits
 
     /// <param name="Freed">The key's release counter before the request.</param>
     /// <param name="Since">Timestamp of the request.</param>
-    private readonly record struct Asked(long Freed, long Since);
+    private readonly record struct Asked(HomeKey Home, SourceProtocol.Admit Request, long Freed, long Since);
 }

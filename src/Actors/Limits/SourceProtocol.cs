@@ -4,16 +4,14 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>Messages of the SourcesActor.</summary>
+/// <summary>The messages of a <see cref="SourceActor"/>.</summary>
 internal static class SourceProtocol
 {
-    /// <param name="Home">The key that the command applies to: a client address, user, login name or listener.</param>
-    public abstract record Command(HomeKey Home);
-
     /// <summary>
     /// Requests a connection permit; repeating it has no effect. The reply is an <see cref="Admission"/>.
     /// </summary>
-    public sealed record Admit(HomeKey Home, string Binding, Permit Permit, int Limit) : Command(Home), IRefusable
+    /// <param name="Version">See <see cref="HeldPermits"/>.</param>
+    public sealed record Admit(string Binding, long Connection, int Limit, long Version) : IRefusable
     {
         /// <summary>
         /// Replies with a value instead of a failure, so that clients cannot cause costly exceptions.
@@ -21,33 +19,29 @@ internal static class SourceProtocol
         public void Refuse(AskFailure why, IActorRef sender) => sender.Answer(Admission.Unreachable);
     }
 
-    /// <summary>
-    /// Releases a connection permit after a disconnect or a failed request. Has no effect if it is not held.
-    /// </summary>
-    /// <param name="IsOfAsk">
-    /// True when undoing a failed request: a connection permit taken since then without a grant is kept.
-    /// </param>
-    public sealed record GiveBack(HomeKey Home, Permit Permit, bool IsOfAsk) : Command(Home);
+    /// <summary>Releases a permit after a disconnect or a failed request. It has no effect if none is held.</summary>
+    /// <param name="Version">See <see cref="HeldPermits"/>.</param>
+    public sealed record GiveBack(long Connection, long Version);
 
     /// <summary>Counts a message against a rate limit. The reply is a <see cref="RateVerdict"/>.</summary>
-    public sealed record Take(HomeKey Home, string Binding, int PerMinute) : Command(Home), IRefusable
+    public sealed record Take(string Binding, int PerMinute) : IRefusable
     {
         /// <inheritdoc cref="Admit.Refuse"/>
         public void Refuse(AskFailure why, IActorRef sender) => sender.Answer(RateVerdict.Unreachable);
     }
 
-    /// <summary>
-    /// Resumes a source's waiting admissions: its shard has stopped gathering reports of connection permits, or has
-    /// moved away.
-    /// </summary>
-    public sealed record Settled(HomeKey Home) : Command(Home);
+    /// <summary>A node has reported its permits or has died, or the shard has stopped waiting for reports.</summary>
+    public sealed record CheckReports
+    {
+        public static readonly CheckReports Instance = new();
+    }
 
     /// <summary>Delays the client's next connection by the tarpit interval (OXSMTP-EV-19).</summary>
-    public sealed record OweTarpit(HomeKey Home) : Command(Home);
+    public sealed record OweTarpit;
 
     /// <summary>Checks a login attempt against earlier failures. The reply is a <see cref="LogonVerdict"/>.</summary>
-    /// <param name="From">The client address if the key is a login name; null if the key is the address itself.</param>
-    public sealed record JudgeLogon(HomeKey Home, SourceKey? From) : Command(Home), IRefusable
+    /// <param name="From">The client address if the source is a login name; null if it is the address itself.</param>
+    public sealed record JudgeLogon(SourceKey? From) : IRefusable
     {
         /// <summary>
         /// Allows the attempt: an unavailable count must not lock users out. MaxLogonFailures still limits each
@@ -56,9 +50,10 @@ internal static class SourceProtocol
         public void Refuse(AskFailure why, IActorRef sender) => sender.Answer(LogonVerdict.Free);
     }
 
-    /// <inheritdoc cref="JudgeLogon"/>
-    public sealed record LogonFailed(HomeKey Home, SourceKey? From) : Command(Home);
+    /// <summary>Records a failed login.</summary>
+    /// <param name="From">As for <see cref="JudgeLogon"/>.</param>
+    public sealed record LogonFailed(SourceKey? From);
 
     /// <summary>Records a successful login of a name from this client address.</summary>
-    public sealed record LogonSucceeded(HomeKey Home, SourceKey From) : Command(Home);
+    public sealed record LogonSucceeded(SourceKey From);
 }

@@ -1,7 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;
@@ -44,6 +48,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     private readonly ImmutableArray<MailboxId> _mailboxes;
     private readonly StoreOperation[] _operations;
     private readonly IDeliveryParticipant[] _participants;
+    private EntityEnvelope? _inRegion;
     private int _joined;
     private int _refusal;
     private bool _isOver;
@@ -83,7 +88,25 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     /// </summary>
     public bool IsElsewhere => Volatile.Read(ref _isElsewhere);
 
-    public void Begin() => _region.Tell(_mailboxes[0], this);
+    public void Begin()
+    {
+        if (_region.Relay is { } relay)
+        {
+            // This object cannot travel through the region, so its id does. The only reply is a refusal.
+            var replies = new ReplyRef(relay.System, reply => Refuse(
+                (reply as Status.Failure)?.Cause is AskFailedException failure ? failure.Why : AskFailure.Failed,
+                ActorRefs.Nobody));
+            var id = relay.Pending.TryAdd(new PendingRequest(replies, ShardId.Of(_mailboxes[0])) { Delivery = this });
+            _inRegion = new EntityEnvelope(default, new MailboxProtocol.JoinDelivery(id))
+            {
+                From = relay.Homes.Self,
+                Request = id,
+                ReplyTo = replies,
+            };
+        }
+
+        SendTo(_mailboxes[0]);
+    }
 
     /// <summary>Adds one mailbox's write to the write batch; called by each mailbox actor in ascending order.</summary>
     public DeliveryJoin Join(IDeliveryParticipant participant, StoreOperation operation)
@@ -104,7 +127,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
 
             // Queue the write batch under the lock, so that it is in the queue whenever TryGiveUp sees _isOver.
             var isPlaced = Unit.Contribute(_region.Committer, IsShared ? this : participant, _operations);
-            _isOver = true;
+            Close();
             if (isPlaced)
             {
                 return DeliveryJoin.Placed;
@@ -123,7 +146,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     {
         if (join == DeliveryJoin.Held)
         {
-            _region.Tell(_mailboxes[_joined], this);
+            SendTo(_mailboxes[_joined]);
         }
         else if (join == DeliveryJoin.Placed)
         {
@@ -148,7 +171,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
             }
 
             Volatile.Write(ref _refusal, (int)refusal);
-            _isOver = true;
+            Close();
         }
 
         Unit.Withdraw(_region.Committer);
@@ -170,6 +193,32 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     }
 
     public void Missing(IActorRef sender) => TryGiveUp();
+
+    private void SendTo(MailboxId mailbox)
+    {
+        if (_inRegion is null)
+        {
+            _region.Shards.Deliver(new EntityEnvelope(EntityAddress.Of(mailbox), this));
+        }
+        else if (_inRegion.Request == 0)
+        {
+            TryGiveUp();
+        }
+        else if (_region.IsHome(mailbox) && _region.Relay!.Transport.Region is { } region)
+        {
+            region.Tell(_inRegion with { To = EntityAddress.Of(mailbox) }, ActorRefs.NoSender);
+        }
+        else
+        {
+            Refuse(AskFailure.NotHere, ActorRefs.Nobody);
+        }
+    }
+
+    private void Close()
+    {
+        _isOver = true;
+        _region.Relay?.Pending.Remove(_inRegion?.Request ?? 0);
+    }
 
     private void EndFor(int participants, CommitOutcome outcome)
     {

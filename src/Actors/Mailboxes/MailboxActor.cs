@@ -10,16 +10,14 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The single writer of a mailbox (invariant I3). It decides each request on speculative state, contributes to a write
-/// batch and continues without waiting. The outcome comes back as a message. Only then does the change become visible
-/// and the request get its reply.
+/// The sharded entity of a mailbox, and its single writer (invariant I3). It decides each request on speculative state,
+/// contributes to a write batch and continues without waiting. The outcome comes back as a message. Only then does the
+/// change become visible and the request get its reply.
 /// </summary>
-internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticipant
+internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryParticipant
 {
     private const long NoEpoch = -1;
 
-    private readonly MailboxDependencies _parts;
-    private readonly MailboxId _mailbox = MailboxOf(Context.Self);
     private readonly ShardId _row;
     private readonly MailboxLoading _loading;
     private readonly IActorRef _self = Context.Self;
@@ -27,22 +25,26 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     private long _since;
     private long _epoch = NoEpoch;
     private bool _isAfterFailure;
+    private bool _isAfterRestart;
     private bool _waitsForQuiet;
 
     public MailboxActor(MailboxDependencies parts)
+        : base(parts)
     {
-        _parts = parts;
-        _row = ShardId.Of(_mailbox);
-        _loading = new MailboxLoading(_mailbox, parts, this);
+        State = Away;
+        _row = ShardId.Of(Mailbox);
+        _loading = new MailboxLoading(Mailbox, parts, this);
     }
 
     public IStash Stash { get; set; } = null!;
 
-    private bool IsQuiet => _ledger is not { IsQuiet: false } && !_loading.IsRunning && Stash.IsEmpty;
+    protected override bool IsQuiet => _ledger is not { IsQuiet: false } && !_loading.IsRunning && Stash.IsEmpty;
 
-    private DateTimeOffset Now => _parts.Time.GetUtcNow();
+    private MailboxStash Waiting => new(Stash, Parts.ActorsMetrics);
 
-    private TimeSpan Elapsed => _parts.Time.GetElapsedTime(_since);
+    private DateTimeOffset Now => Parts.Time.GetUtcNow();
+
+    private TimeSpan Elapsed => Parts.Time.GetElapsedTime(_since);
 
     /// <summary>
     /// Returns the Props that all mailbox actors share. Each actor gets its mailbox id from its own name.
@@ -51,30 +53,28 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         .WithDispatcher(NodeActors.AskedDispatcher).WithMailbox("mailcluster.requests")
         .WithStashCapacity(parts.Options.StashCapacity);
 
-    public static MailboxId MailboxOf(IActorRef actor) =>
-        new(long.Parse(actor.Path.Name, NumberStyles.None, CultureInfo.InvariantCulture));
-
     /// <summary>Runs on the store writer's thread.</summary>
     public void Ended(CommitUnit unit, CommitOutcome outcome)
     {
-        _parts.News.Tell(_mailbox, MailboxNotifications.Committed);
+        Parts.News.Tell(Mailbox, MailboxNotifications.Committed);
         _self.Answer(new MailboxProtocol.CommitEnded(unit, outcome));
-        _parts.Outstanding.End(_mailbox, unit);
+        Parts.Outstanding.End(Mailbox, unit);
     }
 
     /// <summary>Runs on the thread of the delivery's last mailbox.</summary>
     public void Placed(Deliver delivery)
     {
-        _parts.Outstanding.Release(_mailbox, delivery);
+        Parts.Outstanding.Release(Mailbox, delivery);
         _self.Answer(new MailboxProtocol.Released(delivery));
     }
 
-    protected override void PreStart() => Load();
-
-    protected override void PreRestart(Exception reason, object message)
+    /// <summary>
+    /// Writes of the failed instance may still commit. The load waits for them and notifies sessions.
+    /// </summary>
+    protected override void PostRestart(Exception reason)
     {
-        Refusal.Lost(Context, message);
-        base.PreRestart(reason, message);
+        _isAfterRestart = true;
+        Load();
     }
 
     /// <summary>
@@ -82,12 +82,28 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     /// </summary>
     protected override void PostStop()
     {
-        _ledger?.GiveUp(AskFailure.Failed);
+        _ledger?.GiveUp(_ledger.IsAtHome ? AskFailure.Failed : AskFailure.Interrupted);
         Stash.UnstashAll();
+        base.PostStop();
     }
 
-    protected override void OnReceive(object message) =>
-        throw new InvalidOperationException("The mailbox actor received a message before it entered a state.");
+    protected override void Wake()
+    {
+        if (_epoch == NoEpoch)
+        {
+            Load();
+        }
+    }
+
+    protected override void Unload()
+    {
+        _loading.Cancel();
+        _ledger = null;
+        _epoch = NoEpoch;
+        ReleaseMemory();
+        State = Away;
+        Stash.UnstashAll();
+    }
 
     private void Loading(object message)
     {
@@ -105,7 +121,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
             case MailboxProtocol.IRequest request:
                 if (IsLoadedHere(request))
                 {
-                    Stash.PutAside(request, Context);
+                    Waiting.PutAside(request, Asker);
                 }
 
                 break;
@@ -153,7 +169,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         }
         else if (IsLoadedHere(request))
         {
-            request.Missing(Sender);
+            request.Missing(Asker);
         }
     }
 
@@ -168,19 +184,19 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         {
             // The request was refused, or stashed for the load that has just started.
         }
-        else if (Elapsed < _parts.Options.RetryAfter)
+        else if (Elapsed < Parts.Options.RetryAfter)
         {
-            request.Refuse(AskFailure.Failed, Sender);
+            request.Refuse(AskFailure.Failed, Asker);
         }
         else
         {
-            Stash.PutAside(request, Context);
+            Waiting.PutAside(request, Asker);
             Load();
         }
     }
 
     /// <summary>
-    /// The state in which this node does not own the mailbox. Each request checks the ownership again.
+    /// The state in which the mailbox is not in memory. A request loads it if this node is the owner.
     /// </summary>
     private void Away(object message)
     {
@@ -190,7 +206,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         }
         else if (IsLoadedHere(request))
         {
-            request.Refuse(AskFailure.NotHere, Sender);
+            request.Refuse(AskFailure.NotHere, Asker);
         }
     }
 
@@ -201,10 +217,8 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
             case MailboxProtocol.Left left when left.Epoch >= _epoch:
                 // The shard has left this node: the state in memory is out of date.
                 _ledger?.GiveUp(AskFailure.Interrupted);
-                GoAway();
-                break;
-            case ShardProtocol.MayEnd may when IsQuiet:
-                Sender.Tell(new ShardProtocol.Passivate(may.Told));
+                EndSubscriptions();
+                Unload();
                 break;
         }
     }
@@ -215,11 +229,11 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     /// </summary>
     private bool IsLoadedHere(MailboxProtocol.IRequest request)
     {
-        var home = _parts.Homes.Find(_row);
+        var home = Parts.Homes.Find(_row);
         if (home.Kind != HomeKind.Here)
         {
             // Keep the loaded state, which stays valid unless another node becomes the owner.
-            request.Refuse(AskFailure.NotHere, Sender);
+            request.Refuse(AskFailure.NotHere, Asker);
             return false;
         }
 
@@ -228,16 +242,22 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
             return true;
         }
 
+        if (!TryReserveMemory())
+        {
+            Refusal.Lost(Parts.ActorsMetrics, request, AskFailure.MailboxFull, Asker);
+            return false;
+        }
+
         // Other nodes may have written in the meantime.
         _ledger?.GiveUp(AskFailure.Interrupted);
-        Stash.PutAside(request, Context);
+        Waiting.PutAside(request, Asker);
         Load();
         return false;
     }
 
     private void Handle(MailboxProtocol.IRequest request, MailboxLedger ledger)
     {
-        if (ledger.TryHandle(request, _waitsForQuiet, Stash, Context, Now))
+        if (ledger.TryHandle(request, Asker, _waitsForQuiet, Waiting, Now))
         {
             ContinueCopy(ledger);
             return;
@@ -245,7 +265,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
 
         // Wait for pending writes before the full load, which would leave their callers without a reply. During a large
         // COPY, new writes continue, and the request is retried when the COPY has ended.
-        Stash.StashOrRefuse(request, Context);
+        Waiting.StashOrRefuse(request, Asker);
         _loading.LoadsAll = true;
         _waitsForQuiet = !ledger.IsCopying;
         if (ledger.IsQuiet)
@@ -266,7 +286,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     private void Discard(MailboxLedger ledger)
     {
         var wasRollingBack = ledger.IsRollingBack;
-        _parts.Metrics.Reloading();
+        Parts.Metrics.Reloading();
         ledger.GiveUp(ledger.IsAtHome ? AskFailure.Failed : AskFailure.Interrupted);
         _isAfterFailure = true;
         if (wasRollingBack)
@@ -287,7 +307,7 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         var isReleased = ledger.TryRelease(unit);
         if (!ledger.TryEnd(unit, outcome))
         {
-            MailboxLog.Reloading(_parts.Log, _mailbox.Value, outcome);
+            MailboxLog.Reloading(Parts.Log, Mailbox.Value, outcome);
             Discard(ledger);
             return;
         }
@@ -312,16 +332,16 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     {
         _ledger = null;
         _waitsForQuiet = false;
-        var home = _parts.Homes.Find(_row);
-        if (home.Kind != HomeKind.Here)
+        var home = Parts.Homes.Find(_row);
+        if (home.Kind != HomeKind.Here || !TryReserveMemory())
         {
-            GoAway();
+            Unload();
             return;
         }
 
         _epoch = home.Epoch;
-        _since = _parts.Time.GetTimestamp();
-        Become(Loading);
+        _since = Parts.Time.GetTimestamp();
+        State = Loading;
         if (!_loading.TryBegin(Self))
         {
             BecomeUnavailable();
@@ -333,34 +353,35 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
         if (!IsStillHome())
         {
             // The stashed requests are refused or trigger a new load.
-            GoAway();
+            Unload();
             return;
         }
 
         if (loaded.Image is not { } image)
         {
-            _parts.Metrics.LoadEnded(Elapsed, failed: false, missing: true);
-            MailboxLog.Missing(_parts.Log, _mailbox.Value);
-            Become(Missing);
+            Parts.Metrics.LoadEnded(Elapsed, failed: false, missing: true);
+            MailboxLog.Missing(Parts.Log, Mailbox.Value);
+            State = Missing;
             Stash.UnstashAll();
             return;
         }
 
-        _parts.Metrics.LoadEnded(Elapsed, failed: false, missing: false);
+        Parts.Metrics.LoadEnded(Elapsed, failed: false, missing: false);
         _ledger = _loading.NewLedger(image, loaded.Quota, new ShardEpoch(_row, _epoch));
         if (!_isAfterFailure)
         {
             // Send a quota warning that a crash may have lost. After a store failure, the next write sends it.
             _ledger.WarnIfDue(Now);
         }
-        else if (image.ModSeq != MailboxNotifications.Committed)
+
+        if ((_isAfterFailure || _isAfterRestart) && image.ModSeq != MailboxNotifications.Committed)
         {
             // Writes queued after the failed one may have been committed without a notification.
-            _parts.News.Tell(_mailbox, image.ModSeq);
+            Parts.News.Tell(Mailbox, image.ModSeq);
         }
 
-        _isAfterFailure = false;
-        Become(Active);
+        (_isAfterFailure, _isAfterRestart) = (false, false);
+        State = Active;
         Stash.UnstashAll();
         ContinueCopy(_ledger);
     }
@@ -369,31 +390,23 @@ internal sealed class MailboxActor : UntypedActor, IWithStash, IDeliveryParticip
     {
         if (!IsStillHome())
         {
-            GoAway();
+            Unload();
             return;
         }
 
-        _parts.Metrics.LoadEnded(Elapsed, failed: true, missing: false);
-        MailboxLog.LoadFailed(_parts.Log, _mailbox.Value, failure);
+        Parts.Metrics.LoadEnded(Elapsed, failed: true, missing: false);
+        MailboxLog.LoadFailed(Parts.Log, Mailbox.Value, failure);
         BecomeUnavailable();
     }
 
     /// <summary>Returns whether this node still owns the mailbox under the epoch in which the load began.</summary>
     private bool IsStillHome() =>
-        _parts.Homes.Find(_row) is { Kind: HomeKind.Here } home && home.Epoch == _epoch;
-
-    private void GoAway()
-    {
-        _ledger = null;
-        _epoch = NoEpoch;
-        Become(Away);
-        Stash.UnstashAll();
-    }
+        Parts.Homes.Find(_row) is { Kind: HomeKind.Here } home && home.Epoch == _epoch;
 
     private void BecomeUnavailable()
     {
-        _since = _parts.Time.GetTimestamp();
-        Become(Unavailable);
+        _since = Parts.Time.GetTimestamp();
+        State = Unavailable;
         Stash.UnstashAll();
     }
 }

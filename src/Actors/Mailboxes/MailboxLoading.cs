@@ -59,6 +59,9 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxDependencies part
         }
     }
 
+    /// <summary>Ignores the result of the load that is running, if any.</summary>
+    public void Cancel() => (_fence, _ticket, LoadsAll) = (null, null, false);
+
     /// <summary>Ends the load; false if the ticket is not that of the current load.</summary>
     public bool TryEnd(object ticket)
     {

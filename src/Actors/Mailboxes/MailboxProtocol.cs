@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Akka.Streams;
+using Google.Protobuf;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
@@ -40,16 +43,32 @@ internal static class MailboxProtocol
 
     public sealed record Prepared(MailboxReadiness Readiness);
 
-    /// <summary>Requests a snapshot of INBOX. The reply is <see cref="Snapshot"/>.</summary>
-    public sealed record TakeSnapshot : IRequest
+    /// <summary>
+    /// Stands for a <see cref="Deliver"/> in the shard region, which may pass it to another node. The mailbox looks the
+    /// delivery up on its own node, and declines if it belongs to another.
+    /// </summary>
+    public sealed record JoinDelivery(ulong Delivery);
+
+    /// <summary>Requests a snapshot of INBOX. The reply is an <see cref="ISnapshotReply"/>.</summary>
+    /// <param name="Known">The generation that a requester on another node has cached, if any.</param>
+    public sealed record TakeSnapshot(long? Known = null) : IRequest
     {
         public void Refuse(AskFailure why, IActorRef sender) => sender.Refuse(why);
 
         public void Missing(IActorRef sender) => sender.Answer(new Snapshot(null));
     }
 
+    /// <summary>A requester on the mailbox's node gets the <see cref="Snapshot"/> itself, and others a copy.</summary>
+    public interface ISnapshotReply;
+
     /// <param name="Maildrop">Null if the mailbox does not exist.</param>
-    public sealed record Snapshot(MaildropSnapshot? Maildrop);
+    public sealed record Snapshot(MaildropSnapshot? Maildrop) : ISnapshotReply;
+
+    public sealed record SnapshotUnchanged(long Generation) : ISnapshotReply;
+
+    public sealed record SnapshotBytes(long Generation, int Messages, ByteString Entries) : ISnapshotReply;
+
+    public sealed record SnapshotStream(long Generation, int Messages, ISourceRef<MaildropPart> Parts) : ISnapshotReply;
 
     /// <summary>Removes messages from INBOX. The reply is <see cref="Removed"/>, sent after the commit.</summary>
     public sealed record Remove(MailboxCommand.Remove Command) : IRequest
@@ -72,6 +91,9 @@ internal static class MailboxProtocol
     /// </param>
     public sealed record Change(MailboxChange Value, ImmutableArray<StoreOperation.InsertBody> Bodies) : IRequest
     {
+        /// <summary>The encoded size, where the requester has computed it.</summary>
+        public int Octets { get; init; }
+
         public void Refuse(AskFailure why, IActorRef sender) => sender.Refuse(why);
 
         public void Missing(IActorRef sender) => sender.Answer(Changed.Not(isConflict: true));

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
@@ -13,17 +14,15 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// The mailbox actors of a node, each a child of its shard's actor. Readers use it through <see cref="Maildrops"/>, and
-/// deliveries through MessageAcceptor.
+/// Sends requests to the mailbox entities, and holds what those on this node share. Readers use it through
+/// <see cref="Maildrops"/>, and deliveries through MessageAcceptor.
 /// </summary>
 public sealed class MailboxRegion
 {
     /// <summary>A backstop that is far longer than any commit. The caller of a handoff has its own timeout.</summary>
     private static readonly TimeSpan LongestLeave = TimeSpan.FromMinutes(1);
 
-    private readonly ShardActors _shards;
     private readonly MailboxDependencies _parts;
-    private int _count;
 
     /// <param name="notices">If null, no quota warnings are sent.</param>
     /// <param name="homes">Null on a single node.</param>
@@ -37,16 +36,15 @@ public sealed class MailboxRegion
         QuotaNotices? notices = null,
         IShardHomes? homes = null)
     {
-        _shards = shards;
         _parts = new MailboxDependencies(
-            store, committer, new OutstandingWrites(), options, metrics, notices,
+            shards, store, committer, new OutstandingWrites(), options, metrics, notices,
             log.CreateLogger("MailCluster.Mailboxes"), homes ?? LoneHomes.Instance, NodeSetup.Of(shards.System).Time);
-        MailboxProps = MailboxActor.Props(_parts);
-        shards.Mailboxes = this;
+        shards.Mailboxes = MailboxActor.Props(_parts);
+        shards.Relay?.LinkDown += _parts.ChangeParts.Drop;
     }
 
     /// <summary>The number of mailboxes in memory.</summary>
-    public int Count => Volatile.Read(ref _count);
+    public int Count => _parts.Live.Counted;
 
     internal MailboxOptions Options => _parts.Options;
 
@@ -59,44 +57,53 @@ public sealed class MailboxRegion
 
     internal TimeProvider Time => _parts.Time;
 
-    /// <summary>The Props with which the shard actors start mailbox actors.</summary>
-    internal Props MailboxProps { get; }
+    internal ShardActors Shards => _parts.Shards;
+
+    /// <summary>Null on a single node.</summary>
+    internal EntityRelay? Relay => Shards.Relay;
+
+    internal MailboxDependencies Parts => _parts;
 
     internal bool IsHome(MailboxId mailbox) => Homes.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here;
 
-    /// <summary>Counts running mailbox actors; called by the shard actors.</summary>
-    internal void Started() => Interlocked.Increment(ref _count);
+    /// <inheritdoc cref="EntityRelay.AskAsync"/>
+    internal ValueTask<TReply> AskAsync<TReply>(MailboxId mailbox, object request, TimeSpan deadline, bool isRepeatable)
+        where TReply : notnull => Shards.AskAsync<TReply>(EntityAddress.Of(mailbox), request, deadline, isRepeatable);
 
-    /// <inheritdoc cref="Started"/>
-    internal void Ended(int mailboxes) => Interlocked.Add(ref _count, -mailboxes);
+    /// <summary>Loads a mailbox for a delivery on this node. It fails if another node owns the mailbox.</summary>
+    internal ValueTask<MailboxProtocol.Prepared> PrepareAsync(MailboxId mailbox, TimeSpan deadline) =>
+        Relay is not { } relay
+            ? AskAsync<MailboxProtocol.Prepared>(mailbox, new MailboxProtocol.Prepare(), deadline, isRepeatable: true)
+            : IsHome(mailbox)
+                ? relay.AskOnceAsync<MailboxProtocol.Prepared>(
+                    EntityAddress.Of(mailbox), new MailboxProtocol.Prepare(), deadline)
+                : ValueTask.FromException<MailboxProtocol.Prepared>(new AskFailedException(AskFailure.NotHere));
 
-    internal void Tell(MailboxId mailbox, MailboxProtocol.IRequest request) =>
-        _shards.Tell(ShardId.Of(mailbox), new ShardProtocol.ToMailbox(mailbox, request));
-
-    internal ValueTask<TReply> AskAsync<TReply>(
-        MailboxId mailbox, MailboxProtocol.IRequest request, TimeSpan deadline)
-        where TReply : notnull =>
-        _shards.AskAsync<TReply>(ShardId.Of(mailbox), new ShardProtocol.ToMailbox(mailbox, request), deadline);
-
-    /// <summary>Sends the request to a mailbox that this node owns.</summary>
+    /// <summary>Returns the snapshot of a mailbox on a single node.</summary>
     internal async ValueTask<MaildropSnapshot?> SnapshotAsync(MailboxId mailbox, TimeSpan deadline) =>
-        (await AskAsync<MailboxProtocol.Snapshot>(mailbox, new MailboxProtocol.TakeSnapshot(), deadline)).Maildrop;
+        (await AskAsync<MailboxProtocol.Snapshot>(
+            mailbox, new MailboxProtocol.TakeSnapshot(), deadline, isRepeatable: true)).Maildrop;
 
-    /// <inheritdoc cref="SnapshotAsync"/>
+    /// <summary>
+    /// Messages that are already gone count as removed, so the request is repeated after a lost reply.
+    /// </summary>
     internal async ValueTask<bool> RemoveAsync(
         MailboxId mailbox, ImmutableArray<MessageNumber> numbers, TimeSpan deadline) =>
         (await AskAsync<MailboxProtocol.Removed>(
-            mailbox, new MailboxProtocol.Remove(new MailboxCommand.Remove(numbers)), deadline)).IsRemoved;
+            mailbox, new MailboxProtocol.Remove(new MailboxCommand.Remove(numbers)), deadline, isRepeatable: true))
+        .IsRemoved;
 
-    /// <inheritdoc cref="SnapshotAsync"/>
     /// <param name="bodies">The bodies of the added messages, in order. Empty if they are already stored.</param>
     internal async ValueTask<MailboxChanged> ChangeAsync(
         MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies, TimeSpan deadline) =>
-        (await AskAsync<MailboxProtocol.Changed>(mailbox, new MailboxProtocol.Change(change, bodies), deadline)).Value;
+        (await (Relay is { } relay
+            ? ClusterChanges.SendAsync(relay, mailbox, new(change, bodies), deadline)
+            : AskAsync<MailboxProtocol.Changed>(
+                mailbox, new MailboxProtocol.Change(change, bodies), deadline, isRepeatable: false))).Value;
 
-    /// <inheritdoc cref="SnapshotAsync"/>
     internal async ValueTask<MaildropTotals?> TotalsAsync(MailboxId mailbox, TimeSpan deadline) =>
-        (await AskAsync<MailboxProtocol.Totals>(mailbox, new MailboxProtocol.Show(), deadline)).Maildrop;
+        (await AskAsync<MailboxProtocol.Totals>(mailbox, new MailboxProtocol.Show(), deadline, isRepeatable: true))
+        .Maildrop;
 
     /// <summary>
     /// Drains the writes of shards that are being handed off. The shards are already marked as moving, so no new write
@@ -110,7 +117,7 @@ public sealed class MailboxRegion
             held.Refuse(AskFailure.NotHere, ActorRefs.Nobody);
         }
 
-        var none = new Question<bool>(_shards.System);
+        var none = new Question<bool>(Shards.System);
         _parts.Outstanding.TellWhenNone(rows, none);
         using var cancelled = cancellationToken.UnsafeRegister(
             static none => ((IActorRef)none!).Refuse(AskFailure.Stopped), none);
@@ -128,24 +135,35 @@ public sealed class MailboxRegion
     /// <summary>Drops the in-memory state of these shards' mailboxes. Waiting callers retry at the new owner.</summary>
     internal void Left(ImmutableArray<ShardEpoch> shards)
     {
-        foreach (var rows in shards.GroupBy(static shard => ShardGroup.Of(shard.Shard).Number))
+        foreach (var (shard, epoch) in shards)
         {
-            _shards.TellIfStarted(rows.Key, new ShardProtocol.RowsLeft([.. rows]));
+            foreach (var entity in _parts.Live.Find(ShardGroup.Of(shard), entity => entity.Shard == shard))
+            {
+                entity.Actor.Answer(new MailboxProtocol.Left(epoch));
+            }
         }
     }
 }
 
 /// <summary>The dependencies that the mailbox actors of a node share.</summary>
 internal sealed record MailboxDependencies(
-    IMailboxStore Store,
-    ICommitter Committer,
-    OutstandingWrites Outstanding,
-    MailboxOptions Options,
-    MailboxMetrics Metrics,
-    QuotaNotices? Notices,
-    ILogger Log,
-    IShardHomes Homes,
+    ShardActors Shards, IMailboxStore Store, ICommitter Committer, OutstandingWrites Outstanding,
+    MailboxOptions Options, MailboxMetrics Metrics, QuotaNotices? Notices, ILogger Log, IShardHomes Homes,
     TimeProvider Time)
 {
+    /// <summary>Beyond this many subscriptions, other nodes get no notifications and query the store instead.</summary>
+    private const int SubscriptionsMax = 100_000;
+
     public MailboxNotifications News { get; } = new();
+
+    public ActorsMetrics ActorsMetrics { get; } = NodeSetup.Of(Shards.System).Metrics;
+
+    public LiveEntities Live { get; } = new(Shards.System, Options.IdleTimeout / MailboxEntity.SweepsPerIdleTimeout);
+
+    public BoundedCount Subscriptions { get; } = new(SubscriptionsMax);
+
+    public ChangeParts ChangeParts { get; } = new();
+
+    /// <summary>Encodes snapshots for other nodes. <see cref="Maildrops"/> sets it before the node joins.</summary>
+    public MaildropStreams? Streams { get; set; }
 }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using MailCluster.Actors.Runtime;
 
 namespace MailCluster.Actors.Mailboxes;
 
@@ -10,38 +11,38 @@ internal static class MailboxRequests
     /// </param>
     /// <returns>False if the request needs a full load. It is then neither answered nor stashed.</returns>
     public static bool TryHandle(
-        this MailboxLedger ledger, MailboxProtocol.IRequest request, bool waitsForQuiet, IStash stash,
-        IActorContext context, DateTimeOffset now)
+        this MailboxLedger ledger, MailboxProtocol.IRequest request, IActorRef asker, bool waitsForQuiet,
+        MailboxStash stash, DateTimeOffset now)
     {
         switch (request)
         {
             case Deliver deliver when waitsForQuiet || ledger.CollidesWithCopy(deliver):
             case MailboxProtocol.Remove or MailboxProtocol.Change when waitsForQuiet || ledger.IsCopying:
-                stash.PutAside(request, context);
+                stash.PutAside(request, asker);
                 break;
             case MailboxProtocol.TakeSnapshot or MailboxProtocol.Remove or MailboxProtocol.Show
                 when !ledger.IsInboxListed:
                 return false;
             case Deliver or MailboxProtocol.Remove or MailboxProtocol.Change when ledger.IsHeld:
             case MailboxProtocol.TakeSnapshot when ledger.IsOutOfOrder:
-                stash.StashOrRefuse(request, context);
+                stash.StashOrRefuse(request, asker);
                 break;
             case Deliver deliver:
                 ledger.Deliver(deliver, now);
                 break;
             case MailboxProtocol.Prepare:
-                context.Sender.Tell(new MailboxProtocol.Prepared(MailboxReadiness.Ready));
+                asker.Answer(new MailboxProtocol.Prepared(MailboxReadiness.Ready));
                 break;
             case MailboxProtocol.TakeSnapshot:
-                ledger.SendSnapshot(context.Sender);
+                ledger.SendSnapshot(asker);
                 break;
             case MailboxProtocol.Remove remove:
-                ledger.Remove(remove.Command, context.Sender, now);
+                ledger.Remove(remove.Command, asker, now);
                 break;
             case MailboxProtocol.Change change:
-                return ledger.TryChange(change, context.Sender, now);
+                return ledger.TryChange(change, asker, now);
             case MailboxProtocol.Show:
-                context.Sender.Tell(new MailboxProtocol.Totals(ledger.Totals()));
+                asker.Answer(new MailboxProtocol.Totals(ledger.Totals()));
                 break;
         }
 

@@ -3,14 +3,14 @@ using MailCluster.Actors.Runtime;
 
 namespace MailCluster.Actors.Mailboxes;
 
-/// <summary>Stashes or refuses requests that a mailbox cannot handle yet.</summary>
-internal static class MailboxStash
+/// <summary>Stashes or refuses the current request of a mailbox that cannot handle it yet.</summary>
+internal readonly struct MailboxStash(IStash stash, ActorsMetrics metrics)
 {
     /// <summary>
     /// Stashes a request until the mailbox is ready. A multi-mailbox delivery is cancelled instead, because it would
     /// block the other mailboxes.
     /// </summary>
-    public static void PutAside(this IStash stash, MailboxProtocol.IRequest request, IActorContext context)
+    public void PutAside(MailboxProtocol.IRequest request, IActorRef asker)
     {
         if (request is Deliver { IsShared: true } deliver)
         {
@@ -18,15 +18,15 @@ internal static class MailboxStash
         }
         else
         {
-            stash.StashOrRefuse(request, context);
+            StashOrRefuse(request, asker);
         }
     }
 
-    public static void StashOrRefuse(this IStash stash, MailboxProtocol.IRequest request, IActorContext context)
+    public void StashOrRefuse(MailboxProtocol.IRequest request, IActorRef asker)
     {
         if (stash.IsFull)
         {
-            Refusal.Lost(NodeSetup.Of(context.System).Metrics, request, AskFailure.MailboxFull, context.Sender);
+            Refusal.Lost(metrics, request, AskFailure.MailboxFull, asker);
         }
         else
         {

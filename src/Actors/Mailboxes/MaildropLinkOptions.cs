@@ -27,7 +27,7 @@ public sealed record MaildropLinkOptions
     /// </summary>
     public TimeSpan StreamPatience { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The delay before resending a part that did not fit in the link's queue. The default is 2 ms.</summary>
+    [Obsolete("This option has no effect: streams have back pressure, and a removal always fits into one frame.")]
     public TimeSpan SendPause { get; init; } = TimeSpan.FromMilliseconds(2);
 
     /// <summary>
@@ -36,17 +36,12 @@ public sealed record MaildropLinkOptions
     /// </summary>
     public int KnownMax { get; init; } = 65_536;
 
-    /// <summary>
-    /// The number of message numbers in one part of a removal. The default of 4096 takes at most 40 KiB.
-    /// </summary>
+    [Obsolete("This option has no effect: streams have back pressure, and a removal always fits into one frame.")]
     public int NumbersInPart { get; init; } = 4096;
 
-    /// <summary>
-    /// The maximum number of incomplete multi-part removals that the owning node keeps. The default is 64. Beyond it,
-    /// the oldest is dropped.
-    /// </summary>
+    [Obsolete("This option has no effect: streams have back pressure, and a removal always fits into one frame.")]
     public int RemovalsMax { get; init; } = 64;
 
-    /// <summary>The maximum number of messages in one such removal. The default is 1 million.</summary>
+    [Obsolete("This option has no effect: streams have back pressure, and a removal always fits into one frame.")]
     public int RemovalNumbersMax { get; init; } = 1_000_000;
 }

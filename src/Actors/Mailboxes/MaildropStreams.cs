@@ -1,176 +1,106 @@
-using Akka;
-using Akka.Streams;
+using Akka.Actor;
 using Akka.Streams.Dsl;
 using Google.Protobuf;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
-using MailCluster.Shared.Cluster;
+using MailCluster.Actors.Runtime;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// Streams mailbox snapshots to other nodes with credit-based flow control: a part is sent only when the receiver has
-/// granted credit for it. A snapshot is immutable, so its stream continues if the mailbox moves. The number of streams
-/// is limited, and an unread stream is abandoned.
+/// Encodes mailbox snapshots for other nodes. A small snapshot goes into the reply. For a large one, the reply carries
+/// a stream ref, so the parts are sent only as fast as the other node reads them. A snapshot is immutable, so its
+/// stream continues if the mailbox moves. The number of streams is limited, and an unread stream is abandoned.
 /// </summary>
 internal sealed class MaildropStreams
 {
-    private readonly Lock _gate = new();
-    private readonly Dictionary<(NodePeer Peer, ulong Stream), ISourceQueueWithComplete<int>> _credits = [];
-    private readonly IMaterializer _materializer;
-    private readonly ShardAsks _asks;
+    private readonly EntityRelay _relay;
     private readonly MaildropLinkOptions _options;
     private readonly MaildropMetrics _metrics;
+    private readonly BoundedCount _streams;
 
-    public MaildropStreams(ShardAsks asks, MaildropLinkOptions options, MaildropMetrics metrics)
+    public MaildropStreams(EntityRelay relay, MaildropLinkOptions options, MaildropMetrics metrics)
     {
-        _asks = asks;
-        _options = options;
-        _metrics = metrics;
-        _materializer = asks.System.Materializer();
-        metrics.Observe(() => Count);
-        asks.Handle(Envelope.BodyOneofCase.MaildropCredit, OnCredit);
-        asks.LinkDown += OnLinkDown;
+        (_relay, _options, _metrics) = (relay, options, metrics);
+        _streams = new BoundedCount(options.StreamsMax);
+        metrics.Observe(() => _streams.Count);
     }
 
-    public int Count
+    /// <summary>Returns a reply address that encodes the snapshot on its way to the requester.</summary>
+    /// <param name="known">The generation that the requester has cached, if any.</param>
+    public IActorRef EncodeFor(IActorRef requester, long? known) => new ReplyRef(_relay.System, reply =>
     {
-        get
+        if (reply is not MailboxProtocol.Snapshot { Maildrop: { } snapshot })
         {
-            lock (_gate)
-            {
-                return _credits.Count;
-            }
+            requester.Answer(reply);
+        }
+        else if (snapshot.Generation == known)
+        {
+            requester.Answer(new MailboxProtocol.SnapshotUnchanged(snapshot.Generation));
+        }
+        else
+        {
+            Send(requester, snapshot);
+        }
+    });
+
+    private static ByteString Next(MaildropPartWriter writer, int octetsMax)
+    {
+        var part = new byte[octetsMax];
+        return UnsafeByteOperations.UnsafeWrap(part.AsMemory(0, writer.Write(part)));
+    }
+
+    private void Send(IActorRef requester, MaildropSnapshot snapshot)
+    {
+        var writer = new MaildropPartWriter(snapshot);
+        var first = Next(writer, Math.Min(_options.WholeOctetsMax, _options.PartOctets));
+        if (writer.IsAtEnd)
+        {
+            requester.Answer(new MailboxProtocol.SnapshotBytes(snapshot.Generation, snapshot.Messages.Length, first));
+        }
+        else if (_streams.TryAdd())
+        {
+            _ = StreamAsync(requester, snapshot, Parts(first, writer));
+        }
+        else
+        {
+            // Nothing was done, and this refusal makes the requester retry shortly.
+            requester.Refuse(AskFailure.NotHere);
         }
     }
 
-    /// <summary>Starts a stream. Returns false if too many are running.</summary>
-    /// <param name="first">The first part, which is already serialized.</param>
-    public bool TryBegin(NodePeer peer, OpenMaildrop open, MaildropPartWriter rest, ReadOnlyMemory<byte> first)
+    private IEnumerable<MaildropPart> Parts(ByteString first, MaildropPartWriter rest)
     {
-        var stream = open.Stream;
-        ISourceQueueWithComplete<int> credit;
-        Task<Done> ended;
-        lock (_gate)
+        for (var part = first; !part.IsEmpty; part = rest.IsAtEnd ? ByteString.Empty : Next(rest, _options.PartOctets))
         {
-            if (_credits.Count >= _options.StreamsMax || _credits.ContainsKey((peer, stream)))
-            {
-                return false;
-            }
-
-            var parts = Parts(rest, first).GetEnumerator();
-            (credit, ended) = Source.Queue<int>(_options.PartsAhead, OverflowStrategy.Fail)
-                .SelectMany(credit => Next(parts, credit))
-                .TakeWhile(static part => !part.IsLast, inclusive: true)
-                .IdleTimeout(_options.StreamPatience)
-                .SelectAsync(1, part => SendAsync(peer, stream, part.Octets))
-                .ToMaterialized(Sink.Ignore<int>(), Keep.Both)
-                .Run(_materializer);
-            _credits.Add((peer, stream), credit);
-        }
-
-        _ = credit.OfferAsync((int)Math.Min(open.Parts, (uint)_options.PartsAhead));
-        _ = EndAsync(peer, stream, ended);
-        return true;
-    }
-
-    /// <summary>
-    /// Yields the parts. Each has its own buffer, because the next is built while the previous one is being sent.
-    /// </summary>
-    private IEnumerable<PartOfMaildrop> Parts(MaildropPartWriter rest, ReadOnlyMemory<byte> first)
-    {
-        yield return new(first, rest.IsAtEnd);
-        while (!rest.IsAtEnd)
-        {
-            var part = new byte[_options.PartOctets];
-            yield return new(part.AsMemory(0, rest.Write(part)), rest.IsAtEnd);
+            _metrics.Sent(part.Length);
+            yield return new MaildropPart { Part = part };
         }
     }
 
-    private static IEnumerable<PartOfMaildrop> Next(IEnumerator<PartOfMaildrop> parts, int credit)
-    {
-        for (; credit > 0 && parts.MoveNext(); credit--)
-        {
-            yield return parts.Current;
-        }
-    }
-
-    /// <exception cref="AskFailedException">The link is down, or its queue has been full for too long.</exception>
-    private async Task<int> SendAsync(NodePeer peer, ulong stream, ReadOnlyMemory<byte> part)
-    {
-        var since = _asks.Time.GetTimestamp();
-        while (!_asks.Tell(peer, Part(stream, part), LinkLane.Bulk))
-        {
-            if (!_asks.Links.IsUp(peer) || _asks.Time.GetElapsedTime(since) > _options.StreamPatience)
-            {
-                throw new AskFailedException(AskFailure.Interrupted);
-            }
-
-            await Task.Delay(_options.SendPause, _asks.Time);
-        }
-
-        _metrics.Sent(part.Length);
-        return part.Length;
-    }
-
-    private async Task EndAsync(NodePeer peer, ulong stream, Task<Done> ended)
+    private async Task StreamAsync(IActorRef requester, MaildropSnapshot snapshot, IEnumerable<MaildropPart> parts)
     {
         try
         {
+            var (ended, offered) = Source.From(parts)
+                .IdleTimeout(_options.StreamPatience)
+                .WatchTermination(Keep.Right)
+                .ToMaterialized(StreamRefs.SourceRef<MaildropPart>(), Keep.Both)
+                .Run(_relay.Transport.Materializer);
+            requester.Answer(
+                new MailboxProtocol.SnapshotStream(snapshot.Generation, snapshot.Messages.Length, await offered));
             await ended;
         }
         catch (Exception)
         {
-            // The receiver is gone or has stopped reading. An empty part tells it that the stream has failed.
+            // The receiver is gone or has stopped reading, or the cluster's actor system has stopped.
             _metrics.GivenUp();
-            _asks.Tell(peer, Part(stream, default), LinkLane.Bulk);
+            requester.Refuse(AskFailure.Interrupted);
         }
-
-        lock (_gate)
+        finally
         {
-            _credits.Remove((peer, stream));
+            _streams.Add(-1);
         }
     }
-
-    private static Envelope Part(ulong stream, ReadOnlyMemory<byte> part) => new()
-    {
-        MaildropPart = new MaildropPart { Stream = stream, Part = UnsafeByteOperations.UnsafeWrap(part) },
-    };
-
-    /// <summary>Takes the receiver's credit for more parts; a credit of 0 cancels the stream.</summary>
-    private void OnCredit(RemoteAsk tell)
-    {
-        var given = tell.Envelope.MaildropCredit;
-        ISourceQueueWithComplete<int>? credit;
-        lock (_gate)
-        {
-            _credits.TryGetValue((tell.From, given.Stream), out credit);
-        }
-
-        if (given.Parts == 0)
-        {
-            credit?.Fail(new AskFailedException(AskFailure.Interrupted));
-        }
-        else
-        {
-            credit?.OfferAsync((int)Math.Min(given.Parts, (uint)_options.PartsAhead));
-        }
-    }
-
-    private void OnLinkDown(NodePeer peer)
-    {
-        ISourceQueueWithComplete<int>[] gone;
-        lock (_gate)
-        {
-            gone = [.. _credits.Where(each => each.Key.Peer == peer).Select(static each => each.Value)];
-        }
-
-        foreach (var credit in gone)
-        {
-            credit.Fail(new AskFailedException(AskFailure.Interrupted));
-        }
-    }
-
-    private readonly record struct PartOfMaildrop(ReadOnlyMemory<byte> Octets, bool IsLast);
 }

@@ -10,30 +10,23 @@ namespace MailCluster.Actors.Mailboxes;
 /// <exception cref="AskFailedException">
 /// Thrown by any method on a timeout or if the store is unavailable. The failure is temporary.
 /// </exception>
-public sealed class Maildrops
+public sealed partial class Maildrops
 {
     private readonly MailboxRegion _region;
-    private readonly ShardAsks? _asks;
-    private readonly MaildropLinkOptions _options;
     private readonly RemoteMaildrops? _remote;
 
     /// <summary>Creates an instance for a single node.</summary>
-    public Maildrops(MailboxRegion region)
-    {
-        _region = region;
-        _options = new MaildropLinkOptions();
-    }
+    public Maildrops(MailboxRegion region) => _region = region;
 
-    /// <summary>
-    /// Creates an instance for a cluster node, which immediately starts serving requests from other nodes.
-    /// </summary>
-    public Maildrops(MailboxRegion region, ShardAsks asks, MaildropLinkOptions options, MaildropMetrics metrics)
+    /// <summary>Creates an instance for a cluster node. Call it before the node joins.</summary>
+    public Maildrops(MailboxRegion region, MaildropLinkOptions options, MaildropMetrics metrics)
     {
         _region = region;
-        _asks = asks;
-        _options = options;
-        _remote = new RemoteMaildrops(region, asks, options, metrics);
-        _ = new MaildropAnswers(region, asks, options, metrics);
+        if (region.Relay is { } relay)
+        {
+            _remote = new RemoteMaildrops(region, options, metrics);
+            region.Parts.Streams = new MaildropStreams(relay, options, metrics);
+        }
     }
 
     /// <summary>
@@ -44,14 +37,7 @@ public sealed class Maildrops
     {
         cancellationToken.ThrowIfCancellationRequested();
         var deadline = _region.Options.OpenDeadline;
-        if (_asks is null)
-        {
-            return _region.SnapshotAsync(mailbox, deadline);
-        }
-
-        return _asks.Homes.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here
-            ? _asks.RouteAsync<OpenAsk, MaildropSnapshot?>(new OpenAsk(_region, _remote!, mailbox), deadline)
-            : _remote!.OpenAsync(mailbox, deadline);
+        return _remote is null ? _region.SnapshotAsync(mailbox, deadline) : _remote.OpenAsync(mailbox, deadline);
     }
 
     /// <summary>
@@ -74,9 +60,7 @@ public sealed class Maildrops
             return DeleteInPartsAsync(mailbox, numbers);
         }
 
-        return _asks is null
-            ? _region.RemoveAsync(mailbox, numbers, deadline)
-            : _asks.RouteAsync<RemoveAsk, bool>(new RemoveAsk(_region, _options, mailbox, numbers), deadline);
+        return _region.RemoveAsync(mailbox, numbers, deadline);
     }
 
     /// <summary>Returns whether this node currently owns the mailbox.</summary>
@@ -86,10 +70,7 @@ public sealed class Maildrops
     public ValueTask<MaildropTotals?> ShowAsync(MailboxId mailbox, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var deadline = _region.Options.OpenDeadline;
-        return _asks is null
-            ? _region.TotalsAsync(mailbox, deadline)
-            : _asks.RouteAsync<ShowAsk, MaildropTotals?>(new ShowAsk(_region, mailbox), deadline);
+        return _region.TotalsAsync(mailbox, _region.Options.OpenDeadline);
     }
 
     private async ValueTask<bool> DeleteInPartsAsync(MailboxId mailbox, ImmutableArray<MessageNumber> numbers)

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Streams;
+using Akka.Streams.Dsl;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
@@ -7,41 +9,41 @@ using MailCluster.Actors.Runtime;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
-using Envelope = MailCluster.Actors.Cluster.Wire.Envelope;
 
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>
-/// Opens maildrops that other nodes own. The sessions on this node share one request per mailbox at a time. A session
-/// that arrives during a request waits for the next one, so it misses no earlier write. The sessions own the snapshots,
-/// and one that a session still holds is not transferred again.
+/// Opens maildrops in a cluster. The sessions on this node share one request to another node per mailbox at a time. A
+/// session that arrives during a request waits for the next one, so it misses no earlier write. The sessions own the
+/// snapshots, and one that a session still holds is not transferred again.
 /// </summary>
 internal sealed class RemoteMaildrops
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<MailboxId, Opening> _openings = [];
-    private readonly ConcurrentDictionary<ulong, IncomingMaildrop> _incoming = new();
     private readonly BoundedCache<MailboxId, Held> _held;
     private readonly MailboxRegion _region;
-    private readonly ShardAsks _asks;
+    private readonly EntityRelay _relay;
     private readonly MaildropLinkOptions _options;
     private readonly MaildropMetrics _metrics;
 
-    public RemoteMaildrops(
-        MailboxRegion region, ShardAsks asks, MaildropLinkOptions options, MaildropMetrics metrics)
+    public RemoteMaildrops(MailboxRegion region, MaildropLinkOptions options, MaildropMetrics metrics)
     {
         _region = region;
-        _asks = asks;
+        _relay = region.Relay!;
         _options = options;
         _metrics = metrics;
-        _held = new(options.KnownMax, TimeSpan.FromDays(1), asks.Time);
-        asks.Handle(Envelope.BodyOneofCase.MaildropPart, OnPart);
-        asks.LinkDown += OnLinkDown;
+        _held = new(options.KnownMax, TimeSpan.FromDays(1), _relay.Time);
     }
 
     public async ValueTask<MaildropSnapshot?> OpenAsync(MailboxId mailbox, TimeSpan deadline)
     {
-        var end = new Question<MailboxProtocol.Snapshot>(_asks.System);
+        if (_region.IsHome(mailbox))
+        {
+            return await FetchAsync(mailbox, deadline);
+        }
+
+        var end = new Question<MailboxProtocol.Snapshot>(_relay.System);
         Opening? begun = null;
         lock (_gate)
         {
@@ -65,99 +67,63 @@ internal sealed class RemoteMaildrops
         return (await end.UntilAsync(deadline)).Maildrop;
     }
 
-    /// <summary>
-    /// Fetches a snapshot from the given node, without retrying. Nothing is transferred if a session on this node still
-    /// holds that generation.
-    /// </summary>
-    public async ValueTask<MaildropSnapshot?> FetchAsync(MailboxId mailbox, NodePeer home, TimeSpan patience)
+    /// <summary>Requests the snapshot from the mailbox's entity, and does so again if its stream breaks.</summary>
+    private async ValueTask<MaildropSnapshot?> FetchAsync(MailboxId mailbox, TimeSpan deadline)
     {
-        var since = _asks.Time.GetTimestamp();
-        var known = _held.TryGet(mailbox, out var held) ? held.Snapshot : null;
-        var end = new Question<bool>(_asks.System);
-        var incoming = new IncomingMaildrop(_asks.NextNumber(), home, end);
-        _incoming[incoming.Stream] = incoming;
-        var isOver = false;
-        try
+        var since = _relay.Time.GetTimestamp();
+        while (true)
         {
-            var opened = await AskAsync(mailbox, home, known, incoming.Stream, patience);
-            if (opened.Outcome != MaildropOpened.Types.Outcome.Stream)
+            var known = _held.TryGet(mailbox, out var held) ? held.Snapshot : null;
+            var reader = new MaildropPartReader();
+            switch (await _region.AskAsync<MailboxProtocol.ISnapshotReply>(
+                mailbox, new MailboxProtocol.TakeSnapshot(known?.Generation),
+                deadline - _relay.Time.GetElapsedTime(since), isRepeatable: true))
             {
-                isOver = true;
-                return Opened(mailbox, opened, known);
-            }
-
-            incoming.Expect(checked((int)opened.Messages));
-            await end.UntilAsync(patience - _asks.Time.GetElapsedTime(since));
-            isOver = true;
-            _metrics.Received(opened.Messages);
-            return Hold(incoming.Reader.ToSnapshot(mailbox, opened.Generation));
-        }
-        finally
-        {
-            _incoming.TryRemove(incoming.Stream, out _);
-            if (!isOver)
-            {
-                // Cancel the stream, which may have started but no longer has a reader.
-                end.Refuse(AskFailure.Interrupted);
-                Credit(home, incoming.Stream, 0);
-            }
-        }
-    }
-
-    private async Task<MaildropOpened> AskAsync(
-        MailboxId mailbox, NodePeer home, MaildropSnapshot? known, ulong stream, TimeSpan patience)
-    {
-        var open = new OpenMaildrop
-        {
-            Mailbox = mailbox.Value, Stream = stream, Parts = (uint)_options.PartsAhead,
-        };
-        if (known is not null)
-        {
-            open.Generation = known.Generation;
-        }
-
-        try
-        {
-            var answer = await _asks.AskAsync(
-                home,
-                new Envelope { Shard = ShardAsks.NumberOf(ShardId.Of(mailbox)), OpenMaildrop = open },
-                patience);
-            return answer.MaildropOpened ?? throw new AskFailedException(AskFailure.Failed);
-        }
-        catch (AskFailedException failure) when (failure.Why == AskFailure.MailboxFull)
-        {
-            // The owner is at its stream limit and did nothing. NotHere makes the caller retry shortly.
-            throw new AskFailedException(AskFailure.NotHere);
-        }
-    }
-
-    private MaildropSnapshot? Opened(MailboxId mailbox, MaildropOpened opened, MaildropSnapshot? known)
-    {
-        switch (opened.Outcome)
-        {
-            case MaildropOpened.Types.Outcome.NoSuchMailbox:
-                return null;
-            case MaildropOpened.Types.Outcome.Same when known?.Generation == opened.Generation:
-                _metrics.Same();
-                return known;
-            case MaildropOpened.Types.Outcome.Whole:
-                var reader = new MaildropPartReader();
-                reader.Expect(checked((int)opened.Messages));
-                if (reader.TryRead(opened.Part.Span) && reader.Count == opened.Messages)
-                {
+                case MailboxProtocol.Snapshot local:
+                    return local.Maildrop;
+                case MailboxProtocol.SnapshotUnchanged same when same.Generation == known?.Generation:
+                    _metrics.Same();
+                    return known;
+                case MailboxProtocol.SnapshotBytes whole:
+                    reader.Expect(whole.Messages);
                     _metrics.Whole();
-                    return Hold(reader.ToSnapshot(mailbox, opened.Generation));
-                }
-
-                break;
+                    return reader.TryRead(whole.Entries.Span) && reader.Count == whole.Messages
+                        ? Hold(reader.ToSnapshot(mailbox, whole.Generation))
+                        : throw new AskFailedException(AskFailure.Failed);
+                case MailboxProtocol.SnapshotStream stream when await TryReadAsync(stream, reader):
+                    _metrics.Received(stream.Messages);
+                    return Hold(reader.ToSnapshot(mailbox, stream.Generation));
+                case MailboxProtocol.SnapshotStream:
+                    break;
+                default:
+                    throw new AskFailedException(AskFailure.Failed);
+            }
         }
+    }
 
-        throw new AskFailedException(AskFailure.Failed);
+    private async Task<bool> TryReadAsync(MailboxProtocol.SnapshotStream stream, MaildropPartReader reader)
+    {
+        reader.Expect(stream.Messages);
+        try
+        {
+            // The timeout is short enough to leave time for another attempt at the mailbox's next owner.
+            var isValid = await stream.Parts.Source
+                .WithAttributes(StreamRefAttributes.CreateBufferCapacity(_options.PartsAhead))
+                .IdleTimeout(_options.StreamPatience / 4)
+                .RunAggregate(
+                    true, (valid, part) => valid && reader.TryRead(part.Part.Span), _relay.Transport.Materializer);
+            return isValid && reader.Count == stream.Messages;
+        }
+        catch (Exception)
+        {
+            // The sender has died or is unreachable, or the cluster's actor system has stopped.
+            return false;
+        }
     }
 
     private MaildropSnapshot Hold(MaildropSnapshot snapshot)
     {
-        _held.Set(snapshot.Mailbox, new Held(snapshot, NodeSetup.Of(_asks.System).IsSimulated), _held.Version);
+        _held.Set(snapshot.Mailbox, new Held(snapshot, NodeSetup.Of(_relay.System).IsSimulated), _held.Version);
         return snapshot;
     }
 
@@ -180,8 +146,7 @@ internal sealed class RemoteMaildrops
 
             try
             {
-                var snapshot = await _asks.RouteAsync<OpenAsk, MaildropSnapshot?>(
-                    new OpenAsk(_region, this, mailbox), _region.Options.OpenDeadline);
+                var snapshot = await FetchAsync(mailbox, _region.Options.OpenDeadline);
                 waiting.ForEach(asker => asker.Answer(new MailboxProtocol.Snapshot(snapshot)));
             }
             catch (AskFailedException failure)
@@ -191,37 +156,9 @@ internal sealed class RemoteMaildrops
             catch (Exception failure)
             {
                 // The waiting sessions must get a reply, whatever the failure is.
-                MailboxLog.OpeningFailed(_asks.Log, mailbox.Value, failure);
+                MailboxLog.OpeningFailed(_relay.Log, mailbox.Value, failure);
                 waiting.ForEach(asker => asker.Refuse(AskFailure.Failed));
             }
-        }
-    }
-
-    private void OnPart(RemoteAsk tell)
-    {
-        var part = tell.Envelope.MaildropPart;
-        if (!_incoming.TryGetValue(part.Stream, out var incoming) || incoming.Home != tell.From)
-        {
-            return;
-        }
-
-        var parts = incoming.Add(part.Part.Span);
-        var step = Math.Max(_options.PartsAhead / 2, 1);
-        if (parts > 0 && parts % step == 0)
-        {
-            Credit(tell.From, part.Stream, (uint)step);
-        }
-    }
-
-    private void Credit(NodePeer home, ulong stream, uint parts) => _asks.Tell(
-        home, new Envelope { MaildropCredit = new MaildropCredit { Stream = stream, Parts = parts } });
-
-    private void OnLinkDown(NodePeer peer)
-    {
-        foreach (var incoming in _incoming.Values.Where(incoming => incoming.Home == peer)
-            .OrderBy(incoming => incoming.Stream))
-        {
-            incoming.Fail();
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -11,7 +12,7 @@ namespace MailCluster.Actors.Outbound;
 /// Notifies the node that owns a domain, this one or another, that mail is queued for it. A notification that cannot be
 /// sent is kept and retried. If one is lost in transit, the mail waits for that node's next scan.
 /// </summary>
-public sealed class OutboundTells
+public sealed partial class OutboundTells
 {
     /// <summary>
     /// The maximum number of unsent notifications kept. Beyond it, the owners find the mail by scanning.
@@ -19,19 +20,24 @@ public sealed class OutboundTells
     private const int UntoldMax = 10_000;
 
     private readonly Lock _gate = new();
-    private readonly ShardAsks? _asks;
+    private readonly EntityRelay? _relay;
     private readonly HashSet<QueueKey> _untoldKnown = [];
     private readonly Queue<QueueKey> _untold = new();
 
-    /// <param name="asks">Null on a single node.</param>
-    public OutboundTells(ShardAsks? asks)
+    /// <summary>Creates an instance for a single node.</summary>
+    public OutboundTells()
     {
-        _asks = asks;
-        if (asks is not null)
+    }
+
+    /// <param name="relay">Null on a single node.</param>
+    internal OutboundTells(EntityRelay? relay)
+    {
+        _relay = relay;
+        if (relay is not null)
         {
-            asks.Handle(Envelope.BodyOneofCase.OutboundArrived, OnArrived);
-            asks.Homes.Changed += TellAgain;
-            asks.LinkUp += _ => TellAgain();
+            relay.Handle<OutboundArrived>((_, arrived) => OnArrived(arrived));
+            relay.Homes.Changed += TellAgain;
+            relay.LinkUp += _ => TellAgain();
         }
     }
 
@@ -63,13 +69,10 @@ public sealed class OutboundTells
     /// <summary>Asks the owning node to retry the queue now, even if its domain is in backoff.</summary>
     internal void Retry(QueueKey queue)
     {
-        var home = _asks?.Homes.Find(new ShardId(0, queue.Shard));
+        var home = _relay?.Homes.Find(new ShardId(0, queue.Shard));
         if (home is { Kind: HomeKind.There })
         {
-            _asks!.Tell(home.Value.Peer, new Envelope
-            {
-                OutboundArrived = new() { Domain = queue.Domain, Tenant = queue.Tenant.Value, IsRetry = true },
-            });
+            Send(queue, new() { IsRetry = true });
         }
         else
         {
@@ -82,12 +85,9 @@ public sealed class OutboundTells
     /// </summary>
     internal void Withdrawn(QueueKey queue)
     {
-        if (_asks?.Homes.Find(new ShardId(0, queue.Shard)) is { Kind: HomeKind.There } home)
+        if (_relay?.Homes.Find(new ShardId(0, queue.Shard)) is { Kind: HomeKind.There })
         {
-            _asks.Tell(home.Peer, new Envelope
-            {
-                OutboundArrived = new() { Domain = queue.Domain, Tenant = queue.Tenant.Value, IsWithdrawn = true },
-            });
+            Send(queue, new() { IsWithdrawn = true });
         }
         else
         {
@@ -97,16 +97,14 @@ public sealed class OutboundTells
 
     private void Tell(QueueKey queue, ImmutableArray<SpoolRow> rows)
     {
-        var home = _asks?.Homes.Find(new ShardId(0, queue.Shard));
+        var home = _relay?.Homes.Find(new ShardId(0, queue.Shard));
         if (home is null or { Kind: HomeKind.Here })
         {
             Here?.Invoke(queue, rows);
             return;
         }
 
-        var arrived = new OutboundArrived { Domain = queue.Domain, Tenant = queue.Tenant.Value };
-        if (home.Value.Kind == HomeKind.There
-            && _asks!.Tell(home.Value.Peer, new Envelope { OutboundArrived = arrived }))
+        if (home.Value.Kind == HomeKind.There && Send(queue, new()))
         {
             return;
         }
@@ -120,13 +118,19 @@ public sealed class OutboundTells
         }
     }
 
-    private void OnArrived(RemoteAsk tell)
+    /// <summary>Notifies the entity of the domain's shard. Returns false if it is unreachable.</summary>
+    private bool Send(QueueKey queue, OutboundArrived arrived)
     {
-        var arrived = tell.Envelope.OutboundArrived;
+        (arrived.Domain, arrived.Tenant) = (queue.Domain, queue.Tenant.Value);
+        return _relay!.Tell(EntityAddress.Of(new ShardId(0, queue.Shard)), arrived);
+    }
+
+    private void OnArrived(OutboundArrived arrived)
+    {
         var queue = new QueueKey(arrived.Domain, new TenantId(arrived.Tenant));
 
         // If the domain has just moved, its new owner finds the mail in its own scan.
-        if (_asks!.Homes.Find(new ShardId(0, queue.Shard)).Kind == HomeKind.Here)
+        if (_relay!.Homes.Find(new ShardId(0, queue.Shard)).Kind == HomeKind.Here)
         {
             if (arrived.IsWithdrawn)
             {

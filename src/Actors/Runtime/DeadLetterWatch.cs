@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using MailCluster.Actors.Shards;
 
 namespace MailCluster.Actors.Runtime;
 
@@ -16,9 +17,14 @@ internal sealed class DeadLetterWatch(ActorSystem system, ActorsMetrics metrics)
 
     protected override void TellInternal(object message, IActorRef sender)
     {
-        if (message is DeadLetter letter)
+        // A shard region drops its buffer during a hand-off, and a shard that is stopping handles no messages.
+        var (lost, from) = message switch
         {
-            Refusal.Lost(metrics, letter.Message, AskFailure.Stopped, letter.Sender);
-        }
+            DeadLetter { Message: Dropped dropped } => (dropped.Message, dropped.Sender),
+            UnhandledMessage { Message: not EntityEnvelope } => (null, sender),
+            AllDeadLetters letter => (letter.Message, letter.Sender),
+            _ => ((object?)null, sender),
+        };
+        Refusal.Lost(metrics, lost, AskFailure.Stopped, from);
     }
 }

@@ -43,7 +43,10 @@ public static class NodeActors
             // Same as ActorSystem.Create, but skips its search for an App.config, which loads 4 MiB of XML libraries.
             var system = new ActorSystemImpl(name, config, setup);
             system.Start();
-            system.EventStream.Subscribe(new DeadLetterWatch(system, node.Metrics), typeof(DeadLetter));
+            var watch = new DeadLetterWatch(system, node.Metrics);
+            system.EventStream.Subscribe(watch, typeof(DeadLetter));
+            system.EventStream.Subscribe(watch, typeof(Dropped));
+            system.EventStream.Subscribe(watch, typeof(UnhandledMessage));
             return system;
         }
         finally

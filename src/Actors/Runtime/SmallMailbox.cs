@@ -18,8 +18,10 @@ public sealed class SmallMailbox(Settings settings, Config config)
 
     public override IMessageQueue Create(IActorRef owner, ActorSystem system)
     {
-        // Only actors under /user are counted, not Akka's own.
-        var isCounted = owner.Path.Depth > 1 && owner.Path.ParentOf(1).Name == "user";
+        // Akka's own actors are not counted. Entities are at /system/sharding/mail/SHARD/ENTITY.
+        var path = owner.Path;
+        var isCounted = (path.Depth > 1 && path.ParentOf(1).Name == "user")
+            || (path.Depth == 5 && path.ParentOf(3).Name == "mail");
         if (isCounted)
         {
             _metrics.Alive(1);

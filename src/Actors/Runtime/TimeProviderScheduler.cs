@@ -11,6 +11,9 @@ namespace MailCluster.Actors.Runtime;
 /// </summary>
 public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
 {
+    /// <summary>Timers cannot wait for more than 49 days. A longer delay never ends.</summary>
+    private static readonly TimeSpan DelayMax = TimeSpan.FromDays(49);
+
     private readonly TimeProvider _time = NodeSetup.Starting.Time;
     private readonly long _started;
     private readonly bool _alignsTimers;
@@ -57,7 +60,7 @@ public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
 
     private void Schedule(TimeSpan delay, TimeSpan interval, Action action, ICancelable? cancelable)
     {
-        if (cancelable?.IsCancellationRequested == true)
+        if (cancelable?.IsCancellationRequested == true || delay > DelayMax)
         {
             return;
         }

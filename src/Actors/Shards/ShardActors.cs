@@ -1,4 +1,5 @@
 using Akka.Actor;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared.Cluster;
@@ -6,8 +7,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Shards;
 
 /// <summary>
-/// Looks up a node's shard actors in an array and sends messages to them. Each actor serves the mailboxes and limits of
-/// one <see cref="ShardGroup"/>, and is started by its first message at the latest.
+/// The way to the mailbox and source entities. In a cluster, messages go through the region of Akka.Cluster.Sharding.
+/// On a single node, they go to one of 128 <see cref="ShardActor"/> instances, which run the same entities.
 /// </summary>
 public sealed class ShardActors(ActorSystem system)
 {
@@ -16,81 +17,81 @@ public sealed class ShardActors(ActorSystem system)
 
     public ActorSystem System => system;
 
-    /// <summary>Set by the mailbox region itself, before the first message to a mailbox.</summary>
-    internal MailboxRegion? Mailboxes { get; set; }
+    /// <summary>Null on a single node.</summary>
+    internal EntityRelay? Relay { get; init; }
 
-    /// <summary>Props of each shard's SourcesActor; set before the first limit check.</summary>
+    /// <summary>The message with which an entity asks its parent to passivate it.</summary>
+    internal object Passivate { get; init; } = ShardProtocol.Passivate.Instance;
+
+    /// <summary>The Props of all mailbox entities. Set before the first message to a mailbox.</summary>
+    internal Props? Mailboxes { get; set; }
+
+    /// <summary>The Props of all source entities. Set before the first limit check.</summary>
     internal Props? Sources { get; set; }
 
     /// <summary>
-    /// Starts all shard actors. Call before accepting clients: only a running actor can reply synchronously.
+    /// Starts the shard actors of a single node. Call before accepting clients: only a running actor can reply
+    /// synchronously.
     /// </summary>
     public void StartAll()
     {
         for (var number = 0; number < ShardGroup.Count; number++)
         {
-            _ = Of(number);
+            _ = Of(new ShardGroup(number));
         }
     }
 
-    /// <summary>Sends a message to a shard's actor. It is refused if the actor system has terminated.</summary>
-    internal void Tell(ShardId row, object message) => Of(ShardGroup.Of(row).Number).Tell(message, ActorRefs.NoSender);
+    internal Props PropsOf(string entityId) =>
+        EntityAddress.KindOf(entityId) == EntityKind.Mailbox ? Mailboxes! : Sources!;
 
     /// <summary>
-    /// Sends a session's update of a limit and runs the actor inline, so that it is counted before the client gets its
-    /// reply and retries on another connection.
+    /// Sends a notification. An idle entity on this node runs before the call returns, so a session's update of a limit
+    /// is counted before the client gets its reply and retries on another connection.
     /// </summary>
-    internal void TellAtOnce(ShardId row, object message) =>
-        InlineDispatcher.TellAtOnce(Of(ShardGroup.Of(row).Number), message, ActorRefs.NoSender);
-
-    /// <summary>Tells the shard's actor if it runs; does not start it.</summary>
-    internal void TellIfStarted(int number, object message) =>
-        Volatile.Read(ref _actors[number])?.Tell(message, ActorRefs.NoSender);
-
-    /// <inheritdoc cref="Question.AskAsync"/>
-    internal ValueTask<TReply> AskAsync<TReply>(ShardId row, object message, TimeSpan deadline)
-        where TReply : notnull =>
-        Question.AskAsync<TReply>(system, Of(ShardGroup.Of(row).Number), message, deadline);
-
-    /// <summary>Records that a shard's actor has started or stopped. Called by the actor itself.</summary>
-    internal void Started(int number, IActorRef actor)
+    internal void Tell(EntityAddress to, object message)
     {
-        lock (_gate)
+        if (Relay is { } relay)
         {
-            Volatile.Write(ref _actors[number], actor);
+            relay.Tell(to, message);
+        }
+        else
+        {
+            InlineDispatcher.TellAtOnce(Of(ShardGroup.Of(to.Shard)), new EntityEnvelope(to, message), null);
         }
     }
 
-    /// <inheritdoc cref="Started"/>
-    internal void Ended(int number, IActorRef actor)
+    /// <inheritdoc cref="EntityRelay.AskAsync"/>
+    internal ValueTask<TReply> AskAsync<TReply>(EntityAddress to, object message, TimeSpan deadline, bool isRepeatable)
+        where TReply : notnull
     {
-        lock (_gate)
+        if (Relay is { } relay)
         {
-            if (actor.Equals(_actors[number]))
-            {
-                Volatile.Write(ref _actors[number], null);
-            }
+            return relay.AskAsync<TReply>(to, message, deadline, isRepeatable);
         }
+
+        var question = new Question<TReply>(system);
+        InlineDispatcher.TellAtOnce(
+            Of(ShardGroup.Of(to.Shard)), new EntityEnvelope(to, message) { ReplyTo = question }, null);
+        return question.UntilAsync(deadline);
     }
 
-    private IActorRef Of(int number) => Volatile.Read(ref _actors[number]) ?? Start(number);
+    /// <summary>Passes an envelope to this node's own shard actor.</summary>
+    internal void Deliver(EntityEnvelope envelope) =>
+        Of(ShardGroup.Of(envelope.To.Shard)).Tell(envelope, ActorRefs.NoSender);
+
+    private IActorRef Of(ShardGroup group) => Volatile.Read(ref _actors[group.Number]) ?? Start(group.Number);
 
     private IActorRef Start(int number)
     {
         lock (_gate)
         {
-            if (_actors[number] is { } started)
-            {
-                return started;
-            }
-
             try
             {
-                return _actors[number] = system.ActorOf(ShardActor.Props(this, number), $"shard-{number}");
+                return _actors[number] ??= system.ActorOf(ShardActor.Props(this), $"shard-{number}");
             }
-            catch (Exception ending) when (ending is InvalidOperationException or InvalidActorNameException)
+            catch (InvalidOperationException)
             {
-                // The actor system is terminating, or the previous actor with this name is still stopping.
+                // The actor system is terminating.
                 return system.DeadLetters;
             }
         }

@@ -1,33 +1,26 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using MailCluster.Actors.Runtime;
-using MailCluster.Shared;
-using MailCluster.Shared.Cluster;
-
 namespace MailCluster.Actors.Shards;
 
-/// <summary>Messages of a shard actor, apart from those that it forwards to its SourcesActor.</summary>
+/// <summary>The messages by which entities are stopped.</summary>
 internal static class ShardProtocol
 {
-    /// <summary>A message for a mailbox's actor, which is started if it is not running.</summary>
-    public sealed record ToMailbox(MailboxId Mailbox, object Message) : IRefusable
+    /// <summary>Asks an entity to passivate, because it has been idle too long or there are too many.</summary>
+    public sealed record MayEnd
     {
-        public void Refuse(AskFailure why, IActorRef sender) => (Message as IRefusable)?.Refuse(why, sender);
+        public static readonly MayEnd Instance = new();
     }
 
-    /// <summary>This node no longer owns these shards, so the in-memory state of their mailboxes is invalid.</summary>
-    public sealed record RowsLeft(ImmutableArray<ShardEpoch> Rows);
+    /// <summary>The counterpart of Akka's Passivate message for a <see cref="ShardActor"/>.</summary>
+    public sealed record Passivate
+    {
+        public static readonly Passivate Instance = new();
+    }
 
     /// <summary>
-    /// Asks a mailbox's actor to stop, because it has been idle too long or there are too many actors.
+    /// The last message that a shard sends to an entity, after Passivate or in a hand-off. Unlike a PoisonPill, it
+    /// lets a mailbox finish its commits first.
     /// </summary>
-    /// <param name="Told">The number of requests that it had been sent so far.</param>
-    public sealed record MayEnd(long Told);
-
-    /// <summary>
-    /// A mailbox actor's reply when it is idle. It is stopped unless it was sent more requests meanwhile. Later
-    /// requests are held for the next actor.
-    /// </summary>
-    /// <param name="Told">The number of requests, copied from MayEnd.</param>
-    public sealed record Passivate(long Told);
+    public sealed record Stop
+    {
+        public static readonly Stop Instance = new();
+    }
 }

@@ -17,7 +17,7 @@ internal static class PostgresMigrator
     private const int FirstWithNodes = 5;
 
     /// <summary>Nodes with a schema older than this version use an incompatible cluster protocol.</summary>
-    private const int NewLinks = 8;
+    private const int NewLinks = 33;
 
     /// <summary>
     /// A migration that waits for a table lock blocks all later queries on that table, so no mail is stored meanwhile.
@@ -140,7 +140,7 @@ internal static class PostgresMigrator
             throw new OldNodesException(
                 $"Nodes of an older version are using {place}: {names}. This version is incompatible with them, so it "
                     + "has not upgraded the database. Stop all nodes of the old version, then start this one "
-                    + "(docs/upgrading.md, \"From 0.3.0\").");
+                    + "(docs/upgrading.md).");
         }
     }
 

@@ -1,5 +1,7 @@
 using MailCluster.Actors.Cluster;
-using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Shards;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -9,71 +11,44 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Actors.Tests.Cluster;
 
-/// <summary>A node that replies, after a delay, with the number of requests it has received.</summary>
+/// <summary>A node that replies, after a delay, with the number of requests it has handled.</summary>
 internal sealed class AskingNode
 {
-    public AskingNode(SimulatedNetwork network, SeededScheduler scheduler, NodePeer self, ShardAsksOptions? options)
+    public AskingNode(SimulatedNetwork network, SeededScheduler scheduler, NodePeer self, RelayOptions? options = null)
     {
-        Scheduler = scheduler;
         Homes = new ScriptedHomes(self);
-        Links = network.Start(self);
         var meters = new QuietMeters();
         var system = SimulatedActors.Start(scheduler.Post, scheduler.Time, NullLoggerFactory.Instance, meters);
-        Asks = new ShardAsks(
-            system, Homes, Links, options ?? new ShardAsksOptions(), new AskMetrics(meters),
-            NullLoggerFactory.Instance);
-        Asks.Handle(Envelope.BodyOneofCase.ShowMaildrop, OnShow);
-        Links.Listen(Asks);
+        Transport = new SimulatedTransport(network, self, Homes, system, meters, NullLoggerFactory.Instance, options);
+        Relay.Handle<MailboxProtocol.Show>((envelope, _) =>
+        {
+            if (Homes.Find(envelope.To.Shard).Kind != HomeKind.Here)
+            {
+                envelope.ReplyTo.Refuse(AskFailure.NotHere);
+            }
+            else if (!envelope.IsExpired(scheduler.Time))
+            {
+                var totals = new MailboxProtocol.Totals(new(++Handled, 0));
+                scheduler.PostAfter(AnswerTime, () => envelope.ReplyTo.Answer(totals));
+            }
+        });
     }
-
-    public SeededScheduler Scheduler { get; }
 
     public ScriptedHomes Homes { get; }
 
-    public SimulatedLinks Links { get; }
+    public SimulatedTransport Transport { get; }
 
-    public ShardAsks Asks { get; }
+    public SimulatedLinks Links => Transport.Links;
+
+    public EntityRelay Relay => Transport.Relay;
 
     public TimeSpan AnswerTime { get; set; }
 
     /// <summary>The number of requests that this node handled as the owner, including its own.</summary>
     public int Handled { get; private set; }
 
-    public int AnsweredHere { get; private set; }
-
-    public Task<long> AskAsync(MailboxId mailbox, TimeSpan deadline, bool isRepeatable = true) =>
-        Asks.RouteAsync<Ask, long>(new Ask(this, mailbox, isRepeatable), deadline).AsTask();
-
-    private void OnShow(RemoteAsk ask)
-    {
-        Handled++;
-        var answer = new Envelope { MaildropShown = new MaildropShown { Exists = true, Messages = Handled } };
-        Scheduler.PostAfter(AnswerTime, () => ask.Answer(answer));
-    }
-
-    private readonly struct Ask(AskingNode node, MailboxId mailbox, bool isRepeatable) : IShardAsk<long>
-    {
-        public ShardId Shard => ShardId.Of(mailbox);
-
-        public bool IsRepeatable => isRepeatable;
-
-        public ValueTask<long> AskHere(TimeSpan patience)
-        {
-            node.AnsweredHere++;
-            return ValueTask.FromResult(-1L);
-        }
-
-        public async ValueTask<long> AskThere(ShardAsks asks, NodePeer home, TimeSpan patience)
-        {
-            var answer = await asks.AskAsync(
-                home,
-                new Envelope
-                {
-                    Shard = ShardAsks.NumberOf(Shard),
-                    ShowMaildrop = new ShowMaildrop { Mailbox = mailbox.Value },
-                },
-                patience);
-            return answer.MaildropShown.Messages;
-        }
-    }
+    public async Task<long> AskAsync(MailboxId mailbox, TimeSpan deadline, bool isRepeatable = true) =>
+        (await Relay.AskAsync<MailboxProtocol.Totals>(
+            EntityAddress.Of(ShardId.Of(mailbox)), new MailboxProtocol.Show(), deadline, isRepeatable))
+        .Maildrop!.Messages;
 }

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Outbound;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -20,7 +21,7 @@ public sealed class ChangePartsTests
         var sent = ChangeWire.Write(copy, []).ToByteArray();
 
         var (parts, before, whole) = (new ChangeParts(), 0, ReadOnlyMemory<byte>.Empty);
-        foreach (var octets in sent.Chunk(ChangeAsk.PartOctets))
+        foreach (var octets in sent.Chunk(ClusterChanges.PartOctets))
         {
             var part = new ChangeMailbox
             {

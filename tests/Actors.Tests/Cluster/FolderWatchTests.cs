@@ -20,8 +20,8 @@ public sealed class FolderWatchTests
         var run = new MailClusterRun();
         run.Network.Reconnect = TimeSpan.FromSeconds(1);
         var store = new Inboxes(run.Database);
-        using var home = new OpenFolders(store, run.One.Region, run.One.Asks);
-        using var elsewhere = new OpenFolders(store, run.Two.Region, run.Two.Asks);
+        using var home = new OpenFolders(store, run.One.Region);
+        using var elsewhere = new OpenFolders(store, run.Two.Region);
         run.Scheduler.Run(async () =>
         {
             var inbox = elsewhere.Open(Alice, FolderId.Inbox);
@@ -44,8 +44,8 @@ public sealed class FolderWatchTests
     {
         var run = new MailClusterRun();
         var store = new Inboxes(run.Database);
-        using var home = new OpenFolders(store, run.One.Region, run.One.Asks);
-        using var elsewhere = new OpenFolders(store, run.Two.Region, run.Two.Asks);
+        using var home = new OpenFolders(store, run.One.Region);
+        using var elsewhere = new OpenFolders(store, run.Two.Region);
         run.Scheduler.Run(async () =>
         {
             var selected = Select(elsewhere, run.Scheduler.Time);
@@ -67,7 +67,7 @@ public sealed class FolderWatchTests
         {
             using var run = new MailboxRun(seed);
             var store = new Inboxes(run.Store);
-            using var folders = new OpenFolders(store, run.Region, null);
+            using var folders = new OpenFolders(store, run.Region);
             run.Scheduler.Run(async () =>
             {
                 var selected = Select(folders, run.Scheduler.Time);
@@ -89,7 +89,7 @@ public sealed class FolderWatchTests
     {
         using var run = new MailboxRun();
         var store = new Inboxes(run.Store);
-        using var folders = new OpenFolders(store, run.Region, null);
+        using var folders = new OpenFolders(store, run.Region);
         run.Scheduler.Run(async () =>
         {
             var selected = Select(folders, run.Scheduler.Time);
@@ -118,8 +118,8 @@ public sealed class FolderWatchTests
     {
         var run = new MailClusterRun();
         var store = new Inboxes(run.Database);
-        using var home = new OpenFolders(store, run.One.Region, run.One.Asks);
-        using var elsewhere = new OpenFolders(store, run.Two.Region, run.Two.Asks);
+        using var home = new OpenFolders(store, run.One.Region);
+        using var elsewhere = new OpenFolders(store, run.Two.Region);
         run.Scheduler.Run(async () =>
         {
             var selected = Select(elsewhere, run.Scheduler.Time);

@@ -26,25 +26,23 @@ internal sealed class MailNode
         _database = run.Database;
         Self = self;
         Homes = new ScriptedHomes(self);
-        Links = run.Network.Start(self);
         Lane = run.Database.NewLane(self);
         var meters = new QuietMeters();
         var log = NullLoggerFactory.Instance;
         var system = SimulatedActors.Start(run.Scheduler.Post, run.Scheduler.Time, log, meters);
-        Asks = new ShardAsks(system, Homes, Links, new ShardAsksOptions(), new AskMetrics(meters), log);
-        Links.Listen(Asks);
+        var transport = new SimulatedTransport(run.Network, self, Homes, system, meters, log);
+        Links = transport.Links;
         Region = new MailboxRegion(
-            new ShardActors(system), run.Database, Lane, new MailboxOptions(), new MailboxMetrics(meters), log,
+            transport.Entities, run.Database, Lane, new MailboxOptions(), new MailboxMetrics(meters), log,
             homes: Homes);
         Maildrops = new Maildrops(
-            Region, Asks, options ?? new MaildropLinkOptions(), new MaildropMetrics(meters));
+            Region, options ?? new MaildropLinkOptions(), new MaildropMetrics(meters));
         var spool = new Spool(
-            system, Region, run.Database.Spool, new SpoolOptions(), new SpoolMetrics(meters), log, Asks);
+            system, Region, run.Database.Spool, new SpoolOptions(), new SpoolMetrics(meters), log);
         Acceptor = new MessageAcceptor(
-            Region, spool, run.Database, run.DeliveryOptions, run.Scheduler.Time, new DeliveryMetrics(meters), log,
-            Asks);
+            Region, spool, run.Database, run.DeliveryOptions, run.Scheduler.Time, new DeliveryMetrics(meters), log);
         Importer = new MessageImporter(
-            Region, run.Database, new DeliveryOptions(), run.Scheduler.Time, new DeliveryMetrics(meters), Asks);
+            Region, run.Database, new DeliveryOptions(), run.Scheduler.Time, new DeliveryMetrics(meters));
         Residents = new ShardResidents(new MailResidents(Region, spool));
     }
 
@@ -57,8 +55,6 @@ internal sealed class MailNode
     public SimulatedLinks Links { get; }
 
     public SimulatedLane Lane { get; }
-
-    public ShardAsks Asks { get; }
 
     public MailboxRegion Region { get; }
 

@@ -78,7 +78,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     {
         var store = Connect();
         var first = await JoinAsync(store, "a");
-        var refused = await store.JoinAsync(new("A", "10.0.0.2:7000", "1", 2), s_lease, s_none);
+        var refused = await store.JoinAsync(new("A", "10.0.0.2:7000", "1", 3), s_lease, s_none);
         Assert.Null(refused.Peer);
         Assert.Contains("a:7000", refused.Refusal, StringComparison.Ordinal);
         await ExpireAsync(first);
@@ -93,7 +93,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     public async Task Of_many_that_join_under_one_name_at_once_one_gets_it()
     {
         var joins = await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => Connect()).Select(
-            store => store.JoinAsync(new("a", "a:7000", "1", 2), s_lease, s_none)));
+            store => store.JoinAsync(new("a", "a:7000", "1", 3), s_lease, s_none)));
         Assert.Single(joins, join => join.Peer is not null);
         Assert.Equal(5, joins.Count(join => join.Refusal is not null));
     }
@@ -191,13 +191,13 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
         Assert.Equal(7, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         await _engine.ExecuteAsync("UPDATE node SET lease_until = clock_timestamp()");
-        Assert.Equal(17, (await OpenAsync()).Migrations);
-        Assert.Equal(32, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
+        Assert.Equal(26, (await OpenAsync()).Migrations);
+        Assert.Equal(33, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         // This is what the previous version writes when it joins or rejoins.
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(
-            () => Connect().JoinAsync(new("old", "old:7000", "0", 1), s_lease, s_none));
-        Assert.Contains("node_speaks_akka", late.Message, StringComparison.Ordinal);
+            () => Connect().JoinAsync(new("old", "old:7000", "0", 2), s_lease, s_none));
+        Assert.Contains("node_needs_mailcluster_0_6_or_newer", late.Message, StringComparison.Ordinal);
 
         async Task<PostgresDatabase> OpenAsync() => await PostgresDatabase.OpenAsync(
             await _engine.ConnectionAsync(), TimeProvider.System, NullLoggerFactory.Instance, s_none);
@@ -488,7 +488,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
 
     private static async Task<NodePeer> JoinAsync(PostgresClusterStore store, string name)
     {
-        var answer = await store.JoinAsync(new(name, $"{name}:7000", "1", 2), s_lease, s_none);
+        var answer = await store.JoinAsync(new(name, $"{name}:7000", "1", 3), s_lease, s_none);
         Assert.Null(answer.Refusal);
         await store.RenewAsync(answer.Peer!.Value, s_lease, s_none);
         return answer.Peer.Value;

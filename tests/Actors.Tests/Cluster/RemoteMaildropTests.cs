@@ -3,6 +3,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
+using MailCluster.Testing.Cluster;
 using Xunit;
 using static MailCluster.Actors.Tests.Cluster.MailClusterRun;
 
@@ -59,13 +60,13 @@ public sealed class RemoteMaildropTests
             var opened = await Task.WhenAll(opening);
             Assert.All(opened, snapshot => Assert.Same(opened[0], snapshot));
             Assert.Equal(await run.One.OpenAsync(Large), opened[0]!, Same);
-            var perMessage = run.Network.ArrivedOctets[(int)LinkLane.Bulk] / (double)Many;
+            var perMessage = run.Network.ArrivedOctets[(int)Traffic.Bulk] / (double)Many;
             Assert.InRange(perMessage, 4, 20);
 
             // A later session needs no new transfer as long as nothing has changed.
-            var before = run.Network.Arrived[(int)LinkLane.Bulk];
+            var before = run.Network.Arrived[(int)Traffic.Bulk];
             Assert.Same(opened[0], await run.Two.OpenAsync(Large));
-            Assert.Equal(before, run.Network.Arrived[(int)LinkLane.Bulk]);
+            Assert.Equal(before, run.Network.Arrived[(int)Traffic.Bulk]);
         });
     }
 
@@ -85,34 +86,13 @@ public sealed class RemoteMaildropTests
     }
 
     [Fact]
-    public void Parts_are_sent_no_faster_than_they_are_read()
-    {
-        var run = WithLarge(new MaildropLinkOptions { PartsAhead = 2 });
-        run.Network.Latency = TimeSpan.FromMilliseconds(10);
-        run.Network.Jitter = TimeSpan.Zero;
-        run.Scheduler.Run(async () =>
-        {
-            var opening = run.Two.OpenAsync(Large);
-            var most = 0;
-            for (var arrived = 0; !opening.IsCompleted; arrived = run.Network.Arrived[(int)LinkLane.Bulk])
-            {
-                await run.WaitAsync(TimeSpan.FromMilliseconds(10));
-                most = Math.Max(most, run.Network.Arrived[(int)LinkLane.Bulk] - arrived);
-            }
-
-            Assert.Equal(Many, (await opening)!.Messages.Length);
-            Assert.InRange(most, 1, 2);
-        });
-    }
-
-    [Fact]
     public void A_home_that_dies_in_the_middle_of_a_stream_is_followed_by_the_next_one()
     {
         var run = WithLarge();
         run.Scheduler.Run(async () =>
         {
             var opening = run.Two.OpenAsync(Large);
-            while (run.Network.Arrived[(int)LinkLane.Bulk] == 0)
+            while (run.Network.Arrived[(int)Traffic.Bulk] == 0)
             {
                 await run.WaitAsync(TimeSpan.FromMilliseconds(1));
             }
@@ -133,7 +113,7 @@ public sealed class RemoteMaildropTests
         run.Scheduler.Run(async () =>
         {
             var opening = run.Two.OpenAsync(Large);
-            while (run.Network.Arrived[(int)LinkLane.Bulk] == 0)
+            while (run.Network.Arrived[(int)Traffic.Bulk] == 0)
             {
                 await run.WaitAsync(TimeSpan.FromMilliseconds(1));
             }
@@ -162,9 +142,9 @@ public sealed class RemoteMaildropTests
     }
 
     [Fact]
-    public void A_removal_that_is_sent_in_several_frames_is_one_commit()
+    public void A_removal_of_a_thousand_messages_is_one_request_and_one_commit()
     {
-        var run = WithLarge(new MaildropLinkOptions { NumbersInPart = 64 });
+        var run = WithLarge();
         run.Scheduler.Run(async () =>
         {
             var snapshot = (await run.Two.OpenAsync(Large))!;
@@ -196,7 +176,7 @@ public sealed class RemoteMaildropTests
         run.Scheduler.Run(async () =>
         {
             var opening = run.Two.OpenAsync(Large);
-            while (run.Network.Arrived[(int)LinkLane.Bulk] == 0)
+            while (run.Network.Arrived[(int)Traffic.Bulk] == 0)
             {
                 await run.WaitAsync(TimeSpan.FromMilliseconds(1));
             }

@@ -170,7 +170,7 @@ public sealed class LimitHistoryTests
         {
             foreach (var ((source, _), counts) in _model)
             {
-                var home = $"/shard-{SourceLimits.ShardOf(source).Number / 8}/sources: ";
+                var home = $"/{HomeKey.Of(source).ToEntityId()}: ";
                 if (line.Contains(home, StringComparison.Ordinal))
                 {
                     counts.RestartedAt = Now;

@@ -145,7 +145,8 @@ internal sealed class LimitsRun : IDisposable
 
         public override long GetTimestamp()
         {
-            if (Faults > 0 && ActorCell.GetCurrentSelfOrNoSender()?.Path.Name == "sources")
+            if (Faults > 0
+                && ActorCell.GetCurrentSelfOrNoSender()?.Path.Name.StartsWith("ipv", StringComparison.Ordinal) == true)
             {
                 Faults--;
                 throw new InvalidOperationException("as asked");

@@ -13,10 +13,10 @@ namespace MailCluster.Actors.Tests.Limits;
 [Collection(nameof(SourceMemoryTests))]
 public sealed class SourceMemoryTests
 {
-    private const int Sources = 100_000;
+    private const int Sources = 20_000;
 
     [Fact]
-    public async Task A_home_with_a_window_takes_at_most_500_octets_and_one_with_a_permit_1100()
+    public async Task A_source_with_a_window_takes_at_most_1400_bytes_and_one_with_a_permit_2200()
     {
         // Leave the previous test's stack, which still references that test's objects.
         await Task.Yield();
@@ -38,8 +38,8 @@ public sealed class SourceMemoryTests
 
         var permit = (SettledMemory.Read() - before) / (double)Sources;
         TestContext.Current.TestOutputHelper?.WriteLine($"window {window:F0}, and a permit {permit:F0} octets");
-        Assert.InRange(window, 1, 500);
-        Assert.InRange(permit, 1, 1100);
+        Assert.InRange(window, 1, 1400);
+        Assert.InRange(permit, 1, 2200);
     }
 
     [Fact]
@@ -47,23 +47,35 @@ public sealed class SourceMemoryTests
     {
         // Leave the previous test's stack, which still references that test's objects.
         await Task.Yield();
-        using var system = PoolActors.Start();
-        using var meters = new QuietMeters();
-        var limits = new SourceLimits(
-            new ShardActors(system), new SourceLimitOptions { HomesMax = 1000 }, new LimitsMetrics(meters),
-            NullLoggerFactory.Instance);
         const int Debts = 1_000_000;
+        var debts = new TarpitDelays(new SourceLimitOptions(), TimeProvider.System, new HomeKey.Comparer(0));
         var before = SettledMemory.Read();
         for (ulong i = 0; i < Debts + 1000; i++)
         {
-            limits.OweTarpit(Key(i));
+            debts.Owe(HomeKey.Of(Key(i)));
         }
 
         var each = (SettledMemory.Read() - before) / (double)Debts;
         TestContext.Current.TestOutputHelper?.WriteLine($"debt {each:F1} octets");
         Assert.InRange(each, 1, 64);
-        Assert.Equal(Admission.Admitted, await limits.AdmitAsync(Gateway, Key(0), 1, 20));
-        Assert.Equal(Admission.AdmittedOwing, await limits.AdmitAsync(Gateway, Key(Debts), 2, 20));
+        Assert.False(debts.Pay(HomeKey.Of(Key(0))));
+        Assert.True(debts.Pay(HomeKey.Of(Key(Debts))));
+    }
+
+    [Fact]
+    public void A_flood_of_sources_that_hold_nothing_leaves_few_entities_and_soon_none()
+    {
+        using var run = new LimitsRun();
+        for (var i = 0; i < 6000; i++)
+        {
+            Assert.Equal(Admission.Admitted, run.Admit(i, 1, Key((ulong)i)));
+            run.Limits.Release(Gateway, Key((ulong)i), i);
+        }
+
+        run.Scheduler.RunUntilIdle();
+        Assert.InRange(run.Limits.Entities.Count, 1, 4096);
+        run.Scheduler.Advance(TimeSpan.FromSeconds(20));
+        Assert.Equal(0, run.Limits.Entities.Count);
     }
 
     private static SourceKey Key(ulong number) => new(true, number);

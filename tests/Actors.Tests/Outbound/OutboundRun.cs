@@ -121,7 +121,7 @@ internal sealed class OutboundRun : IDisposable
             _directory, new AccountOptions { ForwardsElsewhere = true }, Scheduler.Time, new AccountMetrics(_meters));
         var senders = new ForwardedSenders(new SenderRewriting([new byte[] { 1, 2, 3 }]), directory);
         Routes = new RecipientRoutes(directory, senders, Scheduler.Time);
-        var tells = Tells = new OutboundTells(null);
+        var tells = Tells = new OutboundTells();
         var spool = new Spool(
             system, region, Store.Spool, QuietSpool, new SpoolMetrics(_meters), NullLoggerFactory.Instance,
             trace: Trace, elsewhere: new ElsewhereRows(

@@ -36,7 +36,7 @@ internal sealed class MailboxesOnStore : ICommitter, IMailboxStore, IAsyncDispos
         _region = new MailboxRegion(
             new ShardActors(_system), this, this, options, new MailboxMetrics(_meters), NullLoggerFactory.Instance);
         Maildrops = new Maildrops(_region);
-        Folders = new OpenFolders(store.Folders, _region, null);
+        Folders = new OpenFolders(store.Folders, _region);
     }
 
     public Maildrops Maildrops { get; }

@@ -19,6 +19,8 @@ internal static class OldSpool
         DELETE FROM schema_version WHERE version >= (SELECT version FROM schema_version WHERE name LIKE '%outbound%');
         """;
 
+    private const string UndoEntities = "ALTER TABLE node DROP CONSTRAINT node_needs_mailcluster_0_6_or_newer;";
+
     /// <summary>Undoes the full-text index and all later migrations, which differ between the engines.</summary>
     public const string UndoSqliteIndex =
         LaterMigrations.UndoSqliteTriggers + LaterMigrations.Undo + UndoSqliteRestoreAndUsage +
@@ -29,7 +31,7 @@ internal static class OldSpool
         """ + UndoFolderCounts;
 
     /// <inheritdoc cref="UndoSqliteIndex"/>
-    public const string UndoPostgresIndex =
+    public const string UndoPostgresIndex = UndoEntities +
         LaterMigrations.UndoPostgresTriggers + LaterMigrations.Undo + UndoPostgresRestoreAndUsage +
         """
         DROP TABLE indexed_text; DROP FUNCTION text_tokens, text_candidates;

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Text;
-using Google.Protobuf.WellKnownTypes;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Shared.Cluster;
 using Microsoft.Extensions.Logging;
@@ -39,9 +38,9 @@ public sealed class LinkHandshakeTests
     public async Task Neighbouring_versions_link_in_the_older()
     {
         await using var one = await LinkHost.StartAsync(1, options: Eager);
-        await using var two = await LinkHost.StartAsync(2, options: Eager, newest: 3);
+        await using var two = await LinkHost.StartAsync(2, options: Eager, newest: 4);
         await LinkHost.LinkAsync(one, two);
-        Assert.Equal(["up 1.1 v2"], two.Heard.Events);
+        Assert.Equal(["up 1.1 v3"], two.Heard.Events);
     }
 
     [Fact]
@@ -114,7 +113,7 @@ public sealed class LinkHandshakeTests
             await client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(said), TestContext.Current.CancellationToken);
         }
 
-        Assert.True(two.Links.TrySend(one.Peer, new StringValue { Value = "still" }));
+        Assert.True(two.TrySend(one.Peer, "still"));
         await LinkHost.UntilAsync(() => one.Heard.Count("still") == 1);
         Assert.InRange(one.Log.Count(line => line.Level > LogLevel.Information) - before, 0, 10);
     }

@@ -6,17 +6,19 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
 using MailCluster.Actors;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Runtime;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Shared.Cluster;
+using MailCluster.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Frontend.Tests.Cluster;
 
 /// <summary>Hosts one node's links in the test process, in an ActorSystem with its own loopback port.</summary>
-internal sealed class LinkHost : IAsyncDisposable
+internal sealed class LinkHost : IShardHomes, IAsyncDisposable
 {
     public const string ClusterName = "c1";
 
@@ -28,6 +30,8 @@ internal sealed class LinkHost : IAsyncDisposable
     private readonly LogLines _log = new();
     private readonly ILoggerFactory _loggers;
     private readonly string _address;
+    private readonly ActorSystem _local = PoolActors.Start();
+    private readonly EntityRelay _relay;
     private Config _settings = Config.Empty;
     private ActorSystem? _system;
 
@@ -52,9 +56,20 @@ internal sealed class LinkHost : IAsyncDisposable
         _meters.Start();
         _loggers = LoggerFactory.Create(logging => logging.SetMinimumLevel(LogLevel.Debug).AddProvider(_log));
         Links = new NodeLinks(options, TimeProvider.System, meters, _loggers.CreateLogger<NodeLinks>());
-        Links.Listen(Heard);
-        Identity = new(cluster, Peer, Name, "0.1.0") { OldestWireVersion = oldest, NewestWireVersion = newest };
+        _relay = new EntityRelay(_local, this, Links, new RelayOptions(), new AskMetrics(meters), _loggers);
+        Heard = new HeardFrames(_relay, Links);
+        Identity = new(cluster, Peer, Name) { OldestWireVersion = oldest, NewestWireVersion = newest };
     }
+
+    event Action IShardHomes.Changed
+    {
+        add { }
+        remove { }
+    }
+
+    NodePeer IShardHomes.Self => Peer;
+
+    public ActorSystem Actors => _system!;
 
     public int Id { get; }
 
@@ -64,9 +79,9 @@ internal sealed class LinkHost : IAsyncDisposable
 
     public NodeLinks Links { get; }
 
-    public HeardFrames Heard { get; } = new();
+    public HeardFrames Heard { get; }
 
-    public LinkIdentity Identity { get; }
+    public NodeIdentity Identity { get; }
 
     public NodePeer Peer => new(new NodeId(Id), new Incarnation(Incarnation));
 
@@ -81,7 +96,7 @@ internal sealed class LinkHost : IAsyncDisposable
     /// <param name="address">The advertised host:port, or null to advertise the listening address.</param>
     /// <param name="settings">HOCON that overrides the settings of its ActorSystem.</param>
     public static async Task<LinkHost> StartAsync(
-        int id, long incarnation = 1, LinkOptions? options = null, int oldest = 2, int newest = 2,
+        int id, long incarnation = 1, LinkOptions? options = null, int oldest = 3, int newest = 3,
         string cluster = ClusterName, int? port = null, string? address = null, string settings = "")
     {
         var host = new LinkHost(
@@ -110,13 +125,21 @@ internal sealed class LinkHost : IAsyncDisposable
         }
 
         Incarnation = incarnation;
-        var links = Links.At(new(new(IPAddress.Loopback, Port), _address, Options.Tls is not null));
+        var address = new ClusterAddress(new(IPAddress.Loopback, Port), _address, Options.Tls is not null);
         var node = new NodeSetup(
             TimeProvider.System, _loggers, new ActorsMetrics(_services.GetRequiredService<IMeterFactory>()));
-        var settings = _settings.WithFallback(ClusterSettings.Of(Peer, TimeSpan.FromSeconds(2.5)));
-        _system = await Task.Run(() => NodeActors.Create(ClusterAddress.System, node, settings, links));
-        Links.Join(Identity with { Self = Peer }, _system);
+        var settings = _settings.WithFallback(ClusterSettings.Of(Peer, TimeSpan.FromSeconds(2.5), address));
+        _system = await Task.Run(
+            () => NodeActors.Create(ClusterAddress.System, node, settings, Links.Setups(_relay, Identity.Cluster)));
+        _ = new ShutdownGuard(_system);
+        Links.Join(Identity with { Self = Peer }, _system, _relay);
     }
+
+    /// <summary>Sends a text to the peer's <see cref="Heard"/>.</summary>
+    public bool TrySend(NodePeer to, string text) =>
+        Links.TrySend(new NodeEnvelope(Peer, to, 0, new OutboundArrived { Domain = text }));
+
+    ShardHome IShardHomes.Find(ShardId shard) => new(HomeKind.Unknown, 0, default);
 
     /// <summary>Links all hosts with each other and waits until every link is reported up.</summary>
     public static async Task LinkAsync(params LinkHost[] hosts)
@@ -170,6 +193,7 @@ internal sealed class LinkHost : IAsyncDisposable
     {
         await Links.DisposeAsync();
         await _system!.Terminate();
+        await _local.Terminate();
         _meters.Dispose();
         _loggers.Dispose();
         await _services.DisposeAsync();

@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using Google.Protobuf.WellKnownTypes;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Remote.Certificates;
@@ -31,7 +30,7 @@ public sealed class LinkTlsTests : IDisposable
         await using var one = await LinkHost.StartAsync(1, options: Tls(files));
         await using var two = await LinkHost.StartAsync(2, options: Tls(_authority.Issue("two")));
         await LinkHost.LinkAsync(one, two);
-        Assert.True(two.Links.TrySend(one.Peer, new StringValue { Value = "x" }));
+        Assert.True(two.TrySend(one.Peer, "x"));
         await LinkHost.UntilAsync(() => one.Heard.Count("x") == 1);
 
         _authority.Issue("one");
@@ -79,6 +78,19 @@ public sealed class LinkTlsTests : IDisposable
             Assert.Contains(one.Log, line => line.Level == LogLevel.Warning
                 && line.Text.Contains("Cluster.CaFile", StringComparison.Ordinal));
         }
+    }
+
+    [Fact]
+    public async Task A_node_that_has_dialled_a_peer_with_a_bad_certificate_keeps_running()
+    {
+        await using var one = await LinkHost.StartAsync(1, options: Tls(_authority.Issue("one")));
+        await using var bad = await LinkHost.StartAsync(2, options: Tls(_stranger.Issue("two")));
+        one.Links.Expect([bad.Row]);
+        await LinkHost.UntilAsync(() => one.Figure("mailcluster.links.dial.failures", "certificate_untrusted") > 2);
+
+        await using var three = await LinkHost.StartAsync(3, options: Tls(_authority.Issue("three")));
+        await LinkHost.LinkAsync(one, three);
+        await LinkHost.FormClusterAsync(one, three);
     }
 
     [Fact]

@@ -1,17 +1,33 @@
 using System.Collections.Immutable;
-using Google.Protobuf;
-using MailCluster.Actors.Cluster;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Testing.Cluster;
 
+/// <summary>The two kinds of frames. One kind may overtake the other.</summary>
+public enum Traffic
+{
+    Asks,
+
+    /// <summary>Message bodies and the parts of streams.</summary>
+    Bulk,
+}
+
+internal interface ISimulatedListener
+{
+    void Up(NodePeer peer);
+
+    void Down(NodePeer peer);
+
+    void Received(byte[] frame);
+}
+
 /// <summary>One node's side of a <see cref="SimulatedNetwork"/>.</summary>
-public sealed class SimulatedLinks : INodeLinks
+public sealed class SimulatedLinks
 {
     private readonly SimulatedNetwork _network;
     private readonly List<Action> _held = [];
     private ImmutableArray<NodePeer> _expected = [];
-    private ILinkListener? _listener;
+    private ISimulatedListener? _listener;
 
     internal SimulatedLinks(SimulatedNetwork network, NodePeer self)
     {
@@ -25,7 +41,7 @@ public sealed class SimulatedLinks : INodeLinks
 
     internal bool IsPaused { get; set; }
 
-    public bool TrySend(NodePeer to, IMessage frame, LinkLane lane = LinkLane.Asks) =>
+    public bool TrySend(NodePeer to, byte[] frame, Traffic lane) =>
         !IsCrashed && _network.Find(this, to) is { } pair && pair.TrySend(this, frame, lane);
 
     public bool IsUp(NodePeer peer) => _network.Find(this, peer)?.IsToldUp(this) == true;
@@ -40,11 +56,11 @@ public sealed class SimulatedLinks : INodeLinks
         _network.Look(this);
     }
 
-    public void Listen(ILinkListener listener) => _listener = listener;
+    internal void Listen(ISimulatedListener listener) => _listener = listener;
 
     internal bool Expects(NodePeer peer) => !IsCrashed && _expected.Contains(peer);
 
-    internal void Tell(Action<ILinkListener> tell)
+    internal void Tell(Action<ISimulatedListener> tell)
     {
         if (IsCrashed)
         {

@@ -1,3 +1,5 @@
+using Akka.Streams;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Testing.Cluster;
@@ -27,6 +29,11 @@ public sealed class SimulatedNetwork(SeededScheduler scheduler, int seed = 1)
     /// <summary>The maximum bytes in flight in one direction. Further sends are rejected (back pressure).</summary>
     public int QueueOctetsMax { get; set; } = 4 * 1024 * 1024;
 
+    /// <summary>
+    /// The fraction of messages (0 to 1) that a shard region loses, delays or sends to the wrong node.
+    /// </summary>
+    public double RegionErrors { get; set; }
+
     /// <summary>The number of frames that have arrived, per lane.</summary>
     public int[] Arrived { get; } = new int[2];
 
@@ -36,6 +43,15 @@ public sealed class SimulatedNetwork(SeededScheduler scheduler, int seed = 1)
     public int Lost { get; internal set; }
 
     internal SeededScheduler Scheduler => scheduler;
+
+    /// <summary>The stream refs that nodes have sent. A frame carries an index into this list.</summary>
+    internal List<(NodePeer Sender, ISourceRef<MaildropPart> Parts)> Streams { get; } = [];
+
+    internal bool DrawRegionError() => RegionErrors > 0 && _random.NextDouble() < RegionErrors;
+
+    internal int Draw(int below) => _random.Next(below);
+
+    internal NodePeer DrawNode() => _nodes[_random.Next(_nodes.Count)].Self;
 
     /// <summary>Creates a node's side of its links. A restarted node gets a new one.</summary>
     public SimulatedLinks Start(NodePeer self)

@@ -1,6 +1,3 @@
-using Google.Protobuf;
-using MailCluster.Actors.Cluster;
-
 namespace MailCluster.Testing.Cluster;
 
 /// <summary>
@@ -22,21 +19,21 @@ internal sealed class SimulatedPair(SimulatedNetwork network, SimulatedLinks one
 
     public SimulatedLinks Other => other;
 
+    public bool IsConnected => _isConnected;
+
     public bool Has(SimulatedLinks node) => ReferenceEquals(node, one) || ReferenceEquals(node, other);
 
     public SimulatedLinks OtherThan(SimulatedLinks node) => ReferenceEquals(node, one) ? other : one;
 
     public bool IsToldUp(SimulatedLinks node) => Of(node).IsToldUp;
 
-    public bool TrySend(SimulatedLinks from, IMessage frame, LinkLane lane)
+    public bool TrySend(SimulatedLinks from, byte[] octets, Traffic lane)
     {
         var side = Of(from);
-        if (!side.IsToldUp || frame.CalculateSize() > LinkFrames.OctetsMax)
+        if (!side.IsToldUp)
         {
             return false;
         }
-
-        var octets = frame.ToByteArray();
         if (!_isConnected)
         {
             network.Lost++;
@@ -127,7 +124,7 @@ internal sealed class SimulatedPair(SimulatedNetwork network, SimulatedLinks one
         {
             side.IsToldUp = true;
             var peer = side.Peer.Self;
-            side.Node.Tell(listener => listener.Up(peer, wireVersion: 1));
+            side.Node.Tell(listener => listener.Up(peer));
         }
     }
 
@@ -143,7 +140,7 @@ internal sealed class SimulatedPair(SimulatedNetwork network, SimulatedLinks one
         Look();
     }
 
-    private void Arrive(Side from, LinkLane lane, int version)
+    private void Arrive(Side from, Traffic lane, int version)
     {
         if (version != _version)
         {
@@ -156,7 +153,7 @@ internal sealed class SimulatedPair(SimulatedNetwork network, SimulatedLinks one
         network.ArrivedOctets[(int)lane] += octets.Length;
         var to = Of(from.Peer);
         TellUp(to);
-        to.Node.Tell(listener => listener.Received(from.Node.Self, octets));
+        to.Node.Tell(listener => listener.Received(octets));
     }
 
     private sealed class Side(SimulatedLinks node, SimulatedLinks peer)

@@ -160,7 +160,7 @@ internal static class ChangeWire
 
         for (var i = 0; i < bodies.Length; i++)
         {
-            written.Messages[i].Head = ByteString.CopyFrom(bodies[i].Head.Span);
+            written.Messages[i].Head = UnsafeByteOperations.UnsafeWrap(bodies[i].Head);
             written.Messages[i].Chunks = bodies[i].Chunks;
         }
 
@@ -185,7 +185,7 @@ internal static class ChangeWire
                 new(message.Body), message.Head.Memory, message.Octets, message.Chunks)),
     ];
 
-    private static Wire.MessageNumbers Write(ImmutableArray<MessageNumber> numbers)
+    public static Wire.MessageNumbers Write(ImmutableArray<MessageNumber> numbers)
     {
         var written = new Wire.MessageNumbers();
         var last = 0L;
@@ -198,7 +198,7 @@ internal static class ChangeWire
         return written;
     }
 
-    private static ImmutableArray<MessageNumber> Read(Wire.MessageNumbers? numbers)
+    public static ImmutableArray<MessageNumber> Read(Wire.MessageNumbers? numbers)
     {
         var read = ImmutableArray.CreateBuilder<MessageNumber>(numbers?.Steps.Count ?? 0);
         var last = 0L;

@@ -70,9 +70,6 @@ public sealed class OpenFolder
 
     internal int Sessions { get; set; }
 
-    /// <summary>The epoch of the mailbox's shard at the last check.</summary>
-    internal long Epoch { get; set; }
-
     /// <summary>
     /// Returns a view that includes the given MODSEQ and every change that this node was notified of, or null if the
     /// folder is gone. In a cluster, notifications may be late or lost.

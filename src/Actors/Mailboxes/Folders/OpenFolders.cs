@@ -13,11 +13,8 @@ namespace MailCluster.Actors.Mailboxes.Folders;
 /// Gives the IMAP sessions of a node access to folders. Reads go to the store, and changes go to the node that owns the
 /// mailbox.
 /// </summary>
-public sealed class OpenFolders : IDisposable
+public sealed partial class OpenFolders : IDisposable
 {
-    /// <summary>How often subscriptions to other nodes' mailboxes are renewed.</summary>
-    private static readonly TimeSpan WatchEvery = FolderAnswers.WatchFor / 3;
-
     /// <summary>
     /// The maximum total number of messages in the cached views of closed folders. Each takes 72 bytes.
     /// </summary>
@@ -29,33 +26,22 @@ public sealed class OpenFolders : IDisposable
     private readonly Lock _gate = new();
     private readonly ClosedViews _closed = new(ClosedMessagesMost);
     private readonly Dictionary<MailboxId, List<OpenFolder>> _open = [];
-    private readonly ConcurrentDictionary<MailboxId, long> _heard = new();
     private readonly IFolderStore _store;
     private readonly MailboxRegion _region;
     private readonly SplitChanges _changes;
-    private readonly ShardAsks? _asks;
-    private readonly ITimer? _watching;
+    private readonly FolderSubscriptions? _subscriptions;
 
-    /// <param name="asks">Null on a single node.</param>
-    public OpenFolders(IFolderStore store, MailboxRegion region, ShardAsks? asks)
+    public OpenFolders(IFolderStore store, MailboxRegion region)
     {
-        (_store, _region, _asks) = (store, region, asks);
-        _changes = new SplitChanges(store, region.Options, SendAsync);
-        if (asks is not null)
-        {
-            _ = new FolderAnswers(region, asks);
-            asks.Handle(Envelope.BodyOneofCase.MailboxHasChanged, OnChanged);
-            asks.Homes.Changed += WatchAll;
-            asks.LinkDown += OnLinkDown;
-            asks.LinkUp += _ => WatchAll();
-            _watching = asks.Time.CreateTimer(_ => WatchAll(), null, WatchEvery, WatchEvery);
-        }
+        (_store, _region) = (store, region);
+        _changes = new SplitChanges(store, region.Options, region.ChangeAsync);
+        _subscriptions = region.Relay is { } relay ? new FolderSubscriptions(relay, FoldersOf) : null;
     }
 
     /// <summary>
     /// True on a single node, where open folders are notified of each change before it is acknowledged.
     /// </summary>
-    public bool AreExact => _asks is null;
+    public bool AreExact => _subscriptions is null;
 
     internal TimeProvider Time => _region.Time;
 
@@ -124,9 +110,10 @@ public sealed class OpenFolders : IDisposable
             }
 
             open.Sessions++;
+            _subscriptions?.Add(mailbox);
         }
 
-        Watch(mailbox);
+        _subscriptions?.Subscribe(mailbox);
         return open;
     }
 
@@ -142,7 +129,7 @@ public sealed class OpenFolders : IDisposable
                 if (others.Count == 0)
                 {
                     _open.Remove(folder.Mailbox);
-                    _heard.TryRemove(folder.Mailbox, out _);
+                    _subscriptions?.Remove(folder.Mailbox);
                 }
 
                 if (folder.View is { } view)
@@ -160,94 +147,19 @@ public sealed class OpenFolders : IDisposable
         MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies) =>
         _changes.ChangeAsync(mailbox, change, bodies);
 
-    public void Dispose() => _watching?.Dispose();
+    public void Dispose() => _subscriptions?.Dispose();
 
     /// <summary>
     /// Returns whether this node currently receives the mailbox's change notifications. If so, a view stays valid until
     /// one arrives.
     /// </summary>
-    internal bool HearsOf(MailboxId mailbox) => _asks is null || _region.IsHome(mailbox)
-        || (_heard.TryGetValue(mailbox, out var heard)
-            && _asks.Time.GetElapsedTime(heard) < FolderAnswers.WatchFor / 2);
+    internal bool HearsOf(MailboxId mailbox) => _subscriptions?.HearsOf(mailbox) ?? true;
 
-    private ValueTask<MailboxChanged> SendAsync(
-        MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies, TimeSpan deadline) =>
-        _asks is null
-            ? _region.ChangeAsync(mailbox, change, bodies, deadline)
-            : _asks.RouteAsync<ChangeAsk, MailboxChanged>(new ChangeAsk(_region, mailbox, change, bodies), deadline);
-
-    private void WatchAll()
+    private OpenFolder[] FoldersOf(MailboxId mailbox)
     {
-        OpenFolder[] folders;
         lock (_gate)
         {
-            folders = [.. _open.Values.SelectMany(static each => each)];
-        }
-
-        foreach (var folder in folders)
-        {
-            Watch(folder.Mailbox);
-            var epoch = _asks!.Homes.Find(ShardId.Of(folder.Mailbox)).Epoch;
-            if (epoch != folder.Epoch || !HearsOf(folder.Mailbox))
-            {
-                // The previous owner may not have sent its last notifications, or this one cannot be reached.
-                folder.Epoch = epoch;
-                folder.Doubt();
-            }
-        }
-    }
-
-    private void Watch(MailboxId mailbox)
-    {
-        if (_asks?.Homes.Find(ShardId.Of(mailbox)) is { Kind: HomeKind.There } home)
-        {
-            _asks.Tell(home.Peer, new Envelope { WatchMailbox = new WatchMailbox { Mailbox = mailbox.Value } });
-        }
-    }
-
-    /// <summary>
-    /// The other node drops its subscriptions with the link, so views are checked against the store until it responds
-    /// again.
-    /// </summary>
-    private void OnLinkDown(NodePeer peer)
-    {
-        foreach (var mailbox in _heard.Keys.OrderBy(static mailbox => mailbox.Value))
-        {
-            if (_asks!.Homes.Find(ShardId.Of(mailbox)) is not { Kind: HomeKind.There } home || home.Peer == peer)
-            {
-                _heard.TryRemove(mailbox, out _);
-            }
-        }
-    }
-
-    private void OnChanged(RemoteAsk tell)
-    {
-        var changed = tell.Envelope.MailboxHasChanged;
-        var mailbox = new MailboxId(changed.Mailbox);
-        OpenFolder[] folders;
-        lock (_gate)
-        {
-            folders = _open.TryGetValue(mailbox, out var open) ? [.. open] : [];
-        }
-
-        if (folders.Length == 0)
-        {
-            return;
-        }
-
-        var wasHeard = HearsOf(mailbox) && changed.Modseq != FolderAnswers.NewSubscription.Value;
-        _heard[mailbox] = _asks!.Time.GetTimestamp();
-        foreach (var folder in folders)
-        {
-            if (changed.Modseq > 0)
-            {
-                folder.Told(new ModSeq(changed.Modseq));
-            }
-
-            if (!wasHeard)
-            {
-                folder.Doubt();
-            }
+            return _open.TryGetValue(mailbox, out var open) ? [.. open] : [];
         }
     }
 }

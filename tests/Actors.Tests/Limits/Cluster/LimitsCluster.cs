@@ -21,13 +21,13 @@ internal sealed class LimitsCluster : IDisposable
     private readonly Random _random;
     private readonly ShardId[] _shards;
     private readonly SourceLimitOptions _options;
-    private readonly Func<Envelope, Envelope?>? _bug;
+    private readonly Func<object, object?>? _bug;
     private readonly List<NodeRow> _rows = [];
     private long _incarnations;
     private long _epoch = 1;
 
     public LimitsCluster(
-        int seed, ShardId[] shards, SourceLimitOptions? options = null, Func<Envelope, Envelope?>? bug = null)
+        int seed, ShardId[] shards, SourceLimitOptions? options = null, Func<object, object?>? bug = null)
     {
         (_shards, _options, _bug) = (shards, options ?? new SourceLimitOptions(), bug);
         _random = new Random(seed);

@@ -147,16 +147,55 @@ public sealed class LimitsClusterTests : IDisposable
     }
 
     [Fact]
-    public void What_a_home_knew_of_a_node_out_of_reach_goes_with_a_planned_move()
+    public void After_a_planned_move_nothing_is_granted_until_a_node_that_was_out_of_reach_has_reported()
     {
         Admit(Three, 20);
         _cluster.Network.Partition(new NodeId(2), new NodeId(3));
         _cluster.Scheduler.Advance(TimeSpan.FromSeconds(4));
         Move(Two);
         _cluster.Scheduler.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal(Admission.Unreachable, Admit(Two, 2));
+
+        _cluster.Network.Heal(new NodeId(2), new NodeId(3));
+        _cluster.Scheduler.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(1, Two.Known);
         Assert.Equal(Admission.Admitted, Admit(Two, 2));
         Assert.Equal(Admission.TooMany, Admit(One, 2));
+    }
+
+    [Fact]
+    public void A_region_that_loses_delays_and_misplaces_messages_never_breaks_the_limit_and_leaks_no_permit()
+    {
+        const int Limit = 5;
+        var (held, admitted) = (0, 0);
+        _cluster.Network.RegionErrors = 0.2;
+        _cluster.Scheduler.Run(() => Task.WhenAll(Enumerable.Range(0, 12).Select(async client =>
+        {
+            var node = _cluster.All[client % LimitsCluster.Nodes];
+            for (var round = 0; round < 100; round++)
+            {
+                var connection = ++node.Connections;
+                if (await AdmitAsync(node, Limit, connection) == Admission.Admitted)
+                {
+                    admitted++;
+                    Assert.InRange(++held, 1, Limit);
+                    await _cluster.WaitAsync(TimeSpan.FromSeconds(1));
+                    held--;
+                    node.Limits.Release(Gateway, Source, connection);
+                }
+
+                await _cluster.WaitAsync(TimeSpan.FromSeconds(1));
+                if (client == 0 && round % 10 == 0)
+                {
+                    await _cluster.MoveAsync(_cluster.All[round % 3]);
+                }
+            }
+        })));
+
+        _cluster.Network.RegionErrors = 0;
+        _cluster.Scheduler.Advance(TimeSpan.FromSeconds(8));
+        Assert.True(admitted > 100);
+        Assert.All(Enumerable.Range(0, Limit), _ => Assert.Equal(Admission.Admitted, Admit(Two, Limit)));
     }
 
     [Fact]

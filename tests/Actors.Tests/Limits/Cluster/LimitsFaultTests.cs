@@ -1,4 +1,5 @@
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Limits;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Limits.Cluster;
@@ -22,30 +23,18 @@ public sealed class LimitsFaultTests
         Check(admitsUnasked: true);
 
     [Fact]
-    public void A_node_that_does_not_report_what_it_holds_is_found() => AssertFound(envelope =>
+    public void A_node_that_does_not_report_what_it_holds_is_found() => AssertFound(message =>
     {
-        foreach (var part in envelope.PermitReport?.Shards ?? [])
-        {
-            part.Sources.Clear();
-        }
-
-        return envelope;
+        (message as HeldPermitsReport)?.Permits.Clear();
+        return message;
     });
 
     [Fact]
-    public void A_permit_that_leaks_is_found() => AssertFound(envelope =>
+    public void A_permit_that_leaks_is_found() => AssertFound(message =>
     {
-        if (envelope.PermitReport is { } report)
-        {
-            // Simulate a bug: the owner never learns that a connection was released.
-            report.Empty.Clear();
-            foreach (var part in report.Shards)
-            {
-                part.IsLast = false;
-            }
-        }
-
-        return envelope.BodyCase == Envelope.BodyOneofCase.GiveBackPermit ? null : envelope;
+        // The owner never learns that a connection was released: a report waits for a part that does not come.
+        (message as HeldPermitsReport)?.Parts += 1;
+        return message is SourceProtocol.GiveBack ? null : message;
     });
 
     private static void Check(bool admitsUnasked)
@@ -75,7 +64,7 @@ public sealed class LimitsFaultTests
         Assert.Equal(admitsUnasked, unasked > 0);
     }
 
-    private static void AssertFound(Func<Envelope, Envelope?> bug)
+    private static void AssertFound(Func<object, object?> bug)
     {
         for (var seed = 1; seed <= PlantedSeeds; seed++)
         {

@@ -7,7 +7,7 @@ using static MailCluster.Actors.Tests.Limits.LimitsRun;
 namespace MailCluster.Actors.Tests.Limits.Cluster;
 
 /// <summary>Runs one seed: half a minute of clients and faults, followed by recovery and the final checks.</summary>
-internal sealed class LimitsHistory(int seed, bool admitsUnasked, Func<Envelope, Envelope?>? bug) : IDisposable
+internal sealed class LimitsHistory(int seed, bool admitsUnasked, Func<object, object?>? bug) : IDisposable
 {
     private const int Clients = 64;
     private const int Limit = 20;

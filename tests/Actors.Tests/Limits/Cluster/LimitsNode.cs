@@ -22,17 +22,18 @@ internal sealed class LimitsNode : IDisposable
 
     public LimitsNode(
         SeededScheduler scheduler, SimulatedNetwork network, NodePeer self, ShardId[] shards,
-        SourceLimitOptions options, Func<Envelope, Envelope?>? bug)
+        SourceLimitOptions options, Func<object, object?>? bug)
     {
         Self = self;
         Shards = shards;
         _time = new NodeTime(scheduler);
         Homes = new OneHome(self, shards);
-        Links = network.Start(self);
         var system = SimulatedActors.Start(scheduler.Post, _time, NullLoggerFactory.Instance, _meters);
-        var asks = new ShardAsks(
-            system, Homes, bug is null ? Links : new AlteredLinks(Links, bug), new ShardAsksOptions(),
-            new AskMetrics(_meters), NullLoggerFactory.Instance);
+        var transport = new SimulatedTransport(network, self, Homes, system, _meters, NullLoggerFactory.Instance)
+        {
+            Alter = bug ?? (static message => message),
+        };
+        Links = transport.Links;
         _listener.InstrumentPublished = (instrument, self) =>
         {
             if (_meters.Owns(instrument.Meter))
@@ -43,8 +44,7 @@ internal sealed class LimitsNode : IDisposable
         _listener.SetMeasurementEventCallback<int>((instrument, value, _, _) => _gauges[instrument.Name] = value);
         _listener.Start();
         Limits = new SourceLimits(
-            new ShardActors(system), options, new LimitsMetrics(_meters), NullLoggerFactory.Instance, asks);
-        Links.Listen(asks);
+            transport.Entities, options, new LimitsMetrics(_meters), NullLoggerFactory.Instance);
     }
 
     public NodePeer Self { get; }

@@ -1,0 +1,279 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Shards;
+using MailCluster.Shared.Cluster;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Actors.Cluster;
+
+/// <summary>
+/// Connects sessions, which live outside the cluster's actor system, to the shard region. It numbers their requests,
+/// bounds what is in flight, applies deadlines and matches the replies. It does not route: the region finds the entity,
+/// and the table of shards only tells when sending would be pointless.
+/// </summary>
+internal sealed class EntityRelay
+{
+    private readonly ConcurrentDictionary<Type, Action<EntityEnvelope>> _handlers = new();
+    private readonly RelayOptions _options;
+    private readonly OwnerWaits _waits;
+
+    public EntityRelay(
+        ActorSystem system, IShardHomes homes, IClusterTransport transport, RelayOptions options, AskMetrics metrics,
+        ILoggerFactory log)
+    {
+        (System, Homes, Transport, _options, Metrics) = (system, homes, transport, options, metrics);
+        Time = NodeSetup.Of(system).Time;
+        Log = log.CreateLogger("MailCluster.Cluster");
+        Pending = new PendingRequests(options);
+        _waits = new OwnerWaits(system, homes, options.WaitsMax);
+        homes.Changed += _waits.HomesChanged;
+    }
+
+    /// <summary>Raised, on any thread, when another node becomes reachable or unreachable.</summary>
+    public event Action<NodePeer>? LinkUp;
+
+    /// <inheritdoc cref="LinkUp"/>
+    public event Action<NodePeer>? LinkDown;
+
+    /// <summary>The node's own actor system, which outlives the cluster's.</summary>
+    public ActorSystem System { get; }
+
+    public IShardHomes Homes { get; }
+
+    public IClusterTransport Transport { get; }
+
+    public PendingRequests Pending { get; }
+
+    public AskMetrics Metrics { get; }
+
+    public TimeProvider Time { get; }
+
+    public ILogger Log { get; }
+
+    /// <summary>Sends a request to an entity, and repeats it while the entity's shard moves.</summary>
+    /// <param name="isRepeatable">
+    /// True if handling the request twice does no harm. It is then also repeated after a lost reply.
+    /// </param>
+    /// <exception cref="AskFailedException">
+    /// There was no reply. After <see cref="AskFailure.Interrupted"/> or <see cref="AskFailure.DeadlinePassed"/> the
+    /// request may have been handled.
+    /// </exception>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<TReply> AskAsync<TReply>(
+        EntityAddress to, object message, TimeSpan deadline, bool isRepeatable)
+        where TReply : notnull
+    {
+        var since = Time.GetTimestamp();
+        for (var (tries, left) = (0, deadline); left > TimeSpan.Zero; left = deadline - Time.GetElapsedTime(since))
+        {
+            var hint = Homes.Find(to.Shard);
+            if (hint.Kind == HomeKind.Unknown)
+            {
+                throw new AskFailedException(AskFailure.NotHere);
+            }
+
+            try
+            {
+                if (RegionFor(hint) is not null)
+                {
+                    return await AskOnceAsync<TReply>(to, message, left);
+                }
+            }
+            catch (AskFailedException failure) when (
+                failure.Why == AskFailure.NotHere || (failure.Why == AskFailure.Interrupted && isRepeatable))
+            {
+                ClusterAskLog.GoesOn(Log, to.Shard, failure.Why);
+            }
+
+            Metrics.Waited();
+            var pause = _options.PauseAfter(tries++, deadline - Time.GetElapsedTime(since));
+            await _waits.UntilAsync(to.Shard, hint, pause);
+        }
+
+        throw new AskFailedException(AskFailure.DeadlinePassed);
+    }
+
+    /// <summary>Sends a request to an entity before it returns its task, and does not repeat it.</summary>
+    /// <exception cref="AskFailedException">
+    /// There was no reply. After <see cref="AskFailure.NotHere"/> or <see cref="AskFailure.MailboxFull"/> nothing was
+    /// done.
+    /// </exception>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<TReply> AskOnceAsync<TReply>(EntityAddress to, object message, TimeSpan deadline)
+        where TReply : notnull
+    {
+        var (since, hint) = (Time.GetTimestamp(), Homes.Find(to.Shard));
+        var question = new Question<TReply>(System);
+        var owner = hint.Kind == HomeKind.There ? hint.Peer : default;
+        var number = Pending.TryAdd(new PendingRequest(question, to.Shard, owner, EntityWire.OctetsOf(message)));
+        AskFailure? why = null;
+        try
+        {
+            // The link is checked after the request is registered, so that a failing link cannot miss it.
+            if (number == 0 || RegionFor(hint) is not { } region)
+            {
+                Transport.CountUnsent(isFull: number == 0);
+                throw new AskFailedException(number == 0 ? AskFailure.MailboxFull : AskFailure.NotHere);
+            }
+
+            var envelope = new EntityEnvelope(to, message)
+            {
+                ReplyTo = question,
+                From = Homes.Self,
+                Request = number,
+                Deadline = After(deadline),
+            };
+            InlineDispatcher.TellAtOnce(region, envelope, ActorRefs.NoSender);
+            return await question.UntilAsync(deadline);
+        }
+        catch (AskFailedException failure)
+        {
+            why = failure.Why;
+            throw;
+        }
+        finally
+        {
+            Pending.Remove(number);
+            Metrics.Ended(message, hint.Kind == HomeKind.Here, Time.GetElapsedTime(since), why);
+        }
+    }
+
+    /// <summary>Sends a notification to an entity. Returns false if it is unreachable; it may be lost anyway.</summary>
+    public bool Tell(EntityAddress to, object message)
+    {
+        if (RegionFor(Homes.Find(to.Shard)) is not { } region)
+        {
+            Transport.CountUnsent(isFull: false);
+            return false;
+        }
+
+        InlineDispatcher.TellAtOnce(region, new EntityEnvelope(to, message) { From = Homes.Self }, ActorRefs.NoSender);
+        return true;
+    }
+
+    /// <summary>Sends a notification to a node, which may be this one. It may be lost.</summary>
+    public void Tell(NodePeer to, object message) => Send(new NodeEnvelope(Homes.Self, to, 0, message));
+
+    /// <summary>
+    /// Sets the handler for notifications to this node, and for messages that an entity passes to
+    /// <see cref="Dispatch"/>. Call it before the node joins. The handler must return quickly.
+    /// </summary>
+    public void Handle<TMessage>(Action<EntityEnvelope, TMessage> handler) =>
+        _handlers[typeof(TMessage)] = envelope => handler(envelope, (TMessage)envelope.Message);
+
+    /// <summary>Like <see cref="Handle"/>, for a request. The requester gets the result or the failure.</summary>
+    public void Answer<TRequest>(Func<EntityEnvelope, TRequest, ValueTask<object>> handlerAsync) =>
+        Handle<TRequest>((envelope, request) => _ = AnswerAsync(envelope, handlerAsync(envelope, request)));
+
+    public void Dispatch(EntityEnvelope envelope)
+    {
+        try
+        {
+            if (_handlers.TryGetValue(envelope.Message.GetType(), out var handler))
+            {
+                handler(envelope);
+                return;
+            }
+        }
+        catch (Exception failure)
+        {
+            ClusterAskLog.HandlerFailed(Log, envelope.From, failure);
+        }
+
+        envelope.ReplyTo.Refuse(AskFailure.Failed);
+    }
+
+    /// <summary>Returns the reply address for a request that has arrived over the network.</summary>
+    public IActorRef ReplyTo(NodePeer requester, ulong request) => request == 0
+        ? ActorRefs.Nobody
+        : new ReplyRef(System, reply => Send(new NodeEnvelope(Homes.Self, requester, request, reply)));
+
+    /// <summary>Returns the timestamp that lies this far in the future.</summary>
+    public long After(TimeSpan time) => Time.GetTimestamp() + (long)(time.TotalSeconds * Time.TimestampFrequency);
+
+    public void Receive(NodeEnvelope envelope)
+    {
+        if (envelope.To != Homes.Self)
+        {
+            // It was meant for an earlier process at this address, whose request numbers mean nothing here.
+            return;
+        }
+
+        if (envelope.Request == 0)
+        {
+            Dispatch(new EntityEnvelope(default, envelope.Message) { From = envelope.From });
+        }
+        else
+        {
+            Pending.Find(envelope.Request)?.Asker.Answer(envelope.Message);
+        }
+    }
+
+    public void PeerUp(NodePeer peer)
+    {
+        _waits.Linked(peer);
+        LinkUp?.Invoke(peer);
+    }
+
+    /// <param name="hasLeft">
+    /// True if the peer has stopped in an orderly way, so it has answered the requests for the shards it handed over.
+    /// </param>
+    public void PeerDown(NodePeer peer, bool hasLeft)
+    {
+        Pending.Interrupt(request => Homes.Find(request.Shard) is var now && (now.Peer == peer
+            || (request.Owner == peer && !(hasLeft && now.Kind is HomeKind.Here or HomeKind.There))
+            || (now.Kind == HomeKind.Moving && !hasLeft)));
+        LinkDown?.Invoke(peer);
+    }
+
+    /// <summary>Fails all requests, because the region has stopped with its actor system.</summary>
+    public void RegionStopped() => Pending.Interrupt(static _ => true);
+
+    /// <summary>
+    /// Returns null if the region would send a message to an unreachable node, where it would be stuck for seconds.
+    /// </summary>
+    private ICanTell? RegionFor(ShardHome hint) => hint.Kind switch
+    {
+        HomeKind.Here => Transport.Region,
+        HomeKind.There when Transport.IsUp(hint.Peer) => Transport.Region,
+        HomeKind.Moving when Transport.ReachesAllMembers => Transport.Region,
+        _ => null,
+    };
+
+    private void Send(NodeEnvelope envelope)
+    {
+        if (envelope.To == envelope.From)
+        {
+            Receive(envelope);
+        }
+        else if (!Transport.TrySend(envelope) && envelope.Request != 0)
+        {
+            Metrics.AnswerLost();
+        }
+        else if (envelope.Message is Status.Failure { Cause: AskFailedException { Why: AskFailure.NotHere } })
+        {
+            Metrics.WrongHome();
+        }
+    }
+
+    private async Task AnswerAsync(EntityEnvelope envelope, ValueTask<object> answer)
+    {
+        try
+        {
+            envelope.ReplyTo.Answer(await answer);
+        }
+        catch (AskFailedException failure)
+        {
+            envelope.ReplyTo.Refuse(failure.Why);
+        }
+        catch (Exception failure)
+        {
+            // The requester must get a reply, whatever the exception.
+            ClusterAskLog.HandlerFailed(Log, envelope.From, failure);
+            envelope.ReplyTo.Refuse(AskFailure.Failed);
+        }
+    }
+}

@@ -1,0 +1,35 @@
+using Akka.Actor;
+using Akka.Streams;
+using MailCluster.Shared.Cluster;
+
+namespace MailCluster.Actors.Cluster;
+
+/// <summary>A reply or a notification for the <see cref="EntityRelay"/> of one node.</summary>
+/// <param name="Request">The number of the request that is answered, or 0 for a notification.</param>
+internal sealed record NodeEnvelope(NodePeer From, NodePeer To, ulong Request, object Message);
+
+/// <summary>
+/// What the <see cref="EntityRelay"/> needs of the cluster's actor system, which is replaced when the node loses its
+/// lease. The simulation has an implementation that loses, delays and misplaces messages.
+/// </summary>
+internal interface IClusterTransport
+{
+    /// <summary>The shard region, or null while this node is not a member of the cluster.</summary>
+    ICanTell? Region { get; }
+
+    /// <summary>Runs streams in the actor system that other nodes can reach. Null if there is none.</summary>
+    IMaterializer? Materializer { get; }
+
+    /// <summary>False while a member is unreachable. The region may then still send messages to that member.</summary>
+    bool ReachesAllMembers { get; }
+
+    bool IsUp(NodePeer peer);
+
+    /// <summary>Returns false if the receiver is unknown. A message that was sent may still be lost.</summary>
+    bool TrySend(NodeEnvelope envelope);
+
+    /// <summary>
+    /// Counts a message that was not sent, because its receiver is unreachable or too much is in flight.
+    /// </summary>
+    void CountUnsent(bool isFull);
+}

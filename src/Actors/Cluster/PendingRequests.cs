@@ -1,0 +1,70 @@
+using Akka.Actor;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Runtime;
+using MailCluster.Shared.Cluster;
+
+namespace MailCluster.Actors.Cluster;
+
+/// <param name="Owner">The other node that owned the shard when the request was sent, according to the table.</param>
+/// <param name="Octets">The size of the request's message data.</param>
+internal sealed record PendingRequest(IActorRef Asker, ShardId Shard, NodePeer Owner = default, int Octets = 0)
+{
+    /// <summary>The delivery whose id is this request's number, if any.</summary>
+    public Deliver? Delivery { get; init; }
+}
+
+/// <summary>The requests of this node that have no reply yet. A number is never used twice in one process.</summary>
+internal sealed class PendingRequests(RelayOptions options)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<ulong, PendingRequest> _requests = [];
+    private ulong _lastNumber;
+    private long _octets;
+
+    public ulong NextNumber() => Interlocked.Increment(ref _lastNumber);
+
+    /// <summary>Returns the request's number, or 0 if too much is in flight.</summary>
+    public ulong TryAdd(PendingRequest request)
+    {
+        lock (_gate)
+        {
+            if (_requests.Count >= options.RequestsMax || _octets + request.Octets > options.OctetsMax)
+            {
+                return 0;
+            }
+
+            var number = NextNumber();
+            _requests.Add(number, request);
+            _octets += request.Octets;
+            return number;
+        }
+    }
+
+    public PendingRequest? Find(ulong number)
+    {
+        lock (_gate)
+        {
+            return _requests.GetValueOrDefault(number);
+        }
+    }
+
+    public void Remove(ulong number)
+    {
+        lock (_gate)
+        {
+            _octets -= _requests.Remove(number, out var request) ? request.Octets : 0;
+        }
+    }
+
+    /// <summary>Fails requests whose reply may never come. They may or may not have been handled.</summary>
+    public void Interrupt(Func<PendingRequest, bool> isLost)
+    {
+        PendingRequest[] lost;
+        lock (_gate)
+        {
+            lost = [.. _requests.Values.Where(isLost)];
+        }
+
+        Array.ForEach(lost, static request => request.Asker.Refuse(AskFailure.Interrupted));
+    }
+}

@@ -1,0 +1,28 @@
+namespace MailCluster.Actors.Cluster;
+
+/// <summary>Limits and retry intervals for requests to entities in a cluster.</summary>
+internal sealed record RelayOptions
+{
+    /// <summary>
+    /// The maximum number of requests in flight. Akka.Remote's send buffer has no bound, so further requests fail with
+    /// <see cref="AskFailure.MailboxFull"/> before Akka gets them. A session has one request in flight at a time.
+    /// </summary>
+    public int RequestsMax { get; init; } = 65_536;
+
+    /// <summary>The maximum bytes of message data in those requests. Further mail goes through the spool.</summary>
+    public long OctetsMax { get; init; } = 32 * 1024 * 1024;
+
+    /// <summary>The maximum number of requests that wait for a retry. Further ones fail.</summary>
+    public int WaitsMax { get; init; } = 10_000;
+
+    /// <summary>
+    /// The delay before the first retry. It doubles with each retry, and ends when the owner changes.
+    /// </summary>
+    public TimeSpan FirstPause { get; init; } = TimeSpan.FromMilliseconds(25);
+
+    /// <summary>The longest delay between retries.</summary>
+    public TimeSpan LastPause { get; init; } = TimeSpan.FromMilliseconds(200);
+
+    public TimeSpan PauseAfter(int tries, TimeSpan timeLeft) => TimeSpan.FromTicks(
+        Math.Min(FirstPause.Ticks << Math.Min(tries, 16), Math.Min(LastPause.Ticks, timeLeft.Ticks)));
+}

@@ -1,0 +1,112 @@
+using System.Buffers.Binary;
+using System.Runtime.Serialization;
+using System.Security.Cryptography;
+using System.Text;
+using Akka.Streams;
+using Google.Protobuf;
+using MailCluster.Actors.Shards;
+using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
+
+namespace MailCluster.Actors.Cluster.Wire;
+
+/// <summary>Writes and reads a stream ref, which only its actor system can do.</summary>
+internal interface ISourceRefSerializer
+{
+    ByteString Write(ISourceRef<MaildropPart> source);
+
+    ISourceRef<MaildropPart> Read(ByteString source);
+}
+
+/// <summary>Converts envelopes to and from the frames of entities.proto, when they leave or enter a node.</summary>
+/// <param name="cluster">The cluster's id.</param>
+internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSerializer streams)
+{
+    /// <summary>The wire version that this program speaks.</summary>
+    public const int Version = 3;
+
+    private readonly uint _cluster =
+        BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(cluster)));
+
+    public static NodeStart Write(NodePeer peer) =>
+        new() { Node = peer.Id.Value, Incarnation = peer.Incarnation.Value };
+
+    public static NodePeer Read(NodeStart? start) => new(new(start?.Node ?? 0), new(start?.Incarnation ?? 0));
+
+    public EntityFrame Write(EntityEnvelope envelope)
+    {
+        var frame = new EntityFrame
+        {
+            Cluster = _cluster,
+            Entity = envelope.To.Id,
+            Shard = (uint)envelope.To.Shard.Number,
+            From = Write(envelope.From),
+            Request = envelope.Request,
+            Body = EntityWire.Write(envelope.Message, streams),
+        };
+        if (envelope.Deadline is not null)
+        {
+            // The clocks of two nodes cannot be compared, so the frame carries the time that is left.
+            frame.PatienceMilliseconds =
+                (uint)Math.Clamp(envelope.TimeLeft(relay.Time).TotalMilliseconds, 0, int.MaxValue);
+        }
+
+        return frame;
+    }
+
+    public NodeFrame Write(NodeEnvelope envelope) => new()
+    {
+        Cluster = _cluster,
+        From = Write(envelope.From),
+        To = Write(envelope.To),
+        Request = envelope.Request,
+        Body = EntityWire.Write(envelope.Message, streams),
+    };
+
+    /// <exception cref="SerializationException">The frame is invalid or comes from another cluster.</exception>
+    public EntityEnvelope Read(EntityFrame frame)
+    {
+        var from = Read(frame.From);
+        var message = Read(frame.Cluster, from, frame.Body);
+        relay.Metrics.Handled(frame.Body.KindCase);
+        if (frame.Entity.Length == 0 || frame.Shard >= MailboxId.Shards)
+        {
+            throw new SerializationException("The frame names no entity.");
+        }
+
+        return new(new EntityAddress(frame.Entity, new ShardId(0, (int)frame.Shard)), message)
+        {
+            From = from,
+            Request = frame.Request,
+            ReplyTo = relay.ReplyTo(from, frame.Request),
+            Deadline = frame.HasPatienceMilliseconds
+                ? relay.After(TimeSpan.FromMilliseconds(frame.PatienceMilliseconds))
+                : null,
+        };
+    }
+
+    /// <inheritdoc cref="Read(EntityFrame)"/>
+    public NodeEnvelope Read(NodeFrame frame)
+    {
+        var from = Read(frame.From);
+        var message = Read(frame.Cluster, from, frame.Body);
+        if (frame.Request == 0)
+        {
+            relay.Metrics.Handled(frame.Body.KindCase);
+        }
+
+        return new(from, Read(frame.To), frame.Request, message);
+    }
+
+    private object Read(uint ofCluster, NodePeer from, Body? body)
+    {
+        if (ofCluster == _cluster && body is not null)
+        {
+            return EntityWire.Read(body, streams);
+        }
+
+        var failure = new SerializationException("The frame has no body, or comes from another cluster.");
+        ClusterAskLog.Unreadable(relay.Log, from, failure);
+        throw failure;
+    }
+}

@@ -1,0 +1,253 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Shards;
+using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
+
+namespace MailCluster.Actors.Limits;
+
+/// <summary>
+/// Exchanges permit reports between nodes, one actor per node. A node reports when a shard's new owner asks, when a
+/// link comes up, and periodically, which corrects the count after a lost release. One report covers all shards of an
+/// owner, so it goes to that node and not to each entity.
+/// </summary>
+internal sealed class PermitReporter : ReceiveActor, IWithTimers
+{
+    /// <summary>The permits in one part of a report, which then takes about 40 KB.</summary>
+    private const int PermitsPerPart = 1000;
+
+    private static readonly TimeSpan GatherInterval = TimeSpan.FromMilliseconds(50);
+
+    private readonly SourceDependencies _parts;
+    private readonly EntityRelay _relay;
+    private readonly PermitReports _reports;
+    private readonly HeldPermits _held;
+    private readonly LimitsMetrics _metrics;
+    private readonly ShardHome[] _homes = new ShardHome[MailboxId.Shards];
+    private readonly List<ShardReports> _begun = [];
+
+    public PermitReporter(SourceDependencies parts, HeldPermits held, LimitsMetrics metrics)
+    {
+        (_parts, _relay, _reports, _held, _metrics) = (parts, parts.Shards.Relay!, parts.Reports!, held, metrics);
+        Receive<Tick>(tick => tick == Tick.Report, _ => Report(static (_, _) => true));
+        Receive<Tick>(tick => tick == Tick.HomesChanged, _ => Report(HasMovedWithPermits));
+        Receive<Tick>(tick => tick == Tick.NodesChanged, _ => ForgetDeadNodes());
+        Receive<Tick>(tick => tick == Tick.Gather, _ => Gather());
+        Receive<Tick>(_ => AskForNewShards());
+        Receive<ShardReports>(OnBegan);
+        Receive<Linked>(linked => OnLinked(linked.Peer));
+        Receive<Changed>(changed => Report((shard, _) => shard == changed.Shard));
+        Receive<Left>(left => Wake([.. left.Shards.Select(static shard => shard.Shard)]));
+        Receive<Wanted>(wanted => Send(wanted.By, [.. Read(wanted.Shards)]));
+        Receive<Arrived>(arrived => Settle(arrived.Shards, arrived.IsStale));
+    }
+
+    public enum Tick
+    {
+        Report,
+        HomesChanged,
+        NodesChanged,
+        Gather,
+        AskForNewShards,
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    /// <summary>
+    /// Applies a report. It runs on the network's thread, so that a release sent after the report does not overtake it.
+    /// </summary>
+    public static Arrived Apply(PermitReports reports, NodePeer from, HeldPermitsReport report)
+    {
+        var permits = report.Permits
+            .Select(static row => (Source: HomeKey.Of(row.Subject), Row: row))
+            .Where(static one => one.Source is not null)
+            .Select(static one => new ReportedPermit(
+                one.Source!.Value, one.Row.Binding, one.Row.Connection, one.Row.IsPending))
+            .ToLookup(static permit => permit.Source.Shard);
+        var (applied, isStale) = (ImmutableArray.CreateBuilder<ShardReports>(), false);
+        foreach (var shard in reports.IsDead(from) ? [] : Read(report.Shards))
+        {
+            if (reports.Find(shard.Shard) is { } own && own.Shard == shard)
+            {
+                isStale |= own.Apply(from, report.Version, report.Parts, permits[shard.Shard]);
+                applied.Add(own);
+            }
+        }
+
+        return new(applied.DrainToImmutable(), isStale);
+    }
+
+    protected override void PreStart()
+    {
+        Timers.StartPeriodicTimer(Tick.Report, Tick.Report, _parts.Options.ReportInterval);
+        Gather();
+    }
+
+    private static IEnumerable<ShardEpoch> Read(ReportRequest? shards) => shards is null
+        ? []
+        : shards.Shards.Zip(shards.Epochs).Where(static one => one.First < MailboxId.Shards)
+            .Select(static one => new ShardEpoch(new ShardId(0, (int)one.First), one.Second));
+
+    private static ReportRequest Write(ImmutableArray<ShardEpoch> shards) => new()
+    {
+        Shards = { shards.Select(static shard => (uint)shard.Shard.Number) },
+        Epochs = { shards.Select(static shard => shard.Epoch) },
+    };
+
+    private bool HasMovedWithPermits(ShardId shard, ShardHome home)
+    {
+        var hasMoved = _homes[shard.Number] != home;
+        _homes[shard.Number] = home;
+        return hasMoved && home.Kind == HomeKind.There && _held.HasAny(shard);
+    }
+
+    private void OnLinked(NodePeer peer)
+    {
+        Report((_, home) => home.Peer == peer);
+        Ask(_reports.All);
+    }
+
+    /// <summary>
+    /// Shards arrive in groups. Those that are queued behind this one are asked for together with it.
+    /// </summary>
+    private void OnBegan(ShardReports shard)
+    {
+        _begun.Add(shard);
+        if (_begun.Count == 1)
+        {
+            Self.Tell(Tick.AskForNewShards);
+        }
+    }
+
+    private void AskForNewShards()
+    {
+        Ask(_begun);
+        Wake([.. _begun.Select(static shard => shard.Shard.Shard)]);
+        _begun.Clear();
+        GatherLater();
+    }
+
+    private void Report(Func<ShardId, ShardHome, bool> isDue)
+    {
+        var due = Enumerable.Range(0, MailboxId.Shards).Select(static number => new ShardId(0, number))
+            .Select(shard => (Shard: shard, Home: _relay.Homes.Find(shard)))
+            .Where(one => one.Home.Kind is HomeKind.Here or HomeKind.There && isDue(one.Shard, one.Home));
+        foreach (var owner in due.GroupBy(one => one.Home.Kind == HomeKind.Here ? _relay.Homes.Self : one.Home.Peer))
+        {
+            Send(owner.Key, [.. owner.Select(static one => new ShardEpoch(one.Shard, one.Home.Epoch))]);
+        }
+    }
+
+    private void Send(NodePeer owner, ImmutableArray<ShardEpoch> shards)
+    {
+        var (version, permits) = _held.Report(shards.Select(static shard => shard.Shard));
+        var covered = Write(shards);
+        var parts = permits.Chunk(PermitsPerPart).DefaultIfEmpty([]).ToArray();
+        foreach (var part in parts)
+        {
+            var report = new HeldPermitsReport { Version = version, Parts = (uint)parts.Length, Shards = covered };
+            report.Permits.AddRange(part.Select(static permit => new HeldPermitRow
+            {
+                Subject = permit.Source.ToWire(),
+                Binding = permit.Binding,
+                Connection = permit.Connection,
+                IsPending = permit.IsPending,
+            }));
+            _metrics.ReportSent();
+            _relay.Tell(owner, report);
+        }
+    }
+
+    private void Ask(IEnumerable<ShardReports> shards)
+    {
+        foreach (var node in shards.SelectMany(static shard => shard.Missing(), static (shard, node) => (shard, node))
+            .GroupBy(static one => one.node, static one => one.shard.Shard))
+        {
+            _relay.Tell(node.Key, Write([.. node]));
+        }
+    }
+
+    /// <summary>Repeats the requests for missing reports, until the shards have waited long enough.</summary>
+    private void Gather()
+    {
+        ImmutableArray<ShardReports> gathering =
+            [.. _reports.All.Where(static shard => shard.Standing == ShardOwnership.Gathering)];
+        Ask(_reports.All);
+        Settle(gathering, isStale: false);
+        if (!gathering.IsEmpty)
+        {
+            GatherLater();
+        }
+    }
+
+    private void GatherLater()
+    {
+        if (!Timers.IsTimerActive(Tick.Gather))
+        {
+            Timers.StartSingleTimer(Tick.Gather, Tick.Gather, GatherInterval);
+        }
+    }
+
+    private void ForgetDeadNodes()
+    {
+        ImmutableArray<ShardReports> shards = [.. _reports.All];
+        foreach (var shard in shards)
+        {
+            shard.Forget(_reports.IsDead);
+        }
+
+        Settle(shards, isStale: false);
+    }
+
+    private void Settle(ImmutableArray<ShardReports> shards, bool isStale)
+    {
+        foreach (var shard in shards)
+        {
+            var age = _relay.Time.GetElapsedTime(shard.Since);
+            if (shard.Settle(isOverdue: age >= _parts.Options.GatherTime))
+            {
+                _metrics.Gathered(age, isWhole: shard.Standing == ShardOwnership.Complete);
+            }
+        }
+
+        Wake([.. shards.Select(static shard => shard.Shard.Shard)]);
+        if (isStale)
+        {
+            GatherLater();
+        }
+    }
+
+    /// <summary>
+    /// Makes the running entities read the reports, and starts an entity for every other reported source.
+    /// </summary>
+    private void Wake(HashSet<ShardId> shards)
+    {
+        foreach (var group in shards.Select(ShardGroup.Of).Distinct())
+        {
+            foreach (var entity in _parts.Live.Find(
+                group, entity => entity.IdleAt == LiveEntity.Never && shards.Contains(entity.Shard)))
+            {
+                entity.Actor.Tell(SourceProtocol.CheckReports.Instance, ActorRefs.NoSender);
+            }
+        }
+
+        foreach (var source in shards.SelectMany(shard => _reports.Find(shard)?.Untaken() ?? []))
+        {
+            _relay.Tell(EntityAddress.Of(source), SourceProtocol.CheckReports.Instance);
+        }
+    }
+
+    public sealed record Linked(NodePeer Peer);
+
+    /// <summary>This node has taken a permit in the shard without a grant.</summary>
+    public sealed record Changed(ShardId Shard);
+
+    public sealed record Left(ImmutableArray<ShardEpoch> Shards);
+
+    public sealed record Wanted(NodePeer By, ReportRequest Shards);
+
+    /// <param name="IsStale">True if a release has overtaken the report, so another one is needed.</param>
+    public sealed record Arrived(ImmutableArray<ShardReports> Shards, bool IsStale);
+}

@@ -1,0 +1,196 @@
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Shards;
+using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
+
+namespace MailCluster.Actors.Mailboxes.Folders;
+
+/// <summary>
+/// Subscribes this node to the entities of the mailboxes whose folders it has open. When an entity stops or its shard
+/// moves, the node subscribes again through the region, and its views read what has changed since their MODSEQ.
+/// </summary>
+internal sealed class FolderSubscriptions : IDisposable
+{
+    private static readonly TimeSpan RenewalInterval = MailboxSubscribers.Lifetime / 3;
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<MailboxId, Subscription> _subscriptions = [];
+    private readonly EntityRelay _relay;
+    private readonly Func<MailboxId, OpenFolder[]> _foldersOf;
+    private readonly ITimer _renewals;
+    private readonly ITimer _retries;
+    private int _isRetryDue;
+
+    public FolderSubscriptions(EntityRelay relay, Func<MailboxId, OpenFolder[]> foldersOf)
+    {
+        (_relay, _foldersOf) = (relay, foldersOf);
+        _renewals = relay.Time.CreateTimer(_ => Check(isRenewal: true), null, RenewalInterval, RenewalInterval);
+        _retries = relay.Time.CreateTimer(_ => Retry(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        relay.Handle<MailboxHasChanged>((sent, changed) => OnChanged(sent.From, changed));
+        relay.Handle<WatchEnded>((_, ended) => OnEnded(ended));
+        relay.Homes.Changed += () => Check(isRenewal: false);
+        relay.LinkUp += _ => Check(isRenewal: false);
+        relay.LinkDown += OnLinkDown;
+    }
+
+    public void Add(MailboxId mailbox)
+    {
+        lock (_gate)
+        {
+            _subscriptions.TryAdd(mailbox, new Subscription { Epoch = HomeOf(mailbox).Epoch });
+        }
+    }
+
+    public void Remove(MailboxId mailbox)
+    {
+        lock (_gate)
+        {
+            _subscriptions.Remove(mailbox);
+        }
+    }
+
+    /// <summary>Returns whether this node currently receives the mailbox's change notifications.</summary>
+    public bool HearsOf(MailboxId mailbox) =>
+        HomeOf(mailbox).Kind == HomeKind.Here
+        || (Find(mailbox) is { HeardAt: not Subscription.Never and var heard }
+            && _relay.Time.GetElapsedTime(heard) < MailboxSubscribers.Lifetime / 2);
+
+    /// <summary>Sends the request, and repeats it until the entity confirms it.</summary>
+    public void Subscribe(MailboxId mailbox)
+    {
+        if (Find(mailbox) is not { } subscription)
+        {
+            return;
+        }
+
+        subscription.IsUnconfirmed = HomeOf(mailbox).Kind != HomeKind.Here;
+        if (subscription.IsUnconfirmed)
+        {
+            _relay.Tell(EntityAddress.Of(mailbox), new WatchMailbox { Mailbox = mailbox.Value });
+            if (Interlocked.Exchange(ref _isRetryDue, 1) == 0)
+            {
+                _retries.Change(RetryInterval, Timeout.InfiniteTimeSpan);
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        _renewals.Dispose();
+        _retries.Dispose();
+    }
+
+    private ShardHome HomeOf(MailboxId mailbox) => _relay.Homes.Find(ShardId.Of(mailbox));
+
+    private Subscription? Find(MailboxId mailbox)
+    {
+        lock (_gate)
+        {
+            return _subscriptions.GetValueOrDefault(mailbox);
+        }
+    }
+
+    private KeyValuePair<MailboxId, Subscription>[] All()
+    {
+        lock (_gate)
+        {
+            return [.. _subscriptions];
+        }
+    }
+
+    private void Retry()
+    {
+        Volatile.Write(ref _isRetryDue, 0);
+        foreach (var (mailbox, _) in All().Where(static one => one.Value.IsUnconfirmed))
+        {
+            Subscribe(mailbox);
+        }
+    }
+
+    private void Check(bool isRenewal)
+    {
+        foreach (var (mailbox, subscription) in All())
+        {
+            var home = HomeOf(mailbox);
+            var isInDoubt = home.Epoch != subscription.Epoch || !HearsOf(mailbox);
+            subscription.Epoch = home.Epoch;
+            if (isRenewal || (isInDoubt && home.Kind == HomeKind.There))
+            {
+                Subscribe(mailbox);
+            }
+
+            if (isInDoubt)
+            {
+                // The previous owner may not have sent its last notifications, or this one cannot be reached.
+                Array.ForEach(_foldersOf(mailbox), static folder => folder.Doubt());
+            }
+        }
+    }
+
+    /// <summary>Notifications may be lost from now on, so views are checked against the store.</summary>
+    private void OnLinkDown(NodePeer peer)
+    {
+        foreach (var (_, subscription) in All().Where(one => one.Value.Owner == peer))
+        {
+            subscription.HeardAt = Subscription.Never;
+        }
+    }
+
+    private void OnEnded(WatchEnded ended)
+    {
+        var mailbox = new MailboxId(ended.Mailbox);
+        if (Find(mailbox) is { } subscription)
+        {
+            (subscription.HeardAt, subscription.IsUnconfirmed) = (Subscription.Never, false);
+            if (!ended.IsFull)
+            {
+                Subscribe(mailbox);
+            }
+        }
+    }
+
+    private void OnChanged(NodePeer owner, MailboxHasChanged changed)
+    {
+        var mailbox = new MailboxId(changed.Mailbox);
+        if (Find(mailbox) is not { } subscription)
+        {
+            return;
+        }
+
+        var wasHeard = HearsOf(mailbox) && changed.Modseq != MailboxSubscribers.NewSubscription.Value;
+        (subscription.Owner, subscription.HeardAt) = (owner, _relay.Time.GetTimestamp());
+
+        // A late notification from the previous owner does not confirm the subscription at the new one.
+        subscription.IsUnconfirmed &= HomeOf(mailbox).Peer != owner;
+        foreach (var folder in _foldersOf(mailbox))
+        {
+            if (changed.Modseq > 0)
+            {
+                folder.Told(new ModSeq(changed.Modseq));
+            }
+
+            if (!wasHeard)
+            {
+                folder.Doubt();
+            }
+        }
+    }
+
+    private sealed class Subscription
+    {
+        public const long Never = long.MinValue;
+
+        /// <summary>The epoch of the mailbox's shard at the last check.</summary>
+        public long Epoch { get; set; }
+
+        /// <summary>The node that sent the last notification.</summary>
+        public NodePeer Owner { get; set; }
+
+        /// <summary>The timestamp of the last notification.</summary>
+        public long HeardAt { get; set; } = Never;
+
+        public bool IsUnconfirmed { get; set; }
+    }
+}

@@ -1,0 +1,205 @@
+using Akka.Actor;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Shards;
+using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
+using Refusal = MailCluster.Actors.Runtime.Refusal;
+
+namespace MailCluster.Actors.Mailboxes;
+
+/// <summary>
+/// The part of <see cref="MailboxActor"/> that makes it a sharded entity. It opens envelopes, keeps the subscribers,
+/// passivates when idle, and stops only after its last commit.
+/// </summary>
+internal abstract class MailboxEntity : UntypedActor
+{
+    /// <summary>
+    /// Idle checks per idle timeout. With four, an idle mailbox stays a quarter of the timeout longer.
+    /// </summary>
+    public const int SweepsPerIdleTimeout = 4;
+
+    private readonly LiveEntity _live;
+    private MailboxSubscribers? _subscribers;
+    private Phase _phase;
+
+    protected MailboxEntity(MailboxDependencies parts)
+    {
+        Parts = parts;
+        _live = parts.Live.Add(Self, ShardId.Of(Mailbox));
+    }
+
+    private enum Phase
+    {
+        Running,
+
+        /// <summary>The entity has asked its shard to stop it.</summary>
+        Passivating,
+
+        /// <summary>The shard has sent Stop, and the entity is finishing its work.</summary>
+        Stopping,
+
+        /// <summary>The work is done. The entity has sent itself Stop, behind any requests it has unstashed.</summary>
+        Finished,
+    }
+
+    protected MailboxId Mailbox { get; } = EntityAddress.MailboxOf(Context.Self.Path.Name);
+
+    protected MailboxDependencies Parts { get; }
+
+    /// <summary>The reply address of the current request.</summary>
+    protected IActorRef Asker { get; private set; } = ActorRefs.Nobody;
+
+    /// <summary>The handler of the current state. It gets requests without their envelope.</summary>
+    protected UntypedReceive State { get; set; } = null!;
+
+    /// <summary>True if no load, write or stashed request is pending.</summary>
+    protected abstract bool IsQuiet { get; }
+
+    /// <summary>Starts to load the mailbox if it is not in memory.</summary>
+    protected abstract void Wake();
+
+    /// <summary>Drops the mailbox's state from memory.</summary>
+    protected abstract void Unload();
+
+    /// <summary>Counts the mailbox as loaded. Returns false if the node has too many.</summary>
+    protected bool TryReserveMemory() => Parts.Live.TryCount(_live, Parts.Options.AliveMaxOfShard);
+
+    protected void ReleaseMemory() => Parts.Live.Uncount(_live);
+
+    protected void EndSubscriptions() => _subscribers?.End();
+
+    protected sealed override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case EntityEnvelope envelope when !envelope.IsExpired(Parts.Time):
+                Open(envelope);
+                break;
+            case EntityEnvelope:
+                break;
+            case ShardProtocol.MayEnd:
+                _subscribers?.DropExpired();
+                if (IsQuiet && _live.IsAskedToEnd)
+                {
+                    // An entity with subscribers stays, but without its snapshot.
+                    Unload();
+                }
+
+                break;
+            case ShardProtocol.Stop when IsQuiet:
+                Context.Stop(Self);
+                return;
+            case ShardProtocol.Stop:
+                _phase = Phase.Stopping;
+                break;
+            default:
+                State(message);
+                break;
+        }
+
+        Asker = ActorRefs.Nobody;
+        EndIfDue();
+    }
+
+    protected override void PreRestart(Exception reason, object message)
+    {
+        Refusal.Lost(Context, message);
+        if (_phase == Phase.Stopping)
+        {
+            Self.Tell(ShardProtocol.Stop.Instance);
+        }
+
+        base.PreRestart(reason, message);
+    }
+
+    protected override void PostStop()
+    {
+        Parts.Live.Remove(_live);
+        EndSubscriptions();
+    }
+
+    private void Open(EntityEnvelope envelope)
+    {
+        var relay = Parts.Shards.Relay;
+        var isRemote = relay is not null && envelope.From != relay.Homes.Self;
+        Asker = envelope.ReplyTo;
+        if (envelope.Message is not WatchMailbox)
+        {
+            Parts.Live.Keep(_live, SweepsPerIdleTimeout + 1);
+        }
+
+        switch (envelope.Message)
+        {
+            case MailboxProtocol.JoinDelivery or MailboxProtocol.Prepare when isRemote:
+                Asker.Refuse(AskFailure.NotHere);
+                break;
+            case MailboxProtocol.JoinDelivery join when relay!.Pending.Find(join.Delivery)?.Delivery is { } delivery:
+                State(delivery);
+                break;
+            case MailboxProtocol.JoinDelivery:
+                // The delivery was cancelled.
+                break;
+            case MailboxProtocol.TakeSnapshot take when isRemote:
+                Asker = Parts.Streams!.EncodeFor(Asker, take.Known);
+                State(take);
+                break;
+            case MailboxProtocol.IRequest request:
+                State(request);
+                break;
+            case WatchMailbox:
+                if (isRemote && Parts.Homes.Find(_live.Shard).Kind == HomeKind.Here)
+                {
+                    (_subscribers ??= new MailboxSubscribers(Mailbox, Parts, relay!)).Subscribe(envelope.From);
+                }
+
+                break;
+            case ChangeMailbox part:
+                Wake();
+                Assemble(envelope, part);
+                break;
+            default:
+                // A message from another node, to be delivered or imported. It comes back as a Deliver.
+                Wake();
+                relay!.Dispatch(envelope);
+                break;
+        }
+    }
+
+    private void Assemble(EntityEnvelope envelope, ChangeMailbox part)
+    {
+        if (!Parts.ChangeParts.TryTake(envelope.From, part, out var whole))
+        {
+            Asker.Answer(ClusterChanges.PartsMissing);
+        }
+        else if (part.IsMore)
+        {
+            Asker.Answer(ClusterChanges.PartTaken);
+        }
+        else if (ChangeWire.Read(FolderChange.Parser.ParseFrom(whole.Span)) is var (change, bodies))
+        {
+            Self.Tell(envelope with { Message = new MailboxProtocol.Change(change, bodies) });
+        }
+        else
+        {
+            Asker.Refuse(AskFailure.Failed);
+        }
+    }
+
+    private void EndIfDue()
+    {
+        if (_phase == Phase.Stopping && IsQuiet)
+        {
+            _phase = Phase.Finished;
+            Self.Tell(ShardProtocol.Stop.Instance);
+        }
+        else if (_phase == Phase.Running && !_live.IsCounted && _subscribers is not { IsEmpty: false } && IsQuiet)
+        {
+            _phase = Phase.Passivating;
+            NodeSetup.Of(Context.System).Metrics.Passivated();
+            Context.Parent.Tell(Parts.Shards.Passivate);
+        }
+    }
+}

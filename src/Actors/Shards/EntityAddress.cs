@@ -1,0 +1,51 @@
+using System.Globalization;
+using Akka.Actor;
+using MailCluster.Actors.Limits;
+using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
+
+namespace MailCluster.Actors.Shards;
+
+internal enum EntityKind
+{
+    Mailbox,
+    Source,
+
+    /// <summary>The one entity of each shard group that stands for its spool and its outbound domains.</summary>
+    Shard,
+}
+
+/// <summary>
+/// The id of an entity, and the shard that it belongs to. A mailbox's id is its number ("4711"), a source's is its kind
+/// and value ("ipv4-c0000201"), and a shard group's own entity is "shard-17". The ids are part of the wire format.
+/// </summary>
+internal readonly record struct EntityAddress(string Id, ShardId Shard)
+{
+    private const string ShardPrefix = "shard-";
+
+    public static EntityAddress Of(MailboxId mailbox) =>
+        new(mailbox.Value.ToString(CultureInfo.InvariantCulture), ShardId.Of(mailbox));
+
+    public static EntityAddress Of(HomeKey source) => new(source.ToEntityId(), source.Shard);
+
+    public static EntityAddress Of(ShardId shard) =>
+        new(ShardPrefix + ShardGroup.Of(shard).Number.ToString(CultureInfo.InvariantCulture), shard);
+
+    public static EntityKind KindOf(string id) =>
+        char.IsAsciiDigit(id[0]) ? EntityKind.Mailbox
+            : id.StartsWith(ShardPrefix, StringComparison.Ordinal) ? EntityKind.Shard
+            : EntityKind.Source;
+
+    public static MailboxId MailboxOf(string id) =>
+        new(long.Parse(id, NumberStyles.None, CultureInfo.InvariantCulture));
+
+    public static ShardGroup GroupOf(string id) => KindOf(id) switch
+    {
+        EntityKind.Mailbox => ShardGroup.Of(ShardId.Of(MailboxOf(id))),
+        EntityKind.Source => ShardGroup.Of(HomeKey.OfEntityId(id).Shard),
+        _ => new(int.Parse(id.AsSpan(ShardPrefix.Length), CultureInfo.InvariantCulture)),
+    };
+
+    /// <summary>Returns the id of a running entity. Its parent has escaped the id to make the actor's name.</summary>
+    public static string IdOf(IActorRef entity) => Uri.UnescapeDataString(entity.Path.Name);
+}

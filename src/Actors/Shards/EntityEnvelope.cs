@@ -1,0 +1,46 @@
+using Akka.Actor;
+using MailCluster.Actors.Runtime;
+using MailCluster.Shared.Cluster;
+
+namespace MailCluster.Actors.Shards;
+
+/// <summary>A message on its way through the shard region to an entity, on this node or on another.</summary>
+internal sealed record EntityEnvelope(EntityAddress To, object Message) : IRefusable
+{
+    /// <summary>Receives the reply. On another node than the requester's, it passes the reply to that node.</summary>
+    public IActorRef ReplyTo { get; init; } = ActorRefs.Nobody;
+
+    /// <summary>The requester's node. It has the default value on a single node.</summary>
+    public NodePeer From { get; init; }
+
+    /// <summary>The number by which the requester's node finds the request. It is 0 for a notification.</summary>
+    public ulong Request { get; init; }
+
+    /// <summary>
+    /// The timestamp at which the requester gives up, on this node's clock. A region buffers messages while a shard
+    /// moves, and must not apply a change after its client was told that it failed.
+    /// </summary>
+    public long? Deadline { get; init; }
+
+    public bool IsExpired(TimeProvider time) => Deadline is { } deadline && time.GetTimestamp() >= deadline;
+
+    public TimeSpan TimeLeft(TimeProvider time) =>
+        Deadline is { } deadline ? time.GetElapsedTime(time.GetTimestamp(), deadline) : TimeSpan.Zero;
+
+    /// <summary>In a cluster, a request that found no running entity is repeated at the shard's next owner.</summary>
+    public void Refuse(AskFailure why, IActorRef sender)
+    {
+        if (why == AskFailure.Stopped && From != default)
+        {
+            ReplyTo.Refuse(AskFailure.NotHere);
+        }
+        else if (Message is IRefusable refusable)
+        {
+            refusable.Refuse(why, ReplyTo);
+        }
+        else
+        {
+            ReplyTo.Refuse(why);
+        }
+    }
+}

@@ -1,0 +1,148 @@
+using Akka.Actor;
+using MailCluster.Shared.Cluster;
+
+namespace MailCluster.Actors.Shards;
+
+/// <summary>A running entity's entry in <see cref="LiveEntities"/>.</summary>
+internal sealed class LiveEntity(IActorRef actor, ShardId shard)
+{
+    /// <summary>The value of <see cref="IdleAt"/> for an entity that must stay.</summary>
+    public const int Never = int.MaxValue;
+
+    private volatile int _idleAt;
+
+    public IActorRef Actor => actor;
+
+    public ShardId Shard => shard;
+
+    /// <summary>The number of the sweep from which on the entity is asked to passivate.</summary>
+    public int IdleAt
+    {
+        get => _idleAt;
+        set => _idleAt = value;
+    }
+
+    /// <summary>True if the entity counts against its shard group's limit.</summary>
+    public bool IsCounted { get; set; }
+
+    /// <summary>True if the entity was asked to passivate and has not been used since.</summary>
+    public bool IsAskedToEnd { get; set; }
+}
+
+/// <summary>
+/// Lists the running entities of one kind on this node, to passivate idle ones and to bound their number. Akka's own
+/// passivation has no bound, and would stop a source that holds permits. Requests never use this list.
+/// </summary>
+internal sealed class LiveEntities(ActorSystem system, TimeSpan sweepInterval)
+{
+    private readonly Lock _gate = new();
+    private readonly HashSet<LiveEntity>?[] _groups = new HashSet<LiveEntity>?[ShardGroup.Count];
+    private readonly int[] _counted = new int[ShardGroup.Count];
+    private ICancelable? _timer;
+    private int _count;
+    private int _sweeps;
+
+    /// <summary>The number of running entities.</summary>
+    public int Count => Volatile.Read(ref _count);
+
+    /// <summary>The number of entities that <see cref="TryCount"/> has admitted.</summary>
+    public int Counted => _counted.Sum();
+
+    public LiveEntity Add(IActorRef actor, ShardId shard)
+    {
+        var entity = new LiveEntity(actor, shard);
+        lock (_gate)
+        {
+            (_groups[GroupOf(entity)] ??= []).Add(entity);
+            if (++_count == 1)
+            {
+                _timer = system.Scheduler.Advanced.ScheduleRepeatedlyCancelable(sweepInterval, sweepInterval, Sweep);
+            }
+        }
+
+        return entity;
+    }
+
+    public void Remove(LiveEntity entity)
+    {
+        lock (_gate)
+        {
+            Uncount(entity);
+            if (_groups[GroupOf(entity)]!.Remove(entity) && --_count == 0)
+            {
+                _timer!.Cancel();
+            }
+        }
+    }
+
+    /// <summary>Marks an entity as used. It is left alone until this many more sweeps have begun.</summary>
+    public void Keep(LiveEntity entity, int sweeps) =>
+        (entity.IdleAt, entity.IsAskedToEnd) = (Volatile.Read(ref _sweeps) + sweeps, false);
+
+    /// <summary>
+    /// Counts an entity against its group's limit. At the limit, it asks the longest-idle entity to passivate. It
+    /// returns false only at twice the limit.
+    /// </summary>
+    public bool TryCount(LiveEntity entity, int max)
+    {
+        if (entity.IsCounted)
+        {
+            return true;
+        }
+
+        LiveEntity? longest = null;
+        lock (_gate)
+        {
+            ref var counted = ref _counted[GroupOf(entity)];
+            if (counted >= max)
+            {
+                longest = _groups[GroupOf(entity)]!.Where(static other => other.IsCounted)
+                    .MinBy(static other => (other.IsAskedToEnd, other.IdleAt));
+            }
+
+            entity.IsCounted = counted < 2 * max;
+            counted += entity.IsCounted ? 1 : 0;
+        }
+
+        if (longest is not null)
+        {
+            AskToEnd(longest);
+        }
+
+        return entity.IsCounted;
+    }
+
+    public void Uncount(LiveEntity entity)
+    {
+        lock (_gate)
+        {
+            _counted[GroupOf(entity)] -= entity.IsCounted ? 1 : 0;
+            entity.IsCounted = false;
+        }
+    }
+
+    public LiveEntity[] Find(ShardGroup group, Func<LiveEntity, bool> isWanted)
+    {
+        lock (_gate)
+        {
+            return _groups[group.Number] is { Count: > 0 } entities ? [.. entities.Where(isWanted)] : [];
+        }
+    }
+
+    public static void AskToEnd(LiveEntity entity)
+    {
+        entity.IsAskedToEnd = true;
+        entity.Actor.Tell(ShardProtocol.MayEnd.Instance, ActorRefs.NoSender);
+    }
+
+    private static int GroupOf(LiveEntity entity) => ShardGroup.Of(entity.Shard).Number;
+
+    private void Sweep()
+    {
+        var sweep = Interlocked.Increment(ref _sweeps);
+        for (var number = 0; number < ShardGroup.Count; number++)
+        {
+            Array.ForEach(Find(new ShardGroup(number), entity => entity.IdleAt <= sweep), AskToEnd);
+        }
+    }
+}

@@ -1,0 +1,219 @@
+using System.Collections.Immutable;
+using System.Runtime.Serialization;
+using Akka.Actor;
+using Akka.Streams;
+using Google.Protobuf;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Limits;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Shards;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Testing;
+using MailCluster.Testing.Cluster;
+using Xunit;
+using static MailCluster.Actors.Tests.Limits.LimitsRun;
+using Wire = MailCluster.Actors.Cluster.Wire;
+
+namespace MailCluster.Actors.Tests.Cluster;
+
+/// <summary>
+/// Freezes the bytes of every message between nodes in wire-3.txt, so that later versions can be rolled out node by
+/// node. Add a line for a new message, and never change one.
+/// </summary>
+public sealed class WireFormatTests : ISourceRefSerializer
+{
+    private static readonly NodePeer One = new(new(1), new(7));
+    private static readonly NodePeer Two = new(new(2), new(300));
+    private static readonly ByteString Bytes = ByteString.CopyFrom(1, 2);
+    private static readonly ImmutableArray<MessageNumber> Numbers = [new(100), new(101), new(99)];
+    private static readonly Shared.Mailboxes.Folders.PutMessage Put =
+        new(new BodyId(77), 300, 302, MessageTraits.Junk, 1000, MessageAttributes.Seen, ["k"]);
+
+    private static readonly ImmutableArray<StoreOperation.InsertBody> Bodies = [new(new(77), Bytes.Memory, 300, 1)];
+
+    private static readonly ReportRequest Shards = new() { Shards = { 0, 1023 }, Epochs = { 5, 600 } };
+
+    private static readonly Dictionary<string, object> Messages = new()
+    {
+        ["failure"] = new Status.Failure(new AskFailedException(AskFailure.MailboxFull)),
+        ["not-here"] = new Status.Failure(new AskFailedException(AskFailure.NotHere)),
+        ["open"] = new MailboxProtocol.TakeSnapshot(Known: 0),
+        ["opened-missing"] = new MailboxProtocol.Snapshot(null),
+        ["opened-unchanged"] = new MailboxProtocol.SnapshotUnchanged(4),
+        ["opened-whole"] = new MailboxProtocol.SnapshotBytes(4, 2, Bytes),
+        ["opened-stream"] = new MailboxProtocol.SnapshotStream(4, 2000, null!),
+        ["remove"] = new MailboxProtocol.Remove(new(Numbers)),
+        ["removed"] = MailboxProtocol.Removed.Yes,
+        ["show"] = new MailboxProtocol.Show(),
+        ["shown"] = new MailboxProtocol.Totals(new(2, 300)),
+        ["deliver"] = new DeliverMessage
+        {
+            Mailboxes = { 3, 400 }, Body = 77, Head = Bytes, Octets = 300, Chunks = 1, WireOctets = 302, Traits = 2,
+            TraceParent = "t",
+        },
+        ["delivered"] = new MessageDelivered { Delivered = true, Mailboxes = { 3, 400 } },
+        ["import"] = new ImportMessage
+        {
+            Mailbox = 3, Key = "k", Body = 77, Head = Bytes, Octets = 300, Chunks = 1, WireOctets = 302,
+            InternalDateMilliseconds = 1000, Flags = 5, UniqueId = "u",
+        },
+        ["imported"] = new MessageImported { Outcome = MessageImported.Types.Outcome.UniqueIdTaken },
+        ["set-flags"] = Change(new MailboxChange.SetFlags(
+            new(2), Numbers, new(MessageAttributes.Seen, MessageAttributes.Deleted, true, ["a"], ["b"]),
+            new ModSeq(9))),
+        ["expunge"] = Change(new MailboxChange.Remove(new(2), Numbers, 300)),
+        ["append"] = new MailboxProtocol.Change(new MailboxChange.Put(new(2), [Put]), Bodies),
+        ["move"] = Change(new MailboxChange.Put(new(2), [Put], new FolderId(3), Numbers) { Restored = Numbers }),
+        ["create"] = Change(new MailboxChange.CreateFolders([new("Junk", "\\Junk")])),
+        ["rename"] = Change(new MailboxChange.RenameFolders([(new FolderId(2), "Old")])),
+        ["delete"] = Change(new MailboxChange.DeleteFolder(new(2))),
+        ["subscribe"] = Change(new MailboxChange.Subscribe(["Old"], true)),
+        ["see-recent"] = Change(new MailboxChange.SeeRecent(new(2), new Uid(9))),
+        ["import-into-folder"] =
+            new MailboxProtocol.Change(new MailboxChange.Import(new(2), Put, "k", "u", new(7), new Uid(9)), Bodies),
+        ["end-import"] = Change(new MailboxChange.EndImport(new(2))),
+        ["change-part"] = new ChangeMailbox { Mailbox = 3, Change = Bytes, Transfer = 9, Before = 10, IsMore = true },
+        ["changed"] = new MailboxProtocol.Changed(new(ChangeOutcome.Done, new ModSeq(300), new(7), new Uid(9))),
+        ["parts-missing"] = ClusterChanges.PartsMissing,
+        ["watch"] = new WatchMailbox { Mailbox = 3 },
+        ["has-changed"] = new MailboxHasChanged { Mailbox = 3, Modseq = 300 },
+        ["watch-ended"] = new WatchEnded { Mailbox = 3, IsFull = true },
+        ["join-delivery"] = new MailboxProtocol.JoinDelivery(9),
+        ["prepare"] = new MailboxProtocol.Prepare(),
+        ["spool-arrived"] = new SpoolArrived { Mailboxes = { 3, 4 }, Rows = { 5, 600 } },
+        ["spool-ended"] = new SpoolEnded { Rows = { 5, 600 } },
+        ["outbound"] = new OutboundArrived { Domain = "a.test", Tenant = 3, IsRetry = true, IsWithdrawn = true },
+        ["admit"] = new SourceProtocol.Admit(Gateway, 7, 20, 300),
+        ["admitted"] = Admission.Admitted,
+        ["admitted-owing"] = Admission.AdmittedOwing,
+        ["too-many"] = Admission.TooMany,
+        ["give-back"] = new SourceProtocol.GiveBack(7, 301),
+        ["report"] = new HeldPermitsReport
+        {
+            Version = 302,
+            Parts = 1,
+            Shards = Shards,
+            Permits =
+            {
+                new HeldPermitRow
+                {
+                    Subject = HomeKey.Of(Source).ToWire(), Binding = Gateway, Connection = 7, IsPending = true,
+                },
+            },
+        },
+        ["want-report"] = Shards,
+        ["check-reports"] = SourceProtocol.CheckReports.Instance,
+        ["freed"] = new PlaceFreed { Subject = HomeKey.Of(Gateway, RateKey.All).ToWire() },
+        ["take"] = new SourceProtocol.Take(Gateway, 60),
+        ["taken"] = RateVerdict.Taken,
+        ["exceeded"] = RateVerdict.Exceeded,
+        ["owe-tarpit"] = new SourceProtocol.OweTarpit(),
+        ["judge-logon"] = new SourceProtocol.JudgeLogon(Source),
+        ["logon-judged"] = new LogonVerdict(TimeSpan.FromMilliseconds(250), true, true),
+        ["logon-failed"] = new SourceProtocol.LogonFailed(null),
+        ["logon-succeeded"] = new SourceProtocol.LogonSucceeded(Source),
+    };
+
+    private readonly EntityRelay _relay;
+    private readonly WireFrames _frames;
+
+    public WireFormatTests()
+    {
+        var scheduler = new SeededScheduler(1);
+        _relay = new AskingNode(new SimulatedNetwork(scheduler), scheduler, One).Relay;
+        _frames = new WireFrames(_relay, "c1", this);
+    }
+
+    [Fact]
+    public void Every_message_is_written_in_its_frozen_bytes()
+    {
+        (string Name, IMessage Message)[] frames =
+        [
+            ("entity-frame", _frames.Write(Request())),
+            ("node-frame", _frames.Write(new NodeEnvelope(Two, One, 9, MailboxProtocol.Removed.Yes))),
+            ("stream-part", new MaildropPart { Part = Bytes }),
+            ("introduction", new Introduction
+            {
+                Cluster = "c1", From = WireFrames.Write(One), To = WireFrames.Write(Two), OldestWireVersion = 3,
+                NewestWireVersion = 4,
+            }),
+            ("introduction-answer", new IntroductionAnswer
+            {
+                Verdict = IntroductionAnswer.Types.Verdict.NoCommonVersion, From = WireFrames.Write(Two),
+                OldestWireVersion = 3, NewestWireVersion = 4,
+            }),
+            .. Messages.Select(one => (one.Key, (IMessage)EntityWire.Write(one.Value, this))),
+        ];
+        var written = frames.Select(frame => $"{frame.Name} {Convert.ToHexStringLower(frame.Message.ToByteArray())}");
+        Assert.Equal(Frozen().Select(line => $"{line.Key} {Convert.ToHexStringLower(line.Value)}"), written);
+    }
+
+    [Fact]
+    public void Every_frozen_body_is_read_as_the_message_that_was_written()
+    {
+        var frozen = Frozen();
+        foreach (var (name, message) in Messages)
+        {
+            var read = EntityWire.Read(Body.Parser.ParseFrom(frozen[name]), this);
+            Assert.IsType(message.GetType(), read);
+            Assert.Equal(frozen[name], EntityWire.Write(read, this).ToByteArray());
+        }
+    }
+
+    [Fact]
+    public void Every_kind_of_body_and_of_change_is_frozen()
+    {
+        var bodies = Messages.Values.Select(message => EntityWire.Write(message, this)).ToList();
+        Assert.Equal(
+            Enum.GetValues<Body.KindOneofCase>().Skip(1), bodies.Select(body => body.KindCase).Distinct().Order());
+        Assert.Equal(
+            Enum.GetValues<Wire.FolderChange.ChangeOneofCase>(),
+            bodies.Select(body => body.ChangeMailbox?.ChangeCase ?? default).Distinct().Order());
+    }
+
+    [Fact]
+    public void A_request_keeps_its_entity_its_requester_and_its_deadline()
+    {
+        var read = _frames.Read(EntityFrame.Parser.ParseFrom(Frozen()["entity-frame"]));
+        Assert.Equal(Request(), read with { ReplyTo = ActorRefs.Nobody });
+    }
+
+    [Fact]
+    public void A_frame_of_another_cluster_is_refused() => Assert.Throws<SerializationException>(
+        () => new WireFrames(_relay, "c2", this).Read(EntityFrame.Parser.ParseFrom(Frozen()["entity-frame"])));
+
+    [Fact]
+    public void A_body_of_a_newer_version_passes_through_a_region_unchanged()
+    {
+        var newer = Convert.FromHexString("A238020801");
+        Assert.Equal(newer, EntityWire.Write(EntityWire.Read(Body.Parser.ParseFrom(newer), this), this).ToByteArray());
+    }
+
+    ByteString ISourceRefSerializer.Write(ISourceRef<MaildropPart> source) => Bytes;
+
+    ISourceRef<MaildropPart> ISourceRefSerializer.Read(ByteString source) => null!;
+
+    private static MailboxProtocol.Change Change(MailboxChange change) => new(change, []);
+
+    private static OrderedDictionary<string, byte[]> Frozen()
+    {
+        using var file = new StreamReader(typeof(WireFormatTests).Assembly.GetManifestResourceStream("wire-3.txt")!);
+        return new(file.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .Select(line => line.Split(' '))
+            .Select(line => KeyValuePair.Create(line[0], Convert.FromHexString(line[1]))));
+    }
+
+    private EntityEnvelope Request() => new(EntityAddress.Of(new MailboxId(4711)), new MailboxProtocol.Show())
+    {
+        From = Two,
+        Request = 9,
+        Deadline = _relay.After(TimeSpan.FromSeconds(10)),
+    };
+}
