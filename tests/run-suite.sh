@@ -94,7 +94,7 @@ case $suite in
     # A checkout without history cannot build the released versions; build-old.sh has reported that.
     old_missing=()
     [ -x artifacts/0.3.0/mailcluster ] || old_missing+=(-class- '*.UpgradeTests')
-    [ -x artifacts/0.4.0/mailcluster ] || old_missing+=(-class- '*.RollingUpgradeTests')
+    [ -x artifacts/0.4.0/mailcluster ] || old_missing+=(-class- '*.FullStopUpgradeTests')
     run_xunit Integration -trait "Group=$suite" "${old_missing[@]}" ;;
 esac
 

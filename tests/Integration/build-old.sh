@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the released versions into artifacts/VERSION, once, for UpgradeTests and RollingUpgradeTests.
+# Builds the released versions into artifacts/VERSION, once, for UpgradeTests and FullStopUpgradeTests.
 # A shallow clone or an export lacks their commits: then nothing is built, and that is no failure.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."

@@ -7,12 +7,15 @@ namespace MailCluster.Integration.Support;
 internal sealed class ClusterLoad
 {
     private readonly NodeCluster _cluster;
+    private readonly int _users;
     private readonly Ledger _ledger = new();
 
-    public ClusterLoad(NodeCluster cluster, int seed)
+    /// <param name="users">The number of users that get mail. The default is all of them.</param>
+    public ClusterLoad(NodeCluster cluster, int seed, int? users = null)
     {
+        _users = users ?? cluster.Users;
         _cluster = cluster;
-        Senders = new Senders((client, attempt) => cluster.Any(client + attempt), _ledger, cluster.Users, seed)
+        Senders = new Senders((client, attempt) => cluster.Any(client + attempt), _ledger, _users, seed)
         {
             Pause = Pause,
         };
@@ -22,7 +25,7 @@ internal sealed class ClusterLoad
                 Pause();
                 return cluster.Any(client + attempt);
             },
-            _ledger, cluster.Users / 2, seed);
+            _ledger, _users / 2, seed);
         Senders.Start();
         Readers.Start();
     }
@@ -50,7 +53,7 @@ internal sealed class ClusterLoad
         output.WriteLine(Readers.Failures);
         Assert.True(_ledger.Removed > 0, "Nothing was removed.");
         _cluster.WaitUntilDelivered();
-        _ledger.AssertKept(_cluster.Any(0)!, _cluster.Users);
+        _ledger.AssertKept(_cluster.Any(0)!, _users);
     }
 
     /// <summary>

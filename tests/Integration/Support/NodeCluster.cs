@@ -59,9 +59,10 @@ internal sealed class NodeCluster : IDisposable
     /// <param name="isLoopback">
     /// Runs the nodes on loopback: they can reach test programs, but cannot be isolated.
     /// </param>
+    /// <param name="running">The number of nodes to start now. The default is all of them.</param>
     public static NodeCluster Start(
-        int nodes, int users, Action<NodeSettings>? configure = null, bool hasStandby = false,
-        bool isLoopback = false)
+        int nodes, int users, Action<NodeSettings>? configure = null, bool hasStandby = false, bool isLoopback = false,
+        int? running = null)
     {
         NodeCluster cluster = new(nodes, users, hasStandby, isLoopback);
         try
@@ -73,7 +74,7 @@ internal sealed class NodeCluster : IDisposable
 
             // The first node creates the users and is the oldest member. The others join in parallel, as pods do.
             cluster.StartNode(1);
-            Parallel.For(2, nodes + 1, cluster.StartNode);
+            Parallel.For(2, (running ?? nodes) + 1, cluster.StartNode);
             cluster.WaitUntilBalanced();
             return cluster;
         }
