@@ -123,7 +123,7 @@ public abstract class ConsoleSuite(IStoreEngine engine) : StoreSuite(engine)
     {
         var search = new DirectorySearch(Sql);
         var all = new SearchFilter(null, null, null, null, 100);
-        await Store.DeliverAsync("Subject: x\r\n\r\n", await Store.AddUserAsync("Zoë_1", "a.test"));
+        await Store.DeliverAsync(await Store.AddUserAsync("Zoë_1", "a.test"), 1, "Subject: x\r\n\r\n");
         await Store.AddUserAsync("zoëx1", "b.test");
         await Store.AddUserAsync("gone", "b.test");
         await Store.Directory.RemoveAccountAsync("gone", "b.test", Token);

@@ -44,6 +44,7 @@ internal sealed class ConsoleBrowser
         if (who != Who.Anonymous)
         {
             await window.LogInAsync(await tenant.LoginOfAsync(who));
+            Assert.False(window.Page.Url.Contains("do=login", StringComparison.Ordinal), await window.TextAsync());
         }
 
         return window;

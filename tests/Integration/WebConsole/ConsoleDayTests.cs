@@ -47,7 +47,10 @@ public sealed class ConsoleDayTests
         await day.WorkAsync();
 
         await host.GoAsync("/cluster");
-        await host.Page.ClickAsync("tbody tr:last-child button[popovertarget]");
+
+        // The table refreshes itself until a dialog is open, so finding and clicking the button must be one step.
+        await host.Page.EvaluateExpressionAsync(
+            "document.querySelector('tbody tr:last-child [popovertarget]').click()");
         await Task.WhenAll(host.Page.WaitForNavigationAsync(), host.Page.ClickAsync(":popover-open .primary"));
         await host.ExpectAsync($"{NodeCluster.NameOf(3)} is draining.");
         Assert.Equal(0, site.Cluster[3].WaitForExit());

@@ -44,7 +44,15 @@ public sealed class ConsoleSite : IAsyncDisposable
     /// <summary>Starts a cluster on PostgreSQL instead of a single node.</summary>
     internal ConsoleSite(int nodes)
     {
-        _cluster = NodeCluster.Start(nodes, users: 0, Configure, isLoopback: true);
+        _cluster = NodeCluster.Start(
+            nodes, users: 0,
+            settings =>
+            {
+                // The browser competes with the nodes for the CPU, which must not cost them their leases.
+                settings.Root["Cluster"]!["LeaseDuration"] = "00:00:10";
+                Configure(settings);
+            },
+            isLoopback: true);
         Authorize((string)_cluster.Settings(1).Root["Http"]!["AdminTokenFile"]!);
     }
 
