@@ -12,6 +12,8 @@ namespace MailCluster.Frontend.Admin;
 /// <param name="databases">The connection strings of PostgreSQL copies, by name.</param>
 internal sealed class BackupSources(string? directory, IReadOnlyDictionary<string, string> databases, TimeProvider time)
 {
+    public const string NotInBackup = "Not in the backup";
+
     private const int FilesMax = 1000;
 
     /// <summary>Lists the databases, and then the newest files. Links and unfinished backups are left out.</summary>
@@ -42,7 +44,7 @@ internal sealed class BackupSources(string? directory, IReadOnlyDictionary<strin
                 ? await backup.FindMailboxAsync(localPart, domain, cancellationToken)
                 : null;
         return found is not null ? found : new Refusal(
-            RefusalKind.NotFound, "Not in the backup",
+            RefusalKind.NotFound, NotInBackup,
             $"The backup has no {(tenant is null ? "mailbox" : "tenant")} {tenant ?? mailbox}. Use the name that it "
             + "had when the backup was made.");
     }

@@ -20,6 +20,7 @@ internal static class Navigation
         new("Service", "Cluster", "server", "/cluster", ReadsHost),
         new("Service", "Queue", "queue", "/queue", ReadsHost),
         new("Service", "Top sources", "pulse", "/sources", ReadsHost),
+        new("Service", "Restore", "restore", "/restores", ReadsHost),
 
         new("Manage", "Overview", "home", "/tenant", caller => ReadsTenant(caller) && !ReadsHost(caller)),
         new("Manage", "Tenants", "building", "/tenants", ReadsHost, "/tenant"),
@@ -39,11 +40,13 @@ internal static class Navigation
         new("Mailbox", "Forwarding", "forward", "/user/forwarding", IsUser),
         new("Mailbox", "Out of office", "calendar", "/user/reply", IsUser),
         new("Mailbox", "Client settings", "settings", "/user/clients", IsUser),
+        new("Mailbox", "Export", "download", "/user/export", IsUser),
 
         new("Account", "Password", "lock", "/account/password", _ => true),
         new("Account", "Second factor", "shield", "/account/second-factor", _ => true),
         new("Account", "App passwords", "device", "/user/app-passwords", IsUser),
         new("Account", "Recent logins", "clock", "/user/logins", IsUser),
+        new("Account", "Open sessions", "pulse", "/user/sessions", IsUser),
         new("Account", "Account activity", "list", "/audit", IsUser),
     ];
 
@@ -58,6 +61,9 @@ internal static class Navigation
         new("Removed mail", "/removed", Permission.ReadMailbox),
         new("Logins", "/logins", Permission.ReadMailbox),
         new("Client settings", "/clients", Permission.ReadMailbox),
+        new("Sessions", "/sessions", Permission.ReadMailbox),
+        new("Export", "/export", Permission.ChangeMailbox),
+        new("Rename", "/rename", Permission.ChangeTenant),
     ];
 
     public static readonly Tab[] DomainTabs =
@@ -67,6 +73,7 @@ internal static class Navigation
         new("MTA-STS", "/mta-sts", Permission.ReadTenant),
         new("Settings", "/settings", Permission.ReadTenant),
         new("Removed users", "/removed", Permission.ReadTenant),
+        new("Rename or move", "/rename", Permission.ChangeHost),
     ];
 
     public static readonly Tab[] TenantTabs =
@@ -75,6 +82,8 @@ internal static class Navigation
         new("Limits", "/limits", Permission.ChangeHost),
         new("Security", "/security", Permission.ReadTenant),
         new("Directory", "/directory", Permission.ReadTenant),
+        new("Export", "/export", Permission.ChangeTenant),
+        new("Rename", "/rename", Permission.ChangeHost),
     ];
 
     public static string StartOf(Caller caller) => Urls.To(Menu.First(entry => entry.IsShown(caller)).Path);

@@ -2,6 +2,8 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using System.Net;
 using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
@@ -124,7 +126,10 @@ public abstract class BackupRestoreSuite(ManagedNode node)
         {
             var content = new byte[message.Octets];
             await store.Bodies.ReadAsync(message.Body, 0, content, Cancelled);
-            digests.Add(Convert.ToHexStringLower(SHA256.HashData(content)));
+
+            // The saved digests are of the lines that POP3 returns, joined by LF.
+            var lines = Encoding.Latin1.GetString(content).Replace("\r\n", "\n", StringComparison.Ordinal)[..^1];
+            digests.Add(Convert.ToHexStringLower(SHA256.HashData(Encoding.Latin1.GetBytes(lines))));
         }
 
         Assert.Equal(saved["messages"]!.AsArray().Select(message => (string)message!["sha256"]!), digests);
@@ -154,8 +159,8 @@ public abstract class BackupRestoreSuite(ManagedNode node)
         Assert.Equal(HttpStatusCode.BadRequest, garbage.StatusCode);
 
         var jobs = node.Service<RestoreJobStore>();
-        const string report =
-            """{"id":0,"state":"done","backup":"","subject":"","started":"2026-01-01T00:00:00Z","messages":0,"warnings":[]}""";
+        var report = JsonSerializer.Serialize(
+            new RestoreView(0, RestoreView.Running, "", "", default, 0), RestoreJson.Default.RestoreView);
         var running = await jobs.TryBeginAsync(report, Cancelled);
         await node.RefusedAsync(
             "Another restore is running", $"tenant restore-backup {d} --backup {ManagedNode.BackupName}");

@@ -17,7 +17,7 @@ public sealed class PostgresExportTests(PostgresNode node) : ExportSuite(node);
 public abstract class ExportSuite(ManagedNode node)
 {
     /// <summary>
-    /// Prints the date, the flags and the first line of each message, as Python's library reads them.
+    /// Prints the date, the flags and the subject of each message, as Python's library reads them.
     /// </summary>
     private const string Reader =
         """
@@ -102,7 +102,8 @@ public abstract class ExportSuite(ManagedNode node)
     private async Task<string[]> DescribeAsync(string d, string second) =>
     [
         await node.OkAsync($"user list {d}"), await node.OkAsync($"alias list {d}"),
-        $"{(await node.Service<QuotaOperations>().FindAsync(Caller.Host, QuotaLevel.Mailbox, $"ann@{d}", Cancelled)).Value!.Storage}",
+        (await node.Service<QuotaOperations>().FindAsync(Caller.Host, QuotaLevel.Mailbox, $"ann@{d}", Cancelled))
+        .Value!.Storage.ToString(),
         .. await node.DescribeAsync($"ann@{d}"), .. await node.DescribeAsync(second),
     ];
 }

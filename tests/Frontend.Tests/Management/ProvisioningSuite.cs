@@ -82,7 +82,8 @@ public abstract class ProvisioningSuite(ManagedNode node)
         Assert.Equal(
             [$"ann First {one} 524288000", $"bob First {one} -1", $"cy {old} 1610612736"],
             await node.SqlAsync(
-                "SELECT a.local_part || ' ' || t.name || ' ' || a.storage_octets FROM account a JOIN tenant t ON t.id = a.tenant "
+                "SELECT a.local_part || ' ' || t.name || ' ' || a.storage_octets FROM account a "
+                + "JOIN tenant t ON t.id = a.tenant "
                 + "WHERE t.name IN ($1, $2) AND a.storage_octets IS NOT NULL ORDER BY 1", old, $"First {one}"));
     }
 

@@ -204,7 +204,8 @@ public abstract class RenameSuite(ManagedNode node)
         var id = Store.Spool.NextId().Value;
         await node.SqlAsync(
             "INSERT INTO spool (id, tenant, shard, local, body, octets, wire_octets, sender, recipient, mailbox, "
-            + "authenticated_user, queued, next_attempt, destination, marks, forwarded_by) SELECT $1, tenant, 0, FALSE, "
+            + "authenticated_user, queued, next_attempt, destination, marks, forwarded_by) "
+            + "SELECT $1, tenant, 0, FALSE, "
             + "0, 1, 1, $2, 'x@far.test', 0, $2, 0, 0, 'far.test', 4, $3 FROM domain WHERE name = $4",
             id, $"ann@{domain}", $"info@{domain}", domain);
         return id;

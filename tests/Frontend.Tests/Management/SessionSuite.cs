@@ -1,5 +1,6 @@
 using MailCluster.Frontend.Admin;
 using MailKit.Net.Imap;
+using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Management;
@@ -48,4 +49,27 @@ public abstract class SessionSuite(ManagedNode node)
             await client.NoOpAsync(Cancelled);
         }
     });
+}
+
+/// <summary>Has a cluster of its own, because it adds a node.</summary>
+public sealed class ClusterSessionTests(PostgresNode node) : IClassFixture<PostgresNode>
+{
+    [Fact]
+    public async Task Sessions_of_another_node_are_listed_and_ended_and_a_silent_node_is_named()
+    {
+        var d = await node.AddTenantAsync();
+        await using var b = await node.StartAsync("b");
+        using var here = await node.LogInAsync($"ann@{d}");
+        using var there = await node.LogInAsync($"ann@{d}", node: b);
+
+        var rows = (await node.OkAsync($"user sessions ann@{d}")).TrimEnd('\n').Split('\n');
+        Assert.Equal(["a", "b"], rows.Select(row => row.Split('\t')[1]));
+        await node.OkAsync($"user end-sessions ann@{d}");
+        await SessionSuite.AssertEndedAsync(here);
+        await SessionSuite.AssertEndedAsync(there);
+        Assert.Empty(await node.SqlAsync("SELECT node FROM node_answer"));
+
+        b.Node.Services.GetRequiredService<NodeQuestions>().Dispose();
+        await node.RefusedAsync("did not answer, and may have further sessions: b.", $"user end-sessions ann@{d}");
+    }
 }

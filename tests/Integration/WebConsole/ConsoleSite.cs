@@ -103,6 +103,10 @@ public sealed class ConsoleSite : IAsyncDisposable
         "sqlite3", "-cmd", ".timeout 30000", Directory.GetFiles(_workplace.DataDirectory, "*.db").Single(), statements)
         .Trim();
 
+    /// <summary>Copies the single node's store into the directory from which the console restores.</summary>
+    internal void BackUp(string name) =>
+        Sql($".backup '{Path.Combine(Directory.CreateDirectory(_workplace.File("backups")).FullName, name)}'");
+
     public ValueTask DisposeAsync()
     {
         _single?.Dispose();
@@ -131,6 +135,7 @@ public sealed class ConsoleSite : IAsyncDisposable
         settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
         settings.Root["Imap"] = JsonNode.Parse(
             """{ "Bindings": [{ "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" }] }""");
+        settings.Root["Restore"] = new JsonObject { ["Directory"] = _workplace.File("backups") };
         settings.Root["Accounts"] = new JsonObject { ["MaxLogonDelay"] = "00:00:00" };
 
         // The CA's name has no address, so names are checked but nothing is ordered.

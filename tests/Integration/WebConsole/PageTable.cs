@@ -39,6 +39,7 @@ internal static partial class PageTable
         .. ServicePages,
         .. DirectoryPages,
         .. UserPages,
+        .. ManagementPages,
         .. CertificatePages,
         .. AccessPages,
         .. UserAndDomainPages,

@@ -1,0 +1,26 @@
+namespace MailCluster.Integration.WebConsole;
+
+internal static partial class PageTable
+{
+    private static PageRow[] ManagementPages =>
+    [
+        new("/user/sessions?address={user}", Who.LoggedIn,
+            new FormRow("end", Who.LoggedIn, "id=a-1"), new FormRow("end-all", Who.LoggedIn)),
+        new("/user/rename?address={user}", Who.Admins, new FormRow("rename", Who.Admins, "name=lee@{domain}&alias=on")),
+        new("/user/export?address={user}", Who.Owners, new FormRow("export", Who.Owners, "format=mbox")),
+        new("/domain/rename?domain={domain}", Who.Host,
+            new FormRow("rename", Who.Host, "name=new.{domain}"), new FormRow("move", Who.Host, "tenant={tenant}")),
+        new("/tenant/rename?tenant={tenant}", Who.Host, new FormRow("rename", Who.Host, "name=new+{tenant}")),
+        new("/tenant/export?tenant={tenant}", Who.Admins, new FormRow("export", Who.Admins, "format=maildir")),
+        new("/restores", Who.HostStaff, new FormRow("start", Who.Host, "backup=nightly.db&kind=tenant&name={tenant}"))
+        {
+            Prepare = BackUp,
+        },
+    ];
+
+    private static Task BackUp(ConsoleTenant tenant)
+    {
+        tenant.Site.BackUp("nightly.db");
+        return Task.CompletedTask;
+    }
+}
