@@ -10,13 +10,7 @@ namespace MailCluster.Frontend.Admin;
 internal sealed class ExportOperations(
     CallerDirectory lookup, IMailStore store, ExportStore exports, AuditLog auditLog, TimeProvider time)
 {
-    /// <summary>The exports that one node runs at a time. Each keeps a reader of the store busy.</summary>
-    private const int RunningMax = 4;
-
-    /// <summary>Tenants and users get only these slots, so that their downloads cannot lock the host out.</summary>
-    private const int RunningOfTenantsMax = 3;
-
-    private int _running;
+    private readonly ExportSlots _slots = new();
 
     public async Task<Outcome<MailExport>> OfMailboxAsync(
         Caller caller, string address, ExportRequest request, CancellationToken cancellationToken)
@@ -71,15 +65,14 @@ internal sealed class ExportOperations(
     private async Task<Outcome<MailExport>> StartAsync(
         Caller caller, ExportPlan plan, AuditScope audit, CancellationToken cancellationToken)
     {
-        var export = new MailExport(plan, store, exports, time.GetUtcNow(), () => Interlocked.Decrement(ref _running));
+        if (!_slots.TryTake(caller.Tenant))
+        {
+            return new Refusal(RefusalKind.Busy, "Too many exports", "Try again when another export has finished.");
+        }
+
+        var export = new MailExport(plan, store, exports, time.GetUtcNow(), () => _slots.Release(caller.Tenant));
         try
         {
-            if (Interlocked.Increment(ref _running) > (caller.IsHost ? RunningMax : RunningOfTenantsMax))
-            {
-                export.Dispose();
-                return new Refusal(RefusalKind.Busy, "Too many exports", "Try again when another export has finished.");
-            }
-
             await auditLog.RecordAsync(
                 audit.Set("format", null, plan.Format).Set("passwords", null, plan.HasPasswords), cancellationToken);
             return export;

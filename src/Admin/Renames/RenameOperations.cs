@@ -165,6 +165,12 @@ internal sealed class RenameOperations(
                 "The postmaster cannot be renamed or replaced", "Every domain must have one (RFC 5321 §4.5.1).");
         }
 
+        if (user.DirectoryKey is not null)
+        {
+            return Refusal.Conflict(
+                "The address comes from the directory", "Change it there. The next sync renames the user.");
+        }
+
         if (domain.Tenant != user.Tenant)
         {
             return Refusal.Conflict(

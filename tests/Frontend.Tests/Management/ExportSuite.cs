@@ -110,6 +110,18 @@ public abstract class ExportSuite(ManagedNode node)
 
 public sealed class ExportFormatTests
 {
+    [Fact]
+    public void One_tenant_cannot_take_all_export_slots_and_tenants_leave_some_to_the_host()
+    {
+        var slots = new ExportSlots();
+        int Take(long? tenant) =>
+            Enumerable.Range(0, 20).Count(_ => slots.TryTake(tenant is { } id ? new Shared.TenantId(id) : null));
+
+        Assert.Equal([2, 2, 2, 0, 2], [Take(1), Take(2), Take(3), Take(4), Take(null)]);
+        slots.Release(null);
+        Assert.Equal(1, Take(null));
+    }
+
     [Theory]
     [InlineData("A: b\r\n\r\nFrom x\r\n>>From y\r\nFromage\r\n", "A: b\n\n>From x\n>>>From y\nFromage\n\n")]
     [InlineData(
