@@ -34,7 +34,9 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
         }
 
         var isUser = targets.Count == 0 || Filled(UserColumns.Password).Any() || columns.Find(OfMailbox).Length > 0;
-        list.Tenant = Filled(UserColumns.Tenant).Select(Value).FirstOrDefault();
+
+        // A no-break space, as in text from a web page, would create a second tenant whose name looks the same.
+        list.Tenant = Filled(UserColumns.Tenant).Select(Value).FirstOrDefault()?.Replace('\u00A0', ' ');
         if (isUser)
         {
             list.AddUser(line, address, password, isDisabled, quota);
