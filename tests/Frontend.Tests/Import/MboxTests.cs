@@ -215,10 +215,14 @@ public sealed class MboxTests
             }
 
             expected ??= found;
-            Assert.Equal(expected, found);
+            Assert.Equal(expected.Select(Comparable), found.Select(Comparable));
         }
 
         return expected!;
+
+        // A record compares a list by reference.
+        static (MboxMessage, string) Comparable(MboxMessage message) =>
+            (message with { Keywords = Array.Empty<string>() }, string.Join(' ', message.Keywords));
     }
 
     /// <summary>A stream that returns only a few bytes per read.</summary>
