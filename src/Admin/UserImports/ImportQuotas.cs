@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -14,7 +15,10 @@ internal sealed class ImportQuotas(CallerDirectory lookup, IQuotaStore store, Ma
         foreach (var domain in users.Where(user => !caller.IsHost && user.StorageOctets is not null)
             .GroupBy(static user => user.Domain))
         {
-            if (await lookup.FindDomainAsync(caller, domain.Key, cancellationToken) is { } owned
+            // The import also finds a domain by its other IDN form.
+            var owned = await lookup.FindDomainAsync(caller, domain.Key, cancellationToken)
+                ?? await lookup.FindDomainAsync(caller, ImportPlan.OtherForm(domain.Key), cancellationToken);
+            if (owned is not null
                 && await store.FindAsync(new LimitTarget.Domain(owned.Name), cancellationToken) is { } levels)
             {
                 faults.AddRange(
@@ -23,6 +27,10 @@ internal sealed class ImportQuotas(CallerDirectory lookup, IQuotaStore store, Ma
                     where !QuotaOperations.MayLower(quotas.Of(levels), quotas.Of(wanted))
                     select new ImportNote(
                         user.Line, $"the quota is above that of {owned.Name}, and only the host can raise it"));
+            }
+            else
+            {
+                faults.Add(new(domain.First().Line, $"a quota needs an active domain, and {domain.Key} is not one"));
             }
         }
     }

@@ -233,4 +233,20 @@ public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>
 
     private ValueTask<RecipientVerdict> ResolveAsync(string domain) =>
         node.Get<AccountDirectory>().ResolveAsync("postmaster", domain, Cancelled);
+
+    [Theory]
+    [InlineData("bücher.test", "xn--bcher-kva.test")]
+    [InlineData("xn--mller-kva.test", "müller.test")]
+    public async Task An_import_by_a_tenant_keeps_to_the_quota_under_both_forms_of_a_domain(string domain, string other)
+    {
+        var caller = (await node.Get<BearerTokens>().FindAsync(await node.AddTenantAsync(domain), true, Cancelled))!;
+        await node.Get<QuotaOperations>()
+            .ChangeAsync(Caller.Host, QuotaLevel.Domain, domain, new("2G", null, null), Cancelled);
+
+        Assert.Contains("only the host", Assert.Single(await ImportAsync("none")).Reason, StringComparison.Ordinal);
+        Assert.Empty(await ImportAsync("1G"));
+
+        async Task<IReadOnlyList<ImportNote>> ImportAsync(string quota) => (await node.Get<ImportOperations>()
+            .ImportAsync(caller, new([new($"bob@{other}") { Quota = quota }], []), Cancelled)).Value!.Faults;
+    }
 }
