@@ -14,6 +14,12 @@ internal sealed class OwnFactorOperations(
 {
     public const int NameLengthMax = 64;
 
+    /// <summary>
+    /// Wrong codes in a row that block an app (NIST SP 800-63B §5.2.2, 2017). The limits on failed logins alone allow
+    /// thousands of guesses a day, which would find a 6-digit code within weeks.
+    /// </summary>
+    public const int WrongCodesMax = 100;
+
     private const int PasskeysMax = 20;
 
     private static readonly Refusal s_notPerson = Refusal.Forbidden("A token has no second factor.");
@@ -112,6 +118,14 @@ internal sealed class OwnFactorOperations(
             .FirstOrDefault(static row => row.Kind == FactorKind.AuthenticatorApp) is not { } app)
         {
             return s_wrongCode;
+        }
+
+        if (!await store.TryCountAttemptAsync(owner, app.Id, WrongCodesMax, cancellationToken))
+        {
+            return Refusal.Invalid(
+                "The code",
+                "Too many wrong codes were entered. Use a recovery code or a passkey, or ask for a reset. Then change "
+                + "your password, because somebody else may know it.");
         }
 
         return TryUnprotect(app.Secret) is not { } secret

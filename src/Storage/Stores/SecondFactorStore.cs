@@ -70,34 +70,45 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
         },
         static done => new ChangeNotice(done.Domain), cancellationToken).ConfigureAwait(false)).Change;
 
-    /// <summary>Returns false if this or a later time step was accepted before, on any node (RFC 6238 §5.2).</summary>
-    public async Task<bool> TryTakeStepAsync(long owner, string id, long step, CancellationToken cancellationToken) =>
+    /// <summary>
+    /// Counts a TOTP code before it is checked, so that parallel requests cannot exceed the limit. Returns false if
+    /// that many were tried since the owner last used any factor.
+    /// </summary>
+    public async Task<bool> TryCountAttemptAsync(
+        long owner, string id, long attemptsMax, CancellationToken cancellationToken) =>
         await engine.WriteAsync(
             session => session.RunAsync(
-                "UPDATE second_factor SET counter = $3, last_used = $4 WHERE owner = $1 AND id = $2 AND counter < $3",
-                owner, id, step, time.GetUtcNow().ToUnixTimeMilliseconds()),
+                "UPDATE second_factor SET attempts = attempts + 1 WHERE owner = $1 AND id = $2 AND attempts < $3",
+                owner, id, attemptsMax),
             cancellationToken).ConfigureAwait(false) > 0;
+
+    /// <summary>Returns false if this or a later time step was accepted before, on any node (RFC 6238 §5.2).</summary>
+    public Task<bool> TryTakeStepAsync(long owner, string id, long step, CancellationToken cancellationToken) =>
+        TryUseAsync(
+            owner,
+            "UPDATE second_factor SET counter = $3, last_used = $4 WHERE owner = $1 AND id = $2 AND counter < $3",
+            [id, step, time.GetUtcNow().ToUnixTimeMilliseconds()], cancellationToken);
 
     /// <summary>
     /// Returns false if the passkey was used since the challenge was made. That prevents a replay even if the
     /// authenticator has no signature counter.
     /// </summary>
-    public async Task<bool> TryUsePasskeyAsync(
+    public Task<bool> TryUsePasskeyAsync(
         long owner, string id, long counter, DateTimeOffset challenged, CancellationToken cancellationToken) =>
-        await engine.WriteAsync(
-            session => session.RunAsync(
-                "UPDATE second_factor SET counter = $3, last_used = $5 WHERE owner = $1 AND id = $2 "
-                + "AND coalesce(last_used, 0) < $4",
-                owner, id, counter, challenged.ToUnixTimeMilliseconds(),
-                Math.Max(time.GetUtcNow().ToUnixTimeMilliseconds(), challenged.ToUnixTimeMilliseconds())),
-            cancellationToken).ConfigureAwait(false) > 0;
+        TryUseAsync(
+            owner,
+            "UPDATE second_factor SET counter = $3, last_used = $5 WHERE owner = $1 AND id = $2 "
+            + "AND coalesce(last_used, 0) < $4",
+            [
+                id, counter, challenged.ToUnixTimeMilliseconds(),
+                Math.Max(time.GetUtcNow().ToUnixTimeMilliseconds(), challenged.ToUnixTimeMilliseconds()),
+            ],
+            cancellationToken);
 
-    public async Task<bool> TryUseRecoveryCodeAsync(long owner, string hash, CancellationToken cancellationToken) =>
-        await engine.WriteAsync(
-            session => session.RunAsync(
-                "DELETE FROM second_factor WHERE owner = $1 AND id = $2 AND kind = $3", owner, hash,
-                (long)FactorKind.RecoveryCode),
-            cancellationToken).ConfigureAwait(false) > 0;
+    public Task<bool> TryUseRecoveryCodeAsync(long owner, string hash, CancellationToken cancellationToken) =>
+        TryUseAsync(
+            owner, "DELETE FROM second_factor WHERE owner = $1 AND id = $2 AND kind = $3",
+            [hash, (long)FactorKind.RecoveryCode], cancellationToken);
 
     /// <returns>NotFound if the tenant is gone, or if it tries to change what the host has imposed.</returns>
     public Task<DirectoryChange> RequireAsync(
@@ -145,4 +156,21 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
         Counter = row.Number(7),
         LastUsed = row.IsNull(8) ? null : row.Time(8),
     };
+
+    /// <summary>Runs a statement that uses a factor up. If it changes a row, the attempts start again at 0.</summary>
+    private Task<bool> TryUseAsync(long owner, string use, object[] values, CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            async session =>
+            {
+                if (await session.RunAsync(use, [owner, .. values]).ConfigureAwait(false) == 0)
+                {
+                    return false;
+                }
+
+                _ = await session.RunAsync(
+                    "UPDATE second_factor SET attempts = 0 WHERE owner = $1 AND attempts > 0", owner)
+                    .ConfigureAwait(false);
+                return true;
+            },
+            cancellationToken);
 }

@@ -106,7 +106,9 @@ public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)
                 new("k", FactorKind.Passkey, "", now)],
             Token);
 
+        Assert.Single(await Task.WhenAll(Times(() => factors.TryCountAttemptAsync(alice, "totp", 1, Token))), true);
         Assert.Single(await Task.WhenAll(Times(() => factors.TryTakeStepAsync(alice, "totp", 5, Token))), true);
+        Assert.True(await factors.TryCountAttemptAsync(alice, "totp", 1, Token));
         Assert.Single(await Task.WhenAll(Times(() => factors.TryUsePasskeyAsync(alice, "k", 0, now, Token))), true);
         var account = (await Store.Directory.FindAccountAsync("alice", "example.test", Token))!;
         Assert.True(account.NeedsAppPassword);

@@ -53,6 +53,29 @@ public sealed class SecondFactorTests(AccessNode node) : IClassFixture<AccessNod
     }
 
     [Fact]
+    public async Task Too_many_wrong_codes_in_a_row_block_the_app_until_a_recovery_code_is_used()
+    {
+        await node.AddTenantAsync("guess.test");
+        var (ann, secret) = ((await LogInAsync("ann@guess.test")).Caller, OneTimeCodes.MakeSecret());
+        var recovery = (await Factors.AddAuthenticatorAppAsync(ann, secret, CodeOf(secret), Cancelled)).Value!.Codes;
+
+        Assert.Null(await VerifyAfterAsync(OwnFactorOperations.WrongCodesMax - 1));
+        Assert.Null(await VerifyAfterAsync(1));
+        var blocked = await VerifyAfterAsync(OwnFactorOperations.WrongCodesMax);
+        Assert.StartsWith("Too many wrong codes", blocked?.Detail, StringComparison.Ordinal);
+        Assert.Null(await Factors.VerifyCodeAsync(ann, recovery[0], Cancelled));
+        Assert.Null(await VerifyAfterAsync(0));
+
+        async Task<Refusal?> VerifyAfterAsync(int wrong)
+        {
+            await Task.WhenAll(
+                Enumerable.Range(0, wrong).Select(_ => Factors.VerifyCodeAsync(ann, "xxxxxx", Cancelled)));
+            node.Move(TimeSpan.FromSeconds(30));
+            return await Factors.VerifyCodeAsync(ann, CodeOf(secret), Cancelled);
+        }
+    }
+
+    [Fact]
     public async Task With_a_second_factor_mail_logins_take_only_app_passwords_until_it_is_reset()
     {
         const string Ann = "ann@mail.test";

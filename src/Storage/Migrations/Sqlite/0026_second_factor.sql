@@ -6,7 +6,8 @@ ALTER TABLE tenant ADD COLUMN requires_second_factor INTEGER NOT NULL DEFAULT 0;
 
 -- The owner is the id of an account, or the negated id of an administrator. Kinds: 1 authenticator app, 2 passkey,
 -- 3 recovery code. The counter is the last accepted TOTP time step or the passkey's signature counter. The id is a
--- passkey's credential id or the hash of a recovery code. The flags are a passkey's backup eligibility.
+-- passkey's credential id or the hash of a recovery code. The flags are a passkey's backup eligibility. The attempts
+-- are the TOTP codes that were tried since the owner last passed the second step.
 CREATE TABLE second_factor (
     owner INTEGER NOT NULL,
     id TEXT NOT NULL,
@@ -16,6 +17,7 @@ CREATE TABLE second_factor (
     public_key BLOB,
     flags INTEGER NOT NULL,
     counter INTEGER NOT NULL,
+    attempts INTEGER NOT NULL DEFAULT 0,
     created INTEGER NOT NULL,
     last_used INTEGER,
     PRIMARY KEY (owner, id)
