@@ -1,3 +1,5 @@
+using System.Text;
+using Microsoft.AspNetCore.OpenApi;
 using Microsoft.OpenApi;
 
 namespace MailCluster.Frontend.Admin;
@@ -42,4 +44,20 @@ internal static class AdminDocument
             return Task.CompletedTask;
         });
     });
+
+    /// <summary>Builds the document once. MapOpenApi would build it for each request, and anybody may ask.</summary>
+    public static void MapAdminDocument(this IEndpointRouteBuilder routes)
+    {
+        var json = new Lazy<Task<byte[]>>(() => Task.Run(async () =>
+        {
+            var document = await routes.ServiceProvider.GetRequiredKeyedService<IOpenApiDocumentProvider>("v1")
+                .GetOpenApiDocumentAsync();
+            return Encoding.UTF8.GetBytes(await document.SerializeAsJsonAsync(OpenApiSpecVersion.OpenApi3_1));
+        }));
+        routes.MapGet("/openapi/v1.json", async context =>
+        {
+            context.Response.ContentType = "application/json;charset=utf-8";
+            await context.Response.Body.WriteAsync(await json.Value, context.RequestAborted);
+        }).ExcludeFromDescription();
+    }
 }

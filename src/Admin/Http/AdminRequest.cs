@@ -2,6 +2,8 @@ using System.Text;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing.Patterns;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.Net.Http.Headers;
 
 namespace MailCluster.Frontend.Admin;
@@ -17,6 +19,12 @@ internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler
 {
     private const string Scheme = "Bearer ";
 
+    /// <summary>
+    /// The token is checked before the body is read. At Kestrel's default rate, a client could hold a request back for
+    /// a quarter of an hour, and complete it after its token was revoked.
+    /// </summary>
+    private static readonly MinDataRate s_jsonRate = new(bytesPerSecond: 16 * 1024, TimeSpan.FromSeconds(10));
+
     public async Task InvokeAsync(HttpContext context)
     {
         if ((await AuthenticateAsync(context) ?? CheckQuery(context.Request) ?? CheckCharset(context.Request))
@@ -24,6 +32,12 @@ internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler
         {
             await problem.ExecuteAsync(context);
             return;
+        }
+
+        if (WebListener.Of(context) is not null && context.Request.HasJsonContentType()
+            && context.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } rate)
+        {
+            rate.MinDataRate = s_jsonRate;
         }
 
         DecodeSlashes(context);

@@ -44,7 +44,7 @@ internal sealed class AdminRoutes(IEndpointRouteBuilder app) : EndpointDataSourc
     private void Map()
     {
         this.MapAdmin();
-        this.MapOpenApi();
+        this.MapAdminDocument();
         _endpoints = [.. DataSources.SelectMany(static source => source.Endpoints)];
 
         // The router has the new routes when this returns.
