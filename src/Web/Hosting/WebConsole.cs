@@ -7,8 +7,6 @@ namespace MailCluster.Web.Hosting;
 /// <summary>Handles every request below /console. It is created at the first such request.</summary>
 internal sealed class WebConsole : IDisposable
 {
-    private const int UploadsMax = 4;
-
     /// <summary>Scripts, styles and images come only from this host, and never from inside a page.</summary>
     private const string ContentPolicy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
@@ -18,7 +16,7 @@ internal sealed class WebConsole : IDisposable
     private readonly ILogger _log;
     private readonly ConsoleAssets _assets;
     private readonly ConsoleServices _services;
-    private readonly SemaphoreSlim _uploads = new(UploadsMax);
+    private readonly UploadSlots _uploads = new();
 
     public WebConsole(IServiceProvider node, ConsoleSettings settings)
     {
@@ -124,15 +122,17 @@ internal sealed class WebConsole : IDisposable
         }
 
         return visit.Action is not null && page.Actions.TryGetValue(visit.Action, out var action)
-            ? await PostAsync(visit, action, () => renderer.RunAsync(page, protection.Flash))
+            ? await PostAsync(visit, page, action, renderer, protection.Flash)
             : Problem.NoAction;
     }
 
-    private async Task<Problem?> PostAsync(Visit visit, PageAction action, Func<Task> run)
+    private async Task<Problem?> PostAsync(
+        Visit visit, PageEntry page, PageAction action, PageRenderer renderer, FlashCookie flash)
     {
         // Only those who may change a tenant have a use for uploads, so nobody else can occupy the few slots.
         var hasFile = action.HasFile && visit.Session?.Caller.May(Permission.ChangeTenant) == true;
-        if (hasFile && !await _uploads.WaitAsync(TimeSpan.FromSeconds(10), visit.Http.RequestAborted))
+        var tenant = visit.Session?.Caller.Tenant;
+        if (hasFile && !await _uploads.TryTakeAsync(tenant, visit.Http.RequestAborted))
         {
             return Problem.TooManyUploads;
         }
@@ -144,15 +144,23 @@ internal sealed class WebConsole : IDisposable
                 return problem;
             }
 
+            // A client can take hours to send a form, and its login may have been revoked meanwhile.
+            await _services.GetRequiredService<ConsoleSessions>().ResumeAsync(visit);
+            if (visit.Stage < page.Stage)
+            {
+                renderer.Redirect(LoginUrl(visit));
+                return null;
+            }
+
             visit.Receiver = action;
-            await run();
+            await renderer.RunAsync(page, flash);
             return null;
         }
         finally
         {
             if (hasFile)
             {
-                _uploads.Release();
+                _uploads.Release(tenant);
             }
         }
     }

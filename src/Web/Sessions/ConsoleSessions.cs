@@ -31,8 +31,17 @@ internal sealed class ConsoleSessions(
 
     public static bool HasCookie(HttpContext http) => http.Request.Cookies.ContainsKey(CookieName);
 
-    public static CookieOptions CookieOptions(HttpContext http) =>
-        new() { Path = Urls.Root, HttpOnly = true, Secure = http.Request.IsHttps, SameSite = SameSiteMode.Lax };
+    /// <summary>
+    /// A proxy that terminates TLS may not pass the scheme on, but the browser names it in the Origin of every form.
+    /// </summary>
+    public static CookieOptions CookieOptions(HttpContext http) => new()
+    {
+        Path = Urls.Root,
+        HttpOnly = true,
+        Secure = http.Request.IsHttps
+            || http.Request.Headers.Origin.ToString().StartsWith("https://", StringComparison.Ordinal),
+        SameSite = SameSiteMode.Lax,
+    };
 
     /// <summary>Sets the visit's session if the request has the cookie of a valid one.</summary>
     public async Task ResumeAsync(Visit visit)
@@ -70,7 +79,7 @@ internal sealed class ConsoleSessions(
         await ReplaceAsync(visit, login, hasPassedSecondStep);
         if (visit.Stage == LoginStage.Complete)
         {
-            attempts.Succeeded(visit, login.Caller.Name);
+            attempts.Succeeded(visit, login.Caller);
             if (login.Caller.Account is { } account)
             {
                 recent.Add(account, "console", visit.Client);

@@ -2,6 +2,7 @@ using MailCluster.Actors.Limits;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Tracing;
+using MailCluster.Storage.Stores;
 using MailCluster.Web.Hosting;
 
 namespace MailCluster.Web.Sessions;
@@ -10,7 +11,8 @@ namespace MailCluster.Web.Sessions;
 /// Applies the cluster-wide limits on failed logins, which SMTP, POP3 and IMAP share, to passwords and codes that are
 /// typed into the console (decision 10).
 /// </summary>
-internal sealed class LoginAttempts(SourceLimits limits, MailTrace trace, TimeProvider time)
+internal sealed class LoginAttempts(
+    SourceLimits limits, AdministratorStore administrators, MailTrace trace, TimeProvider time)
 {
     private static readonly Refusal TooMany = new(
         RefusalKind.Busy, "Too many failed logins", "Wait a few minutes, and then try again.");
@@ -18,20 +20,67 @@ internal sealed class LoginAttempts(SourceLimits limits, MailTrace trace, TimePr
     /// <summary>Returns false if the credentials could not be checked.</summary>
     public static bool IsWrong(Refusal refusal) => refusal.Kind is not (RefusalKind.Busy or RefusalKind.Unavailable);
 
-    /// <summary>Waits for any delay that earlier failures have caused, runs the check, and counts a failure.</summary>
+    /// <summary>
+    /// Checks a password. An administrator's failures have a second count, because a login to a mailbox of the same
+    /// name, whose password the help desk can set, clears the count of the name.
+    /// </summary>
     public async Task<Outcome<T>> RunAsync<T>(Visit visit, string name, Func<Task<Outcome<T>>> check)
         where T : class
     {
-        var (key, source) = (LogonName.Of(name), SourceOf(visit));
-        var verdict = await limits.Logons.JudgeAsync(key, source);
-        if (verdict.Delay > TimeSpan.Zero)
+        LogonName[] keys = await administrators.FindAsync(name, visit.Http.RequestAborted) is { } administrator
+            ? [LogonName.Of(name), KeyOf("administrator", administrator.Id)]
+            : [LogonName.Of(name)];
+        return await RunAsync(visit, name, keys, "wrong name or password", check);
+    }
+
+    /// <summary>
+    /// Checks the second factor of the visit's session. It has its own count, which mail logins do not clear.
+    /// </summary>
+    public async Task<Outcome<Login>> RunSecondStepAsync(Visit visit, Func<Task<Refusal?>> check)
+    {
+        var login = visit.Session!.Login;
+        var key = KeyOf("second factor", login.Id);
+        var outcome = await RunAsync<Login>(
+            visit, login.Caller.Name, [key], "wrong second factor",
+            async () => await check() is { } refusal ? refusal : login);
+        if (!outcome.IsRefused)
         {
-            // Parallel attempts may reach the limit during the delay.
-            await Task.Delay(verdict.Delay, time, visit.Http.RequestAborted);
-            verdict = await limits.Logons.JudgeAsync(key, source);
+            limits.Logons.Succeeded(key, SourceOf(visit));
         }
 
-        if (verdict.IsRefused)
+        return outcome;
+    }
+
+    /// <summary>Clears the failed passwords. Call it only when the whole login is complete.</summary>
+    public void Succeeded(Visit visit, Caller caller)
+    {
+        limits.Logons.Succeeded(LogonName.Of(caller.Name), SourceOf(visit));
+        if (caller.Administrator is { } id)
+        {
+            limits.Logons.Succeeded(KeyOf("administrator", id), SourceOf(visit));
+        }
+    }
+
+    /// <summary>No login name has a control character, so no login can clear these counts.</summary>
+    private static LogonName KeyOf(string kind, long id) => LogonName.Of(FormattableString.Invariant($"{kind}\0{id}"));
+
+    private static SourceKey SourceOf(Visit visit) => SourceKey.Of(visit.Client.GetAddressBytes());
+
+    /// <summary>Waits for any delay that earlier failures have caused, runs the check, and counts a failure.</summary>
+    private async Task<Outcome<T>> RunAsync<T>(
+        Visit visit, string name, LogonName[] keys, string failure, Func<Task<Outcome<T>>> check)
+        where T : class
+    {
+        var source = SourceOf(visit);
+        var verdicts = await JudgeAsync(keys, source);
+        if (verdicts.Max(static verdict => verdict.Delay) is var delay && delay > TimeSpan.Zero)
+        {
+            // Parallel attempts may reach the limit during the delay.
+            await Task.Delay(delay, time, visit.Http.RequestAborted);
+            verdicts = await JudgeAsync(keys, source);
+        }
+
+        if (verdicts.Any(static verdict => verdict.IsRefused))
         {
             Trace(visit, name, "too many logins have failed before");
             return TooMany;
@@ -54,18 +103,19 @@ internal sealed class LoginAttempts(SourceLimits limits, MailTrace trace, TimePr
             // A client that disconnects during the check is counted too.
             if (isFailure)
             {
-                limits.Logons.Failed(key, source, verdict.IsKnown);
-                Trace(visit, name, "wrong name, password or code");
+                // The client's address is counted once, with the first key.
+                for (var index = 0; index < keys.Length; index++)
+                {
+                    limits.Logons.Failed(keys[index], source, index > 0 || verdicts[0].IsKnown);
+                }
+
+                Trace(visit, name, failure);
             }
         }
     }
 
-    /// <summary>
-    /// Call it only when the whole login is complete, or a known password would reset the count of codes.
-    /// </summary>
-    public void Succeeded(Visit visit, string name) => limits.Logons.Succeeded(LogonName.Of(name), SourceOf(visit));
-
-    private static SourceKey SourceOf(Visit visit) => SourceKey.Of(visit.Client.GetAddressBytes());
+    private Task<LogonVerdict[]> JudgeAsync(LogonName[] keys, SourceKey source) =>
+        Task.WhenAll(keys.Select(key => limits.Logons.JudgeAsync(key, source).AsTask()));
 
     private void Trace(Visit visit, string name, string reason) => trace.Add(new TraceEvent(
         default, TraceKind.LoginFailed, Source: visit.Client.ToString(), User: name, Reason: $"console: {reason}"));
