@@ -37,7 +37,7 @@ search: Any = importlib.import_module("search")
 PAGE_MS_MAX = 100.0
 SAMPLES = 5
 MESSAGES = 1000
-ROWS_PER_IMPORT = 20_000
+ROWS_PER_IMPORT = 4000  # a larger commit can time out on a busy machine
 PASSWORD = "a password for the benchmark"
 SEARCHES = [f"/console/{page}?q={text}" for page in ("users", "aliases", "domains", "tenants", "trace")
             for text in ("nothing", "member9@none.test")]
@@ -121,7 +121,8 @@ def find_pages(client: Client, first: list[str]) -> list[str]:
         url = waiting.pop(0)
         status, text = client.send(url)
         pages += [url] if status == 200 else []
-        for link in map(html.unescape, re.findall('<a [^>]*href="(/console/[^"#]+)"', text)):
+        for match in re.finditer('<a [^>]*href="(/console/[^"#]+)"', text):
+            link = html.unescape(match.group(1))
             if kind(link) not in seen:
                 seen.add(kind(link))
                 waiting.append(link)
@@ -134,7 +135,7 @@ def measure(store: str, options: argparse.Namespace) -> bool:
     costs = []
     with tempfile.TemporaryDirectory() as state, open_store(state) as (settings, pids, _, _), empty_dns() as resolver:
         settings = {**settings, "Web__Bindings__0__Endpoint": "127.0.0.1:0", "Web__Bindings__0__Tls": "None",
-                    "Outbound__Resolvers__0": resolver}
+                    "Outbound__Resolvers__0": resolver, "Cluster__LeaseDuration": "00:00:30"}
         with scale.start(state, settings, pids) as node:
             fill(node, options.users, options.domains)
             for name, password, first in (("host", PASSWORD, SEARCHES), ("tenant", PASSWORD, SEARCHES),

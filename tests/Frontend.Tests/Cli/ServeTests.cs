@@ -70,8 +70,8 @@ public sealed class ServeTests : IDisposable
 
             var login = await ShellAsync(
                 $"jar={Data}/cookies; token=$(curl -sS -c $jar {url}/login | grep -o 'name=\"token\" value=\"[^\"]*'); "
-                + $"curl -sSL -b $jar -d \"name={words[0]}&password={words[1]}&token=${{token##*\\\"}}\" '{url}/login?do=login'; "
-                + "rm $jar");
+                + $"curl -sSL -b $jar -d \"name={words[0]}&password={words[1]}&token=${{token##*\\\"}}\" "
+                + $"'{url}/login?do=login'; rm $jar");
 
             Assert.Contains("<h1>demo</h1>", login.Output, StringComparison.Ordinal);
             Assert.Equal(0, await node.StopAsync(Cancelled));
