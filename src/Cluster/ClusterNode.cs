@@ -179,7 +179,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         {
             throw new IOException(
                 $"Failed to open {address.Listens} for the other nodes (Cluster.Endpoint): "
-                    + failure.GetBaseException().Message, failure);
+                    + Causes.Innermost(failure), failure);
         }
 
         var since = _time.GetTimestamp();

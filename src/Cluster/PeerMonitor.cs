@@ -198,7 +198,7 @@ internal sealed class PeerMonitor(NodeIdentity self, EntityRelay relay, LinkDepe
 
         peer.IsHeard = false;
         peer.Failed(
-            around.Handshakes.TakeFault(peer.Address!) ?? LinkFault.Unreachable, cause.GetBaseException().Message);
+            around.Handshakes.TakeFault(peer.Address!) ?? LinkFault.Unreachable, Causes.Innermost(cause));
     }
 
     private void Lose(PeerState peer) => peer.Down(

@@ -218,7 +218,9 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
     /// <summary>Asks Akka which entities run on a node.</summary>
     private string[] EntitiesOf(RegionNode node)
     {
-        node.Region.Tell(GetShardRegionState.Instance, TestActor);
-        return [.. ExpectMsg<CurrentShardRegionState>(Patience).Shards.SelectMany(shard => shard.EntityIds)];
+        // Not the test actor, which is the implicit sender of whatever a node sends from the test's thread.
+        var probe = CreateTestProbe();
+        node.Region.Tell(GetShardRegionState.Instance, probe);
+        return [.. probe.ExpectMsg<CurrentShardRegionState>(Patience).Shards.SelectMany(shard => shard.EntityIds)];
     }
 }

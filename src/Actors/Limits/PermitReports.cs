@@ -20,11 +20,11 @@ internal sealed class PermitReports(EntityRelay relay, HeldPermits held, HomeKey
     public IEnumerable<ShardReports> All => _shards.OfType<ShardReports>();
 
     /// <summary>The number of other nodes' permits that the entities on this node count.</summary>
-    public int Known => _counts.Where(one => one.Key != relay.Homes.Self).Sum(static one => one.Value);
+    public int Known => _counts.Sum(one => one.Key != relay.Homes.Self ? one.Value : 0);
 
     /// <summary>The part of <see cref="Known"/> whose holders cannot be reached.</summary>
-    public int Silent => _counts.Where(one => one.Key != relay.Homes.Self && !relay.Transport.IsUp(one.Key))
-        .Sum(static one => one.Value);
+    public int Silent =>
+        _counts.Sum(one => one.Key != relay.Homes.Self && !relay.Transport.IsUp(one.Key) ? one.Value : 0);
 
     public void Count(NodePeer holder, int change)
     {

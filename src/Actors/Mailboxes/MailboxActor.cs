@@ -46,9 +46,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
 
     private TimeSpan Elapsed => Parts.Time.GetElapsedTime(_since);
 
-    /// <summary>
-    /// Returns the Props that all mailbox actors share. Each actor gets its mailbox id from its own name.
-    /// </summary>
+    /// <summary>Returns the Props that all mailbox actors share. Each gets its mailbox id from its name.</summary>
     public static Props Props(MailboxDependencies parts) => Akka.Actor.Props.Create<MailboxActor>(parts)
         .WithDispatcher(NodeActors.AskedDispatcher).WithMailbox("mailcluster.requests")
         .WithStashCapacity(parts.Options.StashCapacity);
@@ -68,18 +66,14 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
         _self.Answer(new MailboxProtocol.Released(delivery));
     }
 
-    /// <summary>
-    /// Writes of the failed instance may still commit. The load waits for them and notifies sessions.
-    /// </summary>
+    /// <summary>The failed instance's writes may still commit. The load waits and notifies sessions.</summary>
     protected override void PostRestart(Exception reason)
     {
         _isAfterRestart = true;
         Load();
     }
 
-    /// <summary>
-    /// Requeues the stashed requests. A restarted actor handles them; if the actor stops, they are refused.
-    /// </summary>
+    /// <summary>Requeues the stashed requests, which a restarted actor handles and a stop refuses.</summary>
     protected override void PostStop()
     {
         _ledger?.GiveUp(_ledger.IsAtHome ? AskFailure.Failed : AskFailure.Interrupted);
@@ -195,9 +189,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
         }
     }
 
-    /// <summary>
-    /// The state in which the mailbox is not in memory. A request loads it if this node is the owner.
-    /// </summary>
+    /// <summary>The state in which the mailbox is not in memory. On its owner, a request loads it.</summary>
     private void Away(object message)
     {
         if (message is not MailboxProtocol.IRequest request)
@@ -212,14 +204,12 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
 
     private void InAnyState(object message)
     {
-        switch (message)
+        if (message is MailboxProtocol.Left left && left.Epoch >= _epoch)
         {
-            case MailboxProtocol.Left left when left.Epoch >= _epoch:
-                // The shard has left this node: the state in memory is out of date.
-                _ledger?.GiveUp(AskFailure.Interrupted);
-                EndSubscriptions();
-                Unload();
-                break;
+            // The shard has left this node: the state in memory is out of date.
+            _ledger?.GiveUp(AskFailure.Interrupted);
+            EndSubscriptions();
+            Unload();
         }
     }
 
@@ -352,8 +342,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
     {
         if (!IsStillHome())
         {
-            // The stashed requests are refused or trigger a new load.
-            Unload();
+            Unload(); // The stashed requests are refused or trigger a new load.
             return;
         }
 
@@ -400,8 +389,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
     }
 
     /// <summary>Returns whether this node still owns the mailbox under the epoch in which the load began.</summary>
-    private bool IsStillHome() =>
-        Parts.Homes.Find(_row) is { Kind: HomeKind.Here } home && home.Epoch == _epoch;
+    private bool IsStillHome() => Parts.Homes.Find(_row) is { Kind: HomeKind.Here } home && home.Epoch == _epoch;
 
     private void BecomeUnavailable()
     {

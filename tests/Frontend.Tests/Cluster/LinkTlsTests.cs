@@ -55,7 +55,7 @@ public sealed class LinkTlsTests : IDisposable
             both, File.ReadAllText(_authority.CaFile) + "\n" + File.ReadAllText(_stranger.CaFile),
             TestContext.Current.CancellationToken);
         var files = isExpired
-            ? _authority.Issue("two", validFor: TimeSpan.FromSeconds(3), caFile: both)
+            ? _authority.Issue("two", validFor: TimeSpan.FromSeconds(8), caFile: both)
             : _stranger.Issue("two", caFile: both);
         await using var two = await LinkHost.StartAsync(2, options: Tls(files));
         if (isExpired)

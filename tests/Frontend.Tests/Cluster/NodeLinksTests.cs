@@ -158,7 +158,7 @@ public sealed class NodeLinksTests
     {
         await using var one = await LinkHost.StartAsync(1);
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => LinkHost.StartAsync(2, port: one.Port));
-        Assert.Contains("already in use", failure.GetBaseException().Message, StringComparison.Ordinal);
+        Assert.Contains("already in use", Causes.Innermost(failure), StringComparison.Ordinal);
     }
 
     [Fact]
