@@ -21,7 +21,7 @@ internal static class NodeSecrets
             engine, protector, cluster?.Name, time, loggers.CreateLogger("MailCluster.Secrets"));
         await encryption.OpenAsync(options.Store.MasterKeyFile, CancellationToken.None);
         services.AddSingleton(protector).AddSingleton(_ => encryption);
-        if (options.Store.MasterKeyFile is not null)
+        if (options.Store.MasterKeyFile is not null || cluster is not null)
         {
             services.AddHostedService<EncryptionService>();
         }

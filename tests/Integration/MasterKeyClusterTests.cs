@@ -51,6 +51,51 @@ public sealed class MasterKeyClusterTests
         cluster[1].Deliver(1, "Subject: Mail runs again\r\n\r\nHello.\r\n");
     }
 
+    [Fact]
+    public void A_node_that_missed_the_start_of_encryption_stores_no_secret_and_sends_no_unsigned_mail()
+    {
+        using Workplace keys = new();
+        string file = keys.File("master.key");
+        Tool.Run(Programs.MailCluster, "master-key", "create", file);
+        using OtherHosts hosts = new();
+        Receiver receiver = hosts.Add("remote.test");
+        using NodeCluster cluster = NodeCluster.Start(
+            2, users: 1, settings => hosts.Connect(settings), isLoopback: true);
+        cluster.Admin(1, "domain", "add", "keyless.test");
+        cluster.Admin(1, "domain", "key", "settings", Domain, "--algorithms", "ed25519");
+        JsonNode key = JsonNode.Parse(cluster.Admin(1, "domain", "key", "list", Domain, "--json"))!["keys"]![0]!;
+        hosts.Dns.AddText((string)key["recordName"]!, (string)key["recordText"]!);
+        cluster.Admin(1, "domain", "key", "settings", Domain, "--algorithms", "ed25519");
+
+        cluster[2].Pause();
+        Until.True(() => cluster.StateOf(2, via: 1) == "down", "the lease of node 2 has ended");
+        Restart(cluster, 1, file);
+        Assert.Contains("DKIM keys\t1\t0\t0", MasterKey(cluster, 1, "status").Output, StringComparison.Ordinal);
+        cluster[2].Resume();
+
+        // Node 2 has not read any secret yet.
+        Until.True(
+            () => cluster[2].Log.Contains("this node has no master key", StringComparison.Ordinal), "node 2 notices");
+        cluster.WaitUntilBalanced();
+        ToolResult added = Tool.Try(
+            Programs.MailCluster, null,
+            [
+                "domain", "key", "add", "keyless.test", "--config", cluster[2].Configuration,
+                "--url", cluster[2].Http.ToString(),
+            ]);
+        Assert.NotEqual(0, added.ExitCode);
+        Assert.Contains("Store.MasterKeyFile", added.Output, StringComparison.Ordinal);
+        Assert.Contains("DKIM keys\t1\t0\t0", MasterKey(cluster, 1, "status").Output, StringComparison.Ordinal);
+
+        // Alone, node 2 has to send the message itself.
+        cluster[1].Stop();
+        Submission.Send(cluster[2], 1, $"From: {Node.User(1)}\r\nSubject: Signed\r\n\r\nHello.\r\n", "a@remote.test");
+        Until.True(() => receiver.Connections > 0, "node 2 has tried to send the message");
+        Restart(cluster, 2, file);
+        Until.True(() => !receiver.Taken.IsEmpty, "the message has arrived");
+        Assert.Contains($"s={key["selector"]};", receiver.Single().Text, StringComparison.Ordinal);
+    }
+
     private static void Restart(NodeCluster cluster, int node, string keyFile)
     {
         cluster[node].Stop();

@@ -3,6 +3,7 @@ using System.Text.Json;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Ldap;
 using MailCluster.Shared;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
@@ -174,7 +175,7 @@ internal sealed class DirectorySync(
 
             report = Failed(e switch
             {
-                LdapException => e.Message,
+                LdapException or StoreUnavailableException { Message: SecretProtector.NoKey } => e.Message,
                 StoreUnavailableException => "The store is unavailable. The next sync continues the work.",
                 OperationCanceledException => Interrupted,
                 _ => "An unexpected error occurred. The node's log has the details.",

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Secrets;
 using Microsoft.AspNetCore.Diagnostics;
 using Microsoft.AspNetCore.Mvc;
 
@@ -35,6 +36,12 @@ internal sealed class FaultHandler(IProblemDetailsService problems) : IException
                 Status = bad.StatusCode,
                 Title = "The request cannot be read",
                 Detail = bad.InnerException is JsonException json ? Describe(json) : bad.Message,
+            },
+            StoreUnavailableException { Message: SecretProtector.NoKey } => new ProblemDetails
+            {
+                Status = StatusCodes.Status503ServiceUnavailable,
+                Title = "The master key is missing",
+                Detail = SecretProtector.NoKey,
             },
             StoreUnavailableException => new ProblemDetails
             {

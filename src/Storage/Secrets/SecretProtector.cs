@@ -10,14 +10,14 @@ namespace MailCluster.Storage.Secrets;
 /// </summary>
 internal sealed class SecretProtector
 {
-    private const string NoKey =
+    public const string NoKey =
         "The store's secrets are encrypted, but this node has no master key. Set Store.MasterKeyFile and restart it.";
 
     private volatile DataKey? _key;
     private volatile bool _encrypts;
     private int _lacksKey;
 
-    /// <summary>Raised once, when a node without the key first reads an encrypted value.</summary>
+    /// <summary>Raised once, when a node without the key finds that the store is encrypted.</summary>
     public event Action? KeyMissed;
 
     /// <summary>True if new secrets are encrypted.</summary>
@@ -55,12 +55,17 @@ internal sealed class SecretProtector
             return key.Decrypt(column, stored);
         }
 
+        MissKey();
+        throw new StoreUnavailableException(NoKey);
+    }
+
+    /// <summary>Records that the store is encrypted and this node has no key. It then stores no secret.</summary>
+    public void MissKey()
+    {
         if (Interlocked.Exchange(ref _lacksKey, 1) == 0)
         {
             KeyMissed?.Invoke();
         }
-
-        throw new StoreUnavailableException(NoKey);
     }
 
     /// <inheritdoc cref="Protect"/>

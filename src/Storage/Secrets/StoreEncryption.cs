@@ -95,13 +95,18 @@ internal sealed partial class StoreEncryption(
 
     /// <summary>
     /// Waits until all nodes have the key, encrypts whatever is still plain, and returns. This also completes the work
-    /// of a node that crashed halfway.
+    /// of a node that crashed halfway. A node without the key waits for another one to turn encryption on.
     /// </summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         engine.DirectoryChanged += Wake;
         try
         {
+            if (_key is null)
+            {
+                await WatchAsync(cancellationToken).ConfigureAwait(false);
+            }
+
             while (_key is not null && !_isDone)
             {
                 try
@@ -129,6 +134,31 @@ internal sealed partial class StoreEncryption(
         if (domain.Length == 0 && _changed.CurrentCount == 0)
         {
             _ = _changed.Release();
+        }
+    }
+
+    /// <summary>
+    /// Encryption does not wait for a node that is paused or cut off. Such a node must find out when it returns, or it
+    /// would store new secrets unencrypted. It reads the store only after a notice, which a reconnection also raises.
+    /// </summary>
+    private async Task WatchAsync(CancellationToken cancellationToken)
+    {
+        for (var wait = Timeout.InfiniteTimeSpan; protector.Problem is null;)
+        {
+            _ = await _changed.WaitAsync(wait, cancellationToken).ConfigureAwait(false);
+            try
+            {
+                if ((await _store.ReadAsync(cancellationToken).ConfigureAwait(false)).IsActive)
+                {
+                    protector.MissKey();
+                }
+
+                wait = Timeout.InfiniteTimeSpan;
+            }
+            catch (StoreUnavailableException)
+            {
+                wait = CheckInterval;
+            }
         }
     }
 
