@@ -34,13 +34,9 @@ internal sealed class MtaStsOperations(
             return Refusal.NotFound("domain", domain);
         }
 
-        if (mode == "enforce" && await records.FindUnlistedExchangerAsync(
-            DomainName.ToAscii(owned.Name), endpoints.Exchangers, cancellationToken) is { } other)
+        if (mode == "enforce" && await CheckExchangersAsync(owned.Name, cancellationToken) is { } refusal)
         {
-            return Refusal.Conflict(
-                "The policy would block mail",
-                $"{owned.Name} has the MX host {other}, but the policy allows only "
-                + $"{string.Join(", ", endpoints.Exchangers)}. Change the MX record first.");
+            return refusal;
         }
 
         var old = await settings.FindAsync(owned.Name, cancellationToken);
@@ -48,6 +44,21 @@ internal sealed class MtaStsOperations(
         await settings.SetMtaStsAsync(owned.Id, mode, cancellationToken);
         return View(mode);
     }
+
+    /// <summary>Senders cache an enforced policy, so a wrong one blocks mail even after it is corrected.</summary>
+    private async Task<Refusal?> CheckExchangersAsync(string domain, CancellationToken cancellationToken) =>
+        await records.FindUnlistedExchangerAsync(DomainName.ToAscii(domain), endpoints.Exchangers, cancellationToken)
+            switch
+        {
+            ({ } other, _) => Refusal.Conflict(
+                "The policy would block mail",
+                $"{domain} has the MX host {other}, but the policy allows only "
+                + $"{string.Join(", ", endpoints.Exchangers)}. Change the MX record first."),
+            (_, false) => Refusal.Conflict(
+                "The policy cannot be checked",
+                $"The DNS lookup of the MX records of {domain} failed, so the policy might block mail. Try again."),
+            _ => null,
+        };
 
     private MtaStsView View(string? chosenMode)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Remote.Dns;
 using MailCluster.Remote.Policy;
 
 namespace MailCluster.Remote.Signing;
@@ -17,13 +18,14 @@ public sealed partial class DomainRecords
         (StsLabel, "Senders fetch the domain's MTA-STS policy from this name."),
     ];
 
-    /// <summary>Returns an MX host of the domain that is not among the names, or null.</summary>
-    internal async ValueTask<string?> FindUnlistedExchangerAsync(
+    /// <summary>Finds an MX host of the domain that is not among the names. IsKnown is false if DNS fails.</summary>
+    internal async ValueTask<(string? Host, bool IsKnown)> FindUnlistedExchangerAsync(
         string domain, ImmutableArray<string> names, CancellationToken cancellationToken)
     {
         var answer = await dns.ExchangersAsync(domain, cancellationToken).ConfigureAwait(false);
-        return answer.Records.IsDefault ? null : answer.Records.Select(static each => each.Host)
+        var unlisted = answer.Records.IsDefault ? null : answer.Records.Select(static each => each.Host)
             .FirstOrDefault(host => host.Length > 0 && !names.Contains(host, StringComparer.OrdinalIgnoreCase));
+        return (unlisted, answer.Status != DnsStatus.Unavailable);
     }
 
     /// <summary>Adds these records, and checks the MTA-STS record against the policy that this host serves.</summary>
@@ -69,7 +71,8 @@ public sealed partial class DomainRecords
 
         var why = StsPolicy.IdOf([record.Found]) != hosts.StsId
             ? "The id is not that of the current policy, so senders may keep an older one."
-            : await FindUnlistedExchangerAsync(domain, hosts.Names, cancellationToken).ConfigureAwait(false) is { } mx
+            : await FindUnlistedExchangerAsync(domain, hosts.Names, cancellationToken).ConfigureAwait(false)
+                is ({ } mx, _)
                 ? $"The policy does not list the MX host {mx}. In enforce mode, senders do not deliver to it."
                 : null;
         return why is null ? record with { Why = "Senders use the MTA-STS policy that this server provides." }

@@ -186,6 +186,9 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
         fixture.Dns.AddText($"_mta-sts.{Domain}", (await RecordsAsync(Domain))["_mta-sts"].Wanted);
         Assert.Equal("right", (await RecordsAsync(Domain))["_mta-sts"].State);
 
+        fixture.Dns.SetFault(Domain, DnsFault.ServerFailure);
+        Assert.Contains("lookup of the MX records", (await EnforceAsync()).Error, StringComparison.Ordinal);
+        fixture.Dns.SetFault(Domain, DnsFault.None);
         fixture.Dns.AddExchanger(Domain, 10, "filter.elsewhere.test");
         Assert.Contains("filter.elsewhere.test", (await EnforceAsync()).Error, StringComparison.Ordinal);
         fixture.Dns.Remove(Domain);
