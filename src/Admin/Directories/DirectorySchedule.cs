@@ -32,7 +32,8 @@ internal sealed class DirectorySchedule(
     public void Start()
     {
         directory.Changed += OnChanged;
-        _loop = RunAsync(_stop.Token);
+        // SQLite reads complete on the calling thread, and the start of the node must not wait for them.
+        _loop = Task.Run(() => RunAsync(_stop.Token));
     }
 
     /// <summary>Reads the schedule again.</summary>
