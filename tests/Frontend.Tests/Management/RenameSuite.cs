@@ -66,10 +66,11 @@ public abstract class RenameSuite(ManagedNode node)
         await node.RefusedAsync("already a user or an alias", $"user rename ann@{d} info@{d}");
         await node.RefusedAsync("another tenant", $"user rename ann@{d} cy@{other}");
         await node.RefusedAsync("postmaster", $"user rename postmaster@{d} pm@{d}");
-        await node.SqlAsync(
-            "UPDATE account SET directory_key = 'key' WHERE id = $1",
-            (await Store.Directory.FindAccountAsync("bob", d, Cancelled))!.Id.Value);
+        var bob = (await Store.Directory.FindAccountAsync("bob", d, Cancelled))!;
+        await node.SqlAsync("INSERT INTO tenant_directory (tenant, settings) VALUES ($1, '{}')", bob.Tenant.Value);
+        await node.SqlAsync("UPDATE account SET directory_key = 'key' WHERE id = $1", bob.Id.Value);
         await node.RefusedAsync("comes from the directory", $"user rename bob@{d} robert@{d}");
+        await node.SqlAsync("DELETE FROM tenant_directory WHERE tenant = $1", bob.Tenant.Value);
         await node.RefusedAsync("not valid", $"user rename ann@{d} *@{d}");
         await node.RefusedAsync("already exists", $"domain rename {d} {other.ToUpperInvariant()}");
         await node.RefusedAsync("already exists", $"tenant rename {d} {other}");
