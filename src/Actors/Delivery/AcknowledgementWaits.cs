@@ -50,6 +50,8 @@ internal sealed class AcknowledgementWaits(int most, TimeProvider time)
         return wait;
     }
 
+    public bool IsAwaited(SpoolId row) => _byRow.ContainsKey(row);
+
     /// <summary>Ends the wait for this row. It can be called from any thread.</summary>
     public void Ended(SpoolId row)
     {

@@ -111,6 +111,7 @@ public sealed partial class Spool
         }
 
         _tells.Committed(ids, mailboxes, wait is not null);
+        using var reminders = wait is null ? null : _tells.StartReminders(ids, mailboxes);
         var end = wait is null
             ? AcknowledgementEnd.NotWaited
             : await wait.UntilAsync(acknowledgementDelay - _time.GetElapsedTime(since), hurry);

@@ -10,11 +10,13 @@ namespace MailCluster.Actors.Delivery;
 /// <summary>
 /// Exchanges spool notifications between nodes. The node that accepted a message notifies the owners of its mailboxes
 /// about the new rows, and they report back when the rows have ended. The 250 reply therefore waits no longer than
-/// necessary, and not at all for an unreachable owner. A lost notification only prolongs that wait, because each owner
-/// also sweeps the spool.
+/// necessary, and not at all for an unreachable owner. A lost notification loses no mail, because each owner also
+/// sweeps the spool.
 /// </summary>
 internal sealed class SpoolNotifications
 {
+    private static readonly TimeSpan ReminderInterval = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
     private readonly SortedDictionary<long, (MailboxId Mailbox, NodePeer Told)> _awaited = [];
     private readonly RemoteWaits _foreign;
@@ -102,6 +104,13 @@ internal sealed class SpoolNotifications
         Tell(told);
     }
 
+    /// <summary>
+    /// Repeats the notifications about these rows until the result is disposed. A notification or its reply can be
+    /// lost, for example while the region still sends to a dead owner, and would delay the 250 for the whole wait.
+    /// </summary>
+    public ITimer? StartReminders(ImmutableArray<SpoolId> rows, ImmutableArray<MailboxId> mailboxes) =>
+        _relay?.Time.CreateTimer(_ => Remind(rows, mailboxes), null, ReminderInterval, ReminderInterval);
+
     /// <summary>Stops tracking rows for which no session waits any more.</summary>
     public void Forget(ImmutableArray<SpoolId> rows)
     {
@@ -188,6 +197,19 @@ internal sealed class SpoolNotifications
         {
             // An unreachable node cannot report back. The message is durable, so do not delay its 250.
             EndWaits(arrived.Rows);
+        }
+    }
+
+    private void Remind(ImmutableArray<SpoolId> rows, ImmutableArray<MailboxId> mailboxes)
+    {
+        foreach (var (row, mailbox) in rows.Zip(mailboxes))
+        {
+            var shard = ShardId.Of(mailbox);
+            if (_waits.IsAwaited(row) && _relay!.Homes.Find(shard).Kind == HomeKind.There)
+            {
+                _relay.Tell(
+                    EntityAddress.Of(shard), new SpoolArrived { Mailboxes = { mailbox.Value }, Rows = { row.Value } });
+            }
         }
     }
 

@@ -239,6 +239,26 @@ public sealed class ClusterDeliveryTests
         });
     }
 
+    [Theory]
+    [InlineData(50)]
+    [InlineData(175)]
+    public void A_lost_notification_or_report_delays_the_250_by_about_a_second(int cutAfterMilliseconds)
+    {
+        var run = new MailClusterRun(isForwarding: false);
+        run.Network.Latency = TimeSpan.FromMilliseconds(100);
+        run.Scheduler.Run(async () =>
+        {
+            var before = run.Scheduler.Time.Now;
+            var verdict = run.Two.DeliverAsync(Alice);
+            await run.WaitAsync(TimeSpan.FromMilliseconds(cutAfterMilliseconds));
+            run.Network.Cut(run.One.Self.Id, run.Two.Self.Id);
+
+            Assert.Equal(AcceptVerdict.Committed, await verdict);
+            Assert.InRange(run.Scheduler.Time.Now - before, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2));
+            Assert.Single(run.Database.Rows(Alice));
+        });
+    }
+
     [Fact]
     public void A_home_that_delivered_before_it_was_told_who_waits_tells_it()
     {
