@@ -126,6 +126,9 @@ internal abstract class MailboxEntity : UntypedActor
         var relay = Parts.Shards.Relay;
         var isRemote = relay is not null && envelope.From != relay.Homes.Self;
         Asker = envelope.ReplyTo;
+
+        // A mailbox that is in use is never asked to passivate, so its subscriptions expire here.
+        _subscribers?.DropExpired();
         if (envelope.Message is not WatchMailbox)
         {
             Parts.Live.Keep(_live, SweepsPerIdleTimeout + 1);

@@ -134,6 +134,50 @@ public sealed class FolderWatchTests
     }
 
     [Fact]
+    public void A_busy_mailbox_stops_notifying_a_node_that_has_closed_its_folders()
+    {
+        var run = new MailClusterRun();
+        using var elsewhere = new OpenFolders(new Inboxes(run.Database), run.Two.Region);
+        run.Scheduler.Run(async () =>
+        {
+            var inbox = elsewhere.Open(Alice, FolderId.Inbox);
+            await run.WaitAsync(TimeSpan.FromSeconds(1));
+            Assert.Equal(1, run.One.Region.Parts.Subscriptions.Count);
+
+            elsewhere.Close(inbox);
+            for (var minute = 0; minute < 3; minute++)
+            {
+                await run.One.DeliverAsync(Alice);
+                await run.WaitAsync(TimeSpan.FromMinutes(1));
+            }
+
+            Assert.Equal(0, run.One.Region.Parts.Subscriptions.Count);
+        });
+    }
+
+    [Fact]
+    public void An_idle_mailbox_with_a_subscriber_is_unloaded_and_keeps_the_subscription()
+    {
+        var run = new MailClusterRun();
+        using var elsewhere = new OpenFolders(new Inboxes(run.Database), run.Two.Region);
+        run.Scheduler.Run(async () =>
+        {
+            var inbox = elsewhere.Open(Alice, FolderId.Inbox);
+            await run.One.DeliverAsync(Alice);
+            await run.WaitAsync(TimeSpan.FromSeconds(1));
+            var version = inbox.Version;
+
+            // A new subscription would mark the view as stale.
+            await run.WaitAsync(TimeSpan.FromMinutes(20));
+            Assert.Equal((0, version), (run.One.Region.Count, inbox.Version));
+
+            await run.One.DeliverAsync(Alice);
+            await run.WaitAsync(TimeSpan.FromMilliseconds(100));
+            Assert.Equal(version + 1, inbox.Version);
+        });
+    }
+
+    [Fact]
     public void A_POP3_login_in_a_cluster_waits_for_a_delivery_that_is_being_committed()
     {
         var run = new MailClusterRun();
