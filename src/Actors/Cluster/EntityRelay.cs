@@ -170,6 +170,11 @@ internal sealed class EntityRelay
 
     public void Dispatch(EntityEnvelope envelope)
     {
+        if (envelope.IsExpired(Time))
+        {
+            return;
+        }
+
         try
         {
             if (_handlers.TryGetValue(envelope.Message.GetType(), out var handler))

@@ -65,13 +65,18 @@ internal readonly record struct HomeKey
             : null;
 
     /// <summary>Parses the result of <see cref="ToEntityId"/>.</summary>
-    public static HomeKey OfEntityId(string id)
+    public static HomeKey OfEntityId(string id) =>
+        FindByEntityId(id) ?? throw new FormatException($"\"{id}\" is not the id of a source.");
+
+    /// <summary>Like <see cref="OfEntityId"/>, but returns null for an id that this version does not know.</summary>
+    public static HomeKey? FindByEntityId(string id)
     {
         var parts = id.Split('-', 3);
-        return new(
-            (Kind)Array.IndexOf(Prefixes, parts[0]),
-            ulong.Parse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture),
-            parts.Length > 2 ? parts[2] : null);
+        var kind = Array.IndexOf(Prefixes, parts[0]);
+        return kind > 0 && parts.Length > 1
+            && ulong.TryParse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value)
+            ? new HomeKey((Kind)kind, value, parts.Length > 2 ? parts[2] : null)
+            : null;
     }
 
     /// <summary>Returns the id of the key's entity, such as "ipv4-c0000201" or "listener-0-gateway".</summary>

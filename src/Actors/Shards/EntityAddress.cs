@@ -46,6 +46,15 @@ internal readonly record struct EntityAddress(string Id, ShardId Shard)
         _ => new(int.Parse(id.AsSpan(ShardPrefix.Length), CultureInfo.InvariantCulture)),
     };
 
+    /// <summary>Returns whether this version knows the entity, and would place it in the same shard.</summary>
+    public bool IsKnown() => Id.Length > 0 && KindOf(Id) switch
+    {
+        EntityKind.Mailbox => long.TryParse(Id, NumberStyles.None, CultureInfo.InvariantCulture, out var mailbox)
+            && this == Of(new MailboxId(mailbox)),
+        EntityKind.Source => HomeKey.FindByEntityId(Id) is { } source && this == Of(source),
+        _ => this == Of(Shard),
+    };
+
     /// <summary>Returns the id of a running entity. Its parent has escaped the id to make the actor's name.</summary>
     public static string IdOf(IActorRef entity) => Uri.UnescapeDataString(entity.Path.Name);
 }

@@ -26,7 +26,7 @@ internal sealed class AskingNode
             {
                 envelope.ReplyTo.Refuse(AskFailure.NotHere);
             }
-            else if (!envelope.IsExpired(scheduler.Time))
+            else
             {
                 var totals = new MailboxProtocol.Totals(new(++Handled, 0));
                 scheduler.PostAfter(AnswerTime, () => envelope.ReplyTo.Answer(totals));

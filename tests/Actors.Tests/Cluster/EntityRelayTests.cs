@@ -123,6 +123,23 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
+    public void A_mailbox_does_not_apply_a_removal_after_its_client_was_told_that_it_failed()
+    {
+        var run = new MailClusterRun();
+        run.Scheduler.Run(async () =>
+        {
+            await run.One.DeliverAsync(Alice);
+            var number = (await run.One.OpenAsync(Alice))!.Messages[0].Number;
+            run.One.Homes.Moving(Alice, 1);
+            await Assert.ThrowsAsync<AskFailedException>(() => run.One.DeleteAsync(Alice, number));
+
+            run.One.Homes.Here(Alice, 1);
+            await run.WaitAsync(TimeSpan.FromSeconds(1));
+            Assert.Single(run.Database.Rows(Alice));
+        });
+    }
+
+    [Fact]
     public void No_more_asks_wait_than_may()
     {
         var node = Node(9, new RelayOptions { WaitsMax = 3 });

@@ -9,6 +9,7 @@ using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -183,6 +184,33 @@ public sealed class WireFormatTests : ISourceRefSerializer
     {
         var read = _frames.Read(EntityFrame.Parser.ParseFrom(Frozen()["entity-frame"]));
         Assert.Equal(Request(), read with { ReplyTo = ActorRefs.Nobody });
+    }
+
+    [Fact]
+    public void An_expired_request_is_sent_without_its_message()
+    {
+        var mail = new DeliverMessage { Head = ByteString.CopyFrom(new byte[60_000]) };
+        var frame = _frames.Write(Request() with { Message = mail, Deadline = _relay.After(TimeSpan.Zero) });
+        Assert.InRange(frame.CalculateSize(), 1, 100);
+        Assert.True(_frames.Read(EntityFrame.Parser.ParseFrom(frame.ToByteArray())).IsExpired(_relay.Time));
+    }
+
+    [Theory]
+    [InlineData("calendar-work")]
+    [InlineData("calendar-5")]
+    [InlineData("ipv4")]
+    [InlineData("4711/filters")]
+    [InlineData("4712")]
+    [InlineData("shard-128")]
+    [InlineData("")]
+    public void A_request_for_an_unknown_or_misplaced_entity_fails_before_it_reaches_the_region(string entity)
+    {
+        object? reply = null;
+        var request = _relay.Pending.TryAdd(new(new ReplyRef(_relay.System, one => reply = one), default));
+        var frame = _frames.Write(Request() with { From = One, Request = request });
+        frame.Entity = entity;
+        Assert.Throws<SerializationException>(() => _frames.Read(frame));
+        Assert.Equal(AskFailure.Failed, ((AskFailedException)Assert.IsType<Status.Failure>(reply).Cause).Why);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Akka.Streams;
 using Google.Protobuf;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -42,7 +43,6 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
             Shard = (uint)envelope.To.Shard.Number,
             From = Write(envelope.From),
             Request = envelope.Request,
-            Body = EntityWire.Write(envelope.Message, streams),
         };
         if (envelope.Deadline is not null)
         {
@@ -51,6 +51,9 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
                 (uint)Math.Clamp(envelope.TimeLeft(relay.Time).TotalMilliseconds, 0, int.MaxValue);
         }
 
+        // An expired request no longer counts against the relay's bound. Without its body, it leaves Akka's send
+        // buffer quickly, so that the buffer does not grow without limit behind a slow link.
+        frame.Body = IsExpired(frame) ? new Body() : EntityWire.Write(envelope.Message, streams);
         return frame;
     }
 
@@ -68,13 +71,20 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
     {
         var from = Read(frame.From);
         var message = Read(frame.Cluster, from, frame.Body);
-        relay.Metrics.Handled(frame.Body.KindCase);
-        if (frame.Entity.Length == 0 || frame.Shard >= MailboxId.Shards)
+        var to = new EntityAddress(frame.Entity, new ShardId(0, (int)frame.Shard));
+        if (frame.Shard >= MailboxId.Shards || !to.IsKnown())
         {
-            throw new SerializationException("The frame names no entity.");
+            // A newer version may have more kinds of entities. Starting one here would crash its whole shard.
+            relay.ReplyTo(from, frame.Request).Refuse(AskFailure.Failed);
+            throw new SerializationException("The frame names no entity that this version knows.");
         }
 
-        return new(new EntityAddress(frame.Entity, new ShardId(0, (int)frame.Shard)), message)
+        if (!IsExpired(frame))
+        {
+            relay.Metrics.Handled(frame.Body.KindCase);
+        }
+
+        return new(to, message)
         {
             From = from,
             Request = frame.Request,
@@ -97,6 +107,9 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
 
         return new(from, Read(frame.To), frame.Request, message);
     }
+
+    private static bool IsExpired(EntityFrame frame) =>
+        frame is { HasPatienceMilliseconds: true, PatienceMilliseconds: 0 };
 
     private object Read(uint ofCluster, NodePeer from, Body? body)
     {
