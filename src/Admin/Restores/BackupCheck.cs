@@ -12,7 +12,7 @@ internal static class BackupCheck
     public static bool IsValid(BackupItem item) => item switch
     {
         { Start: { } start } => TenantOperations.CheckName(start.Tenant.Name) is null
-            && Enum.IsDefined(start.Tenant.Terms.Dmarc),
+            && Enum.IsDefined(start.Tenant.Terms.Dmarc) && start.Tenant.RequiresSecondFactor is >= 0 and <= 2,
         { Domain: { } domain } => MailAddressText.DomainFault(domain.Name) is null,
         { User: { } user } => MailAddressText.LocalPartFault(user.LocalPart) is null && AreAddresses(user.Forwarding)
             && user.Folders?.All(static folder => folder is not null && FolderName.IsValid(folder.Name)) == true
@@ -26,9 +26,10 @@ internal static class BackupCheck
         _ => false,
     };
 
-    private static bool AreAddresses(string[]? targets) =>
+    private static bool AreAddresses(SavedTarget[]? targets) =>
         targets?.All(
-            static target => target is not null && MailAddressText.TrySplit(target, out _, out _, out _)) == true;
+            static target => target is not null && MailAddressText.TrySplit(target.Address, out _, out _, out _))
+        == true;
 
     private static bool IsValid(SavedPasswords saved)
     {

@@ -21,8 +21,9 @@ internal readonly record struct BackupEntry(BackupItem Item, Stream? Content = n
 internal sealed record BackupStart(
     string History, long NextAccount, SavedTenant Tenant, string? Mailbox, long Messages);
 
+/// <param name="RequiresSecondFactor">1 if the tenant chose the requirement, and 2 if the host imposed it.</param>
 internal sealed record SavedTenant(
-    long Id, string Name, TenantTerms Terms, MailboxLimits Limits, bool RequiresSecondFactor);
+    long Id, string Name, TenantTerms Terms, MailboxLimits Limits, int RequiresSecondFactor);
 
 internal sealed record SavedDomain(long Id, string Name, MailboxLimits Limits);
 
@@ -34,7 +35,9 @@ internal sealed record SavedPasswords(
 internal sealed record SavedUser(
     long Id, string LocalPart, bool IsSuspended, bool HasSecondFactor, SavedPasswords Passwords, MailboxLimits Limits)
 {
-    public string[] Forwarding { get; init; } = [];
+    public bool IsSuspendedByHost { get; init; }
+
+    public SavedTarget[] Forwarding { get; init; } = [];
 
     public SavedReply? Reply { get; init; }
 
@@ -51,4 +54,9 @@ internal sealed record SavedMessage(
     int Folder, uint Octets, long Date, MessageTraits Traits, MessageAttributes Flags, string[] Keywords,
     int[] CopiesIn);
 
-internal sealed record SavedAlias(string LocalPart, string[] Targets);
+internal sealed record SavedAlias(string LocalPart, SavedTarget[] Targets);
+
+/// <summary>A target of an alias or of forwarding, with the ids by which it is found after a rename.</summary>
+/// <param name="Domain">0 unless the address is in a domain of the same tenant.</param>
+/// <param name="Account">0 unless the address is a user in that domain.</param>
+internal sealed record SavedTarget(string Address, long Domain = 0, long Account = 0);

@@ -60,12 +60,12 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
             : "1";
         return user with
         {
-            Forwarding =
-            [
-                .. await session.ListAsync(
+            Forwarding = await SavedTargets.IdentifyAsync(
+                session, domain,
+                await session.ListAsync(
                     "SELECT target FROM alias_target WHERE domain = $1 AND folded = $2 ORDER BY position",
-                    static row => row.Text(0), domain.Id, Folded.LocalPart(user.LocalPart)).ConfigureAwait(false),
-            ],
+                    static row => row.Text(0), domain.Id, Folded.LocalPart(user.LocalPart)).ConfigureAwait(false))
+                .ConfigureAwait(false),
             Reply = !schema.Has("auto_reply.text") ? null : await session.FindAsync(
                 "SELECT subject, text, starts, ends FROM auto_reply WHERE mailbox = $1",
                 static row => new SavedReply(row.Text(0), row.Text(1), row.Number(2), row.Number(3)), user.Id)

@@ -17,6 +17,11 @@ internal sealed class BackupReader : IAsyncDisposable
     /// <summary>An alias can have a thousand targets.</summary>
     private const int AliasesPerItem = 50;
 
+    private const string ListAliases =
+        "SELECT l.local_part, t.target FROM (SELECT folded, local_part FROM alias x WHERE domain = $1 AND folded > $2 "
+        + "AND NOT EXISTS (SELECT 1 FROM account a WHERE a.domain = $1 AND a.folded = x.folded) ORDER BY folded "
+        + "LIMIT $3) l JOIN alias_target t ON t.domain = $1 AND t.folded = l.folded ORDER BY l.folded, t.position";
+
     private readonly StoreInspection _backup;
     private readonly BackupSchema _schema;
 
@@ -121,7 +126,10 @@ internal sealed class BackupReader : IAsyncDisposable
     {
         var passwords = new SavedPasswords(
             Octets(4), (int?)row.NumberOrNull(5), Octets(6), Octets(7), Text(8), Text(9), row.Number(10));
-        return new(row.Number(0), row.Text(1), row.Number(2) != 0, row.Number(3) != 0, passwords, Limits(row, 11));
+        return new(row.Number(0), row.Text(1), row.Number(2) != 0, row.Number(3) != 0, passwords, Limits(row, 11))
+        {
+            IsSuspendedByHost = row.Number(14) != 0,
+        };
 
         byte[]? Octets(int column) => row.IsNull(column) ? null : row.Octets(column);
 
@@ -149,7 +157,7 @@ internal sealed class BackupReader : IAsyncDisposable
                     row.Number(4) != 0, row.NumberOrNull(5), (int?)row.NumberOrNull(6), (DmarcAction)row.Number(7),
                     row.Number(8) != 0);
                 return new BackupStart(
-                    row.Text(0), row.Number(1), new(tenant, row.Text(3), terms, Limits(row, 10), row.Number(9) != 0),
+                    row.Text(0), row.Number(1), new(tenant, row.Text(3), terms, Limits(row, 10), (int)row.Number(9)),
                     mailbox, row.Number(2));
             },
             cancellationToken, tenant, value).ConfigureAwait(false))[0];
@@ -160,24 +168,29 @@ internal sealed class BackupReader : IAsyncDisposable
         SavedDomain domain, long only, string after, CancellationToken cancellationToken) => ListAsync(
         $"SELECT id, local_part, CAST(suspended AS integer), {_schema.Number("account.has_second_factor", "0")}, salt, "
         + $"iterations, stored_key, server_key, {_schema.Text("account.foreign_hash")}, "
-        + $"{_schema.Text("account.app_passwords")}, credential_version, {_schema.Limits("account")} FROM account "
+        + $"{_schema.Text("account.app_passwords")}, credential_version, {_schema.Limits("account")}, "
+        + $"{_schema.Number("account.suspended_by_host", "CAST(suspended AS integer)")} FROM account "
         + $"WHERE {(only == 0 ? "domain" : "id")} = $1 AND folded > $2 ORDER BY folded LIMIT $3",
         User, cancellationToken, only == 0 ? domain.Id : only, after, UsersPerPage);
 
     /// <summary>Leaves out the forwarding of users, which is restored only together with its user.</summary>
-    private async Task<SavedAlias[]> ListAliasesAsync(
-        SavedDomain domain, string after, CancellationToken cancellationToken) =>
-    [
-        .. (await ListAsync(
-            "SELECT l.local_part, t.target FROM (SELECT folded, local_part FROM alias x "
-            + "WHERE domain = $1 AND folded > $2 "
-            + "AND NOT EXISTS (SELECT 1 FROM account a WHERE a.domain = $1 AND a.folded = x.folded) ORDER BY folded "
-            + "LIMIT $3) l JOIN alias_target t ON t.domain = $1 AND t.folded = l.folded ORDER BY l.folded, t.position",
-            static row => (Name: row.Text(0), Target: row.Text(1)), cancellationToken, domain.Id, after,
-            (long)AliasesPerItem).ConfigureAwait(false))
-            .GroupBy(static row => row.Name, static row => row.Target)
-            .Select(static alias => new SavedAlias(alias.Key, [.. alias])),
-    ];
+    private ValueTask<SavedAlias[]> ListAliasesAsync(
+        SavedDomain domain, string after, CancellationToken cancellationToken) => _backup.ReadAsync<SavedAlias[]>(
+        async session =>
+        {
+            var rows = await session.ListAsync(
+                ListAliases, static row => (Name: row.Text(0), Target: row.Text(1)), domain.Id, after,
+                (long)AliasesPerItem).ConfigureAwait(false);
+            List<SavedAlias> aliases = [];
+            foreach (var alias in rows.GroupBy(static row => row.Name, static row => row.Target))
+            {
+                aliases.Add(
+                    new(alias.Key, await SavedTargets.IdentifyAsync(session, domain, alias).ConfigureAwait(false)));
+            }
+
+            return [.. aliases];
+        },
+        cancellationToken);
 
     private ValueTask<ImmutableArray<T>> ListAsync<T>(
         string sql, Func<ISqlRow, T> read, CancellationToken cancellationToken, params object[] values) =>

@@ -21,7 +21,8 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
 
     private const string SetPasswords =
         "UPDATE account SET salt = $2, iterations = $3, stored_key = $4, server_key = $5, foreign_hash = $6, "
-        + "app_passwords = $7, credential_version = credential_version + $8, suspended = $9 WHERE id = $1";
+        + "app_passwords = $7, credential_version = credential_version + $8, suspended = $9, "
+        + "suspended_by_host = $10 WHERE id = $1";
 
     public static async Task<DirectoryRestore> OpenAsync(
         ISqlEngine engine, TimeProvider time, BackupStart start, CancellationToken cancellationToken) => new(
@@ -74,9 +75,13 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
                     domain.Id, [.. aliases.Select(static alias => Folded.LocalPart(alias.LocalPart))])
                     .ConfigureAwait(false);
                 var free = aliases.Where(alias => taken.Add(Folded.LocalPart(alias.LocalPart))).ToArray();
-                await session.InsertAliasesAsync(
-                    domain.Id, free.Select(static alias => (alias.LocalPart, alias.Targets.ToImmutableArray())))
-                    .ConfigureAwait(false);
+                List<(string, ImmutableArray<string>)> rows = [];
+                foreach (var (name, targets) in free)
+                {
+                    rows.Add((name, await AddressesAsync(session, domain.Tenant, targets).ConfigureAwait(false)));
+                }
+
+                await session.InsertAliasesAsync(domain.Id, rows).ConfigureAwait(false);
                 adding(Array.ConvertAll(free, static alias => alias.LocalPart));
                 return free.Length;
             },
@@ -86,18 +91,24 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
         session.RunAsync(
             $"UPDATE {table} {SetLimits}", id, limits.StorageOctets, limits.WarningPercent, limits.RetentionDays);
 
-    private static async ValueTask SetAsync(ISqlSession session, AccountRecord account, SavedUser user)
+    private ValueTask<ImmutableArray<string>> AddressesAsync(
+        ISqlSession session, TenantId tenant, SavedTarget[] targets) => isSameStore
+        ? SavedTargets.FollowAsync(session, tenant, targets)
+        : new(targets.Select(static target => target.Address).ToImmutableArray());
+
+    private async ValueTask SetAsync(ISqlSession session, AccountRecord account, SavedUser user)
     {
         var (id, saved) = (account.Id.Value, user.Passwords);
         _ = await session.RunAsync(
             SetPasswords, id, saved.Salt, saved.Iterations, saved.StoredKey, saved.ServerKey, saved.ForeignHash,
-            saved.AppPasswords, saved.Version, user.IsSuspended).ConfigureAwait(false);
+            saved.AppPasswords, saved.Version, user.IsSuspended, user.IsSuspendedByHost ? 1L : 0L)
+            .ConfigureAwait(false);
         _ = await SetLimitsAsync(session, "account", id, user.Limits).ConfigureAwait(false);
         if (user.Forwarding.Length > 0
             && await session.FindAliasAsync(account.LocalPart, account.DomainName).ConfigureAwait(false) is null)
         {
-            await session.InsertAliasesAsync(account.Domain, [(account.LocalPart, [.. user.Forwarding])])
-                .ConfigureAwait(false);
+            var targets = await AddressesAsync(session, account.Tenant, user.Forwarding).ConfigureAwait(false);
+            await session.InsertAliasesAsync(account.Domain, [(account.LocalPart, targets)]).ConfigureAwait(false);
         }
 
         if (user.Reply is { } reply)
@@ -127,7 +138,7 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
             "UPDATE tenant SET is_suspended = $2, total_octets = $3, users_max = $4, dmarc = $5, search_index = $6, "
             + "requires_second_factor = $7 WHERE id = $1",
             id, terms.IsSuspended ? 1 : 0, terms.TotalOctets, terms.UsersMax, (int)terms.Dmarc,
-            terms.HasSearchIndex ? 1 : 0, saved.RequiresSecondFactor ? 1 : 0).ConfigureAwait(false);
+            terms.HasSearchIndex ? 1 : 0, saved.RequiresSecondFactor).ConfigureAwait(false);
         _ = await SetLimitsAsync(session, "tenant", id, saved.Limits).ConfigureAwait(false);
         return new(id);
     }

@@ -97,6 +97,51 @@ public abstract class BackupRestoreSuite(ManagedNode node)
             StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Restored_aliases_and_forwarding_follow_later_renames()
+    {
+        var (d, renamed) = (await node.AddTenantAsync(), node.NewName());
+        await node.OkAsync($"alias add info@{d} ann@{d} bob@{d} x@far.test");
+        await node.Service<ForwardingOperations>()
+            .SetAsync(Caller.Host, $"ann@{d}", new([$"bob@{d}"], true), Cancelled);
+        var backup = await node.BackUpAsync();
+        await node.OkAsync($"alias remove info@{d}");
+        await node.OkAsync($"user remove ann@{d} --for-good");
+        await node.OkAsync($"user rename bob@{d} rob@{d} --no-alias");
+        await node.OkAsync($"domain rename {d} {renamed} --no-alias");
+
+        await node.OkAsync($"tenant restore-backup {d}", backup);
+
+        var directory = node.Running.Node.Store.Directory;
+        Assert.Equal(
+            [$"ann@{renamed}", $"rob@{renamed}", "x@far.test"],
+            (await directory.FindAliasAsync("info", renamed, Cancelled))!.Targets.ToArray());
+        Assert.Equal(
+            [$"ann@{renamed}", $"rob@{renamed}"],
+            (await directory.FindAliasAsync("ann", renamed, Cancelled))!.Targets.ToArray());
+    }
+
+    [Fact]
+    public async Task A_restored_tenant_cannot_lift_what_the_host_had_imposed()
+    {
+        var d = await node.AddTenantAsync();
+        var factors = node.Service<SecondFactorOperations>();
+        await node.OkAsync($"user suspend bob@{d}");
+        await factors.RequireAsync(Caller.Host, d, isRequired: true, Cancelled);
+        var backup = await node.BackUpAsync();
+        await node.OkAsync($"domain remove {d} --with-users");
+        await node.OkAsync($"tenant remove {d}");
+
+        await node.OkAsync($"tenant restore-backup {d}", backup);
+
+        var caller = new Caller(
+            Role.TenantAdministrator, (await node.Running.Node.Store.Tenants.FindAsync(d, Cancelled))!.Id, "test");
+        Assert.Equal(
+            RefusalKind.Forbidden,
+            (await node.Service<UserOperations>().SuspendAsync(caller, $"bob@{d}", false, Cancelled))?.Kind);
+        Assert.Equal(RefusalKind.Forbidden, (await factors.RequireAsync(caller, d, false, Cancelled))?.Kind);
+    }
+
     [Theory]
     [InlineData("0.3.0")]
     [InlineData("0.4.0")]
