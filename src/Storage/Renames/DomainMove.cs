@@ -81,9 +81,9 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
         // The triggers of the first statement move the usage, and lock the rows in the order in which commits do.
         // A user who changes tenants no longer belongs to the old tenant's LDAP directory.
         _ = await session.RunAsync(
-            "UPDATE account SET tenant = $2, directory_key = CASE WHEN tenant = $2 THEN directory_key END "
-            + "WHERE id = ANY ($1)", ids, ofAccount)
-            .ConfigureAwait(false);
+            "UPDATE account SET tenant = $2, directory_key = CASE WHEN tenant = $2 THEN directory_key END, "
+            + "directory_suspended = CASE WHEN tenant = $2 THEN directory_suspended ELSE 0 END WHERE id = ANY ($1)",
+            ids, ofAccount).ConfigureAwait(false);
         _ = await session.RunAsync("UPDATE mailbox SET tenant = $2 WHERE id = ANY ($1)", ids, tenant.Value)
             .ConfigureAwait(false);
     }
@@ -120,6 +120,14 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
         foreach (var ids in queued.Select(static row => row.Id).Chunk(DirectoryInserts.BatchRows))
         {
             _ = await session.RunAsync("UPDATE spool SET tenant = $2 WHERE id = ANY ($1)", ids, tenant.Value)
+                .ConfigureAwait(false);
+        }
+
+        if (domain.Tenant != tenant)
+        {
+            // A sync of the new tenant's directory would delete these aliases, because it has no entries for them.
+            _ = await session.RunAsync(
+                "UPDATE alias SET from_directory = 0 WHERE domain = $1 AND from_directory = 1", domain.Id.Value)
                 .ConfigureAwait(false);
         }
 

@@ -49,7 +49,6 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
         (await session.NumbersAsync("SELECT id FROM account WHERE domain = $1", -domain.Id.Value)
             .ConfigureAwait(false)).Chunk(DirectoryInserts.BatchRows);
 
-    /// <summary>Renames a user inside a directory transaction whose notice covers both domains.</summary>
     /// <summary>Gives the user an address that is free. References to the old one are left to the caller.</summary>
     internal static async ValueTask SetAddressAsync(
         ISqlSession session, AccountRecord user, string localPart, DomainRecord domain)
@@ -68,6 +67,7 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
             before, domain.Id.Value, after).ConfigureAwait(false);
     }
 
+    /// <summary>Renames a user inside a directory transaction whose notice covers both domains.</summary>
     internal static async ValueTask<RenameResult> RenameUserAsync(
         ISqlSession session, AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias)
     {
@@ -171,7 +171,9 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
         return result;
     }
 
-    /// <summary>Adds the old name as a domain that passes all its mail on. It keeps its DKIM keys.</summary>
+    /// <summary>
+    /// Adds the old name as a domain that passes all its mail on. It keeps its DKIM keys and its MTA-STS policy.
+    /// </summary>
     private async ValueTask AddAliasDomainAsync(ISqlSession session, DomainRecord renamed, string name)
     {
         var tenant = await session.FindTenantAsync(renamed.Tenant).ConfigureAwait(false);
@@ -179,6 +181,9 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
         _ = await session.RunAsync(
             "UPDATE domain SET owned_since = (SELECT d.owned_since FROM domain d WHERE d.id = $2) WHERE id = $1",
             added.Id.Value, renamed.Id.Value).ConfigureAwait(false);
+        _ = await session.RunAsync(
+            "INSERT INTO domain_setting (domain, name, value, due) SELECT $1, name, value, due FROM domain_setting "
+            + "WHERE domain = $2", added.Id.Value, renamed.Id.Value).ConfigureAwait(false);
         await session.InsertAliasesAsync(
             added.Id,
             [

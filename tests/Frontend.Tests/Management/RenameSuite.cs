@@ -5,6 +5,7 @@ using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Smtp;
 using MailCluster.Storage.Renames;
+using MailCluster.Storage.Stores;
 using MailKit;
 using MailKit.Security;
 using Xunit;
@@ -154,6 +155,38 @@ public abstract class RenameSuite(ManagedNode node)
         await node.OkAsync($"tenant remove {d}");
         await node.OkAsync($"tenant rename {owner} {d}");
         Assert.Equal(2, (await node.DescribeAsync($"ann@{d}")).Count);
+    }
+
+    [Fact]
+    public async Task The_old_name_of_a_domain_keeps_its_mta_sts_mode()
+    {
+        var (d, renamed) = (await node.AddTenantAsync(), node.NewName());
+        var settings = new DomainSettingStore(node.Service<ISqlEngine>());
+        await settings.SetMtaStsAsync((await Store.Directory.FindDomainAsync(d, Cancelled))!.Id, "enforce", Cancelled);
+
+        await node.OkAsync($"domain rename {d} {renamed}");
+
+        Assert.Equal("enforce", (await settings.FindAsync(d, Cancelled)).MtaStsMode);
+        Assert.Equal("enforce", (await settings.FindAsync(renamed, Cancelled)).MtaStsMode);
+    }
+
+    [Fact]
+    public async Task The_new_tenant_s_directory_has_no_say_over_the_users_and_aliases_of_a_moved_domain()
+    {
+        var (d, owner) = (await node.AddTenantAsync(), await node.AddTenantAsync());
+        await node.OkAsync($"alias add info@{d} ann@{d}");
+        var domain = (await Store.Directory.FindDomainAsync(d, Cancelled))!.Id.Value;
+        await node.SqlAsync("UPDATE alias SET from_directory = 1 WHERE domain = $1", domain);
+        await node.SqlAsync(
+            "UPDATE account SET directory_key = 'key', suspended = TRUE, directory_suspended = 1 "
+            + "WHERE domain = $1 AND folded = 'bob'", domain);
+        const string synced = "SELECT folded FROM alias WHERE domain = $1 AND from_directory = 1 UNION ALL "
+            + "SELECT folded FROM account WHERE domain = $1 AND (directory_suspended = 1 OR directory_key = 'key')";
+
+        await node.OkAsync($"domain move {d} {d}");
+        Assert.Equal(["bob", "info"], (await node.SqlAsync(synced, domain)).Order());
+        await node.OkAsync($"domain move {d} {owner}");
+        Assert.Empty(await node.SqlAsync(synced, domain));
     }
 
     [Fact]
