@@ -28,6 +28,11 @@ internal static class ProvisioningEndpoints
                 (string address, AliasDefinition wanted, Caller caller, ProvisioningOperations put,
                     CancellationToken cancel) => SendAsync(put.PutAliasAsync(caller, address, wanted, cancel)))
             .Describe("putAlias", "Adds an alias, or replaces its targets", 404, 409).WithDescription(Repeatable);
+        admin.Tagged("Access").MapPut("/administrators/{name}",
+                (string name, AdministratorDefinition wanted, Caller caller, ProvisioningOperations put,
+                    CancellationToken cancel) => SendAsync(put.PutAdministratorAsync(caller, name, wanted, cancel)))
+            .Describe("putAdministrator", "Adds an administrator, or sets the password", 404, 409)
+            .WithDescription(Repeatable);
         MapQuota(admin, "/quotas/tenants/{name}", QuotaLevel.Tenant);
         MapQuota(admin, "/quotas/domains/{name}", QuotaLevel.Domain);
         MapQuota(admin, "/quotas/mailboxes/{name}", QuotaLevel.Mailbox);
@@ -61,6 +66,10 @@ internal static class ProvisioningEndpoints
                     records.ListKeysAsync(caller, domain, cancel), "DKIM key", selector, list => list.Keys,
                     key => key.Selector).OkAsync())
             .Describe("getKey", "Shows a DKIM key, without its private part", 404);
+        admin.Tagged("Access").MapGet("/tenants/{name}/second-factor",
+                (string name, Caller caller, ProvisioningOperations tenants, CancellationToken cancel) =>
+                    tenants.FindSecondFactorPolicyAsync(caller, name, cancel).OkAsync())
+            .Describe("getSecondFactorPolicy", "Shows whether a tenant requires a second factor", 404);
         admin.Tagged("Cluster").MapGet("/cluster/nodes/{name}",
                 (string name, Caller caller, ClusterOperations cluster, CancellationToken cancel) => ItemAsync(
                     cluster.ShowAsync(caller, cancel), "node", name, view => view.Nodes, node => node.Name).OkAsync())

@@ -23,6 +23,14 @@ internal sealed record UserDefinition(
 
 internal sealed record AliasDefinition(IReadOnlyList<string> Targets);
 
+internal sealed record AdministratorDefinition(
+    [property: Description("A new administrator needs one. Without it, the password stays as it is")]
+    string? Password = null,
+    [property: Description(RoleText.Forms + ". Default: tenant-admin with a tenant, else host-admin")]
+    string? Role = null,
+    [property: Description("The only tenant that the administrator can reach. Default: the caller's")]
+    string? Tenant = null);
+
 /// <summary>The state of a resource after a PUT.</summary>
 internal sealed record Provisioned<T>(T View, bool IsNew);
 
@@ -31,4 +39,5 @@ internal sealed record Provisioned<T>(T View, bool IsNew);
 [JsonSerializable(typeof(DomainDefinition))]
 [JsonSerializable(typeof(UserDefinition))]
 [JsonSerializable(typeof(AliasDefinition))]
+[JsonSerializable(typeof(AdministratorDefinition))]
 internal sealed partial class ProvisioningJson : JsonSerializerContext;

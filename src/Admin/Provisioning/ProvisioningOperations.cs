@@ -13,7 +13,7 @@ namespace MailCluster.Frontend.Admin;
 internal sealed class ProvisioningOperations(
     CallerDirectory lookup, TenantOperations tenants, DomainOperations domains, UserOperations users,
     AliasOperations aliases, AliasChanges aliasChanges, QuotaOperations quotas, ExportStore accounts,
-    IQuotaStore limits)
+    IQuotaStore limits, AdministratorOperations administrators, AdministratorStore administratorStore)
 {
     private const string Inherit = "inherit";
 
@@ -109,6 +109,55 @@ internal sealed class ProvisioningOperations(
             : found;
     }
 
+    /// <summary>Never changes the role or the tenant, so that a mistake cannot give a login more rights.</summary>
+    public async Task<Outcome<Provisioned<AdministratorView>>> PutAdministratorAsync(
+        Caller caller, string name, AdministratorDefinition wanted, CancellationToken cancellationToken)
+    {
+        var grant = caller.Require(Permission.ChangeTenant)
+            ?? await Grant.ResolveAsync(caller, wanted.Role, wanted.Tenant, lookup, cancellationToken);
+        if (grant.IsRefused)
+        {
+            return grant.Refusal;
+        }
+
+        var found = await CreateAsync(
+            () => administrators.FindAsync(caller, name, cancellationToken),
+            () => administrators.AddAsync(
+                caller, new(name, wanted.Password ?? "", wanted.Role, wanted.Tenant), cancellationToken));
+        if (found.Value is not { IsNew: false })
+        {
+            // The store rounds the time of creation, and the body must be that of GET.
+            return found.IsRefused
+                ? found
+                : Of(await administrators.FindAsync(caller, name, cancellationToken), isNew: true);
+        }
+
+        var stored = await AdministratorOperations.FindToChangeAsync(
+            caller, name, administratorStore, cancellationToken);
+        if (stored.IsRefused)
+        {
+            return stored.Refusal;
+        }
+
+        if (stored.Value.Role != (int)grant.Value.Role || stored.Value.Tenant != grant.Value.Tenant.Id)
+        {
+            return Refusal.Conflict(
+                "The administrator has another role or tenant", $"To change these, remove {name} first.");
+        }
+
+        return wanted.Password is { } password && !Matches(stored.Value.Keys, password)
+            && await administrators.SetPasswordAsync(caller, name, new(password), cancellationToken) is { } refusal
+                ? refusal
+                : found;
+    }
+
+    public async Task<Outcome<SecondFactorPolicy>> FindSecondFactorPolicyAsync(
+        Caller caller, string name, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadTenant) is { } denied ? denied
+        : await lookup.FindTenantAsync(caller, name, cancellationToken) is { } tenant
+            ? new SecondFactorPolicy(tenant.RequiresSecondFactor)
+            : Refusal.NotFound("tenant", name);
+
     /// <summary>Sets all three limits. One that is omitted is inherited.</summary>
     public async Task<Outcome<QuotaView>> PutQuotaAsync(
         Caller caller, QuotaLevel level, string name, NewLimits wanted, CancellationToken cancellationToken)
@@ -154,10 +203,10 @@ internal sealed class ProvisioningOperations(
     private static bool HasPassword(AccountRecord user, UserDefinition wanted) => wanted switch
     {
         { Password: null, Hash: null } => true,
-        { Password: { } password, Hash: null } => Matches(user, password),
+        { Password: { } password, Hash: null } => Matches(user.Keys, password),
         { Password: null, Hash: { } hash } => ForeignPassword.Parse(hash, out _) switch
         {
-            ForeignPassword.Clear clear => Matches(user, clear.Password),
+            ForeignPassword.Clear clear => Matches(user.Keys, clear.Password),
             ForeignPassword.Keys keys =>
                 user.Keys is { } own && ScramKeysText.Write(own) == ScramKeysText.Write(keys.Value),
             ForeignPassword.Hash foreign => foreign.Value.Text == user.ForeignHash,
@@ -166,8 +215,8 @@ internal sealed class ProvisioningOperations(
         _ => false,
     };
 
-    private static bool Matches(AccountRecord user, string password) =>
-        user.Keys is { } keys && PasswordText.TryPrepare(password, out _) && ScramSha256.Matches(keys, password);
+    private static bool Matches(ScramKeys? stored, string password) =>
+        stored is { } keys && PasswordText.TryPrepare(password, out _) && ScramSha256.Matches(keys, password);
 
     private async Task<bool> IsSuspendedAsync(AccountRecord user, CancellationToken cancellationToken) =>
         await accounts.ListUsersAsync(new(user.Domain, user.Tenant, user.DomainName), user.Id, cancellationToken)

@@ -13,6 +13,11 @@ internal static class SessionEndpoints
                 (string address, Caller caller, SessionOperations sessions, CancellationToken cancel) =>
                     sessions.ListAsync(caller, address, cancel).OkAsync())
             .Describe("listSessions", "Lists a user's SMTP, POP3 and IMAP sessions on all nodes", 404);
+        api.MapGet("/users/{address}/sessions/{id}",
+                (string address, string id, Caller caller, SessionOperations sessions, CancellationToken cancel) =>
+                    sessions.FindAsync(caller, address, id, cancel).OkAsync())
+            .Describe("getSession", "Shows one session of a user", 404)
+            .WithDescription("The list is empty if the session has ended, or if its node is in silentNodes.");
         api.MapDelete("/users/{address}/sessions",
                 (string address, Caller caller, SessionOperations sessions, CancellationToken cancel) =>
                     sessions.EndAsync(caller, address, null, cancel).OkAsync())

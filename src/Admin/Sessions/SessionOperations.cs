@@ -19,6 +19,13 @@ internal sealed class SessionOperations(
             ? await AskAsync(user, new(user.Id.Value, null, Ends: false), cancellationToken)
             : Refusal.NotFound("user", address);
 
+    public async Task<Outcome<SessionsView>> FindAsync(
+        Caller caller, string address, string id, CancellationToken cancellationToken) =>
+        (caller.Require(Permission.ReadMailbox) ?? Check(id)) is { } refusal ? refusal
+        : await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
+            ? await AskAsync(user, new(user.Id.Value, id, Ends: false), cancellationToken)
+            : Refusal.NotFound("user", address);
+
     /// <param name="id">Null ends all of the user's sessions, and logs the user out of the console.</param>
     /// <returns>The sessions that were ended. A session that has already ended is not an error.</returns>
     public async Task<Outcome<SessionsView>> EndAsync(
@@ -34,9 +41,9 @@ internal sealed class SessionOperations(
             return Refusal.NotFound("user", address);
         }
 
-        if (id is not null && (id.Length > IdLengthMax || id.Any(char.IsControl)))
+        if (id is not null && Check(id) is { } invalid)
         {
-            return Refusal.Invalid("The session id", "Use an id from the list of sessions.");
+            return invalid;
         }
 
         // The entry comes first, so that no session is ended without one. Users keep their own console login.
@@ -52,6 +59,10 @@ internal sealed class SessionOperations(
 
         return await AskAsync(user, new(user.Id.Value, id, Ends: true), cancellationToken);
     }
+
+    private static Refusal? Check(string id) => id.Length > IdLengthMax || id.Any(char.IsControl)
+        ? Refusal.Invalid("The session id", "Use an id from the list of sessions.")
+        : null;
 
     private static SessionView WithName(SessionView session, AccountRecord user) =>
         session.AppPassword is not { } number

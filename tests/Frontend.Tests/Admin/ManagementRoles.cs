@@ -4,6 +4,7 @@ namespace MailCluster.Frontend.Tests.Admin;
 internal static class ManagementRoles
 {
     private const string Storage = """{"storage":"1G"}""";
+    private const string Administrator = $$"""{"tenant":"{tenant}","password":"{{RoleTable.Secret}}"}""";
     private const string SecondTenant = """POST tenants {"name":"{tenant}-2"}""";
 
     public static RoleRow[] Rows { get; } =
@@ -48,6 +49,12 @@ internal static class ManagementRoles
         {
             Path = "quotas/mailboxes/{address}",
         },
+        new("PUT administrators/{name}", Who.ChangeTenant, "admin.add", Administrator)
+        {
+            Path = "administrators/boss@{domain}",
+        },
+        new("GET tenants/{name}/second-factor", Who.ReadTenant) { Path = "tenants/{tenant}/second-factor" },
+        new("GET users/{address}/sessions/{id}", Who.ReadMailbox) { Path = "users/{address}/sessions/a-1" },
         new("GET users/{address}/suspension", Who.ReadMailbox),
         new("GET users/{address}/app-passwords/{name}", Who.ReadMailbox)
         {

@@ -31,6 +31,8 @@ public abstract class ProvisioningSuite(ManagedNode node)
             ($"aliases/info@{d}", $$"""{"targets":["postmaster@{{d}}"]}""", 200),
             ($"quotas/mailboxes/ann@{d}", """{"storage":"5M","warning":"80"}""", 200),
             ($"quotas/mailboxes/ann@{d}", """{"storage":"6M"}""", 200),
+            ($"administrators/boss@{d}", $$"""{"tenant":"{{d}}","password":"first password"}""", 201),
+            ($"administrators/boss@{d}", $$"""{"tenant":"{{d}}","password":"other password"}""", 200),
         ];
         foreach (var (path, body, status) in requests)
         {
@@ -48,6 +50,10 @@ public abstract class ProvisioningSuite(ManagedNode node)
             "\"maxUsers\":null", (await SendAsync(HttpMethod.Get, $"tenants/{d}", "")).Body, StringComparison.Ordinal);
         Assert.Equal(409, (await SendAsync(HttpMethod.Put, $"domains/{d}", """{"tenant":"other"}""")).Status);
         Assert.Equal(409, (await SendAsync(HttpMethod.Put, $"users/info@{d}", """{"password":"x"}""")).Status);
+        Assert.Equal(409, (await SendAsync(HttpMethod.Put, $"administrators/boss@{d}", "{}")).Status);
+        Assert.Equal(400, (await SendAsync(HttpMethod.Put, $"administrators/new@{d}", "{}")).Status);
+        await SendAsync(HttpMethod.Put, $"tenants/{d}/second-factor", """{"required":true}""");
+        Assert.Equal((200, """{"required":true}"""), await SendAsync(HttpMethod.Get, $"tenants/{d}/second-factor", ""));
         await node.RefusedAsync("point to itself", $"alias set info@{d} INFO@{d}");
         await node.RefusedAsync("No such alias", $"alias set inof@{d} ann@{d}");
     }

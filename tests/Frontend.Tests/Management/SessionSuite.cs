@@ -29,6 +29,10 @@ public abstract class SessionSuite(ManagedNode node)
             .Select(row => row.Split('\t')).ToArray();
         Assert.Equal(["a imap 127.0.0.1 ", "a imap 127.0.0.1 phone"],
             rows.Select(row => $"{row[1]} {row[2]} {row[3]} {row[7]}"));
+        using var api = node.Running.Client();
+        Assert.Contains(
+            "\"total\":1,", await api.GetStringAsync($"/admin/v1/users/ann@{d}/sessions/{rows[1][0]}", Cancelled),
+            StringComparison.Ordinal);
         await node.RefusedAsync("No such session", $"user end-sessions bob@{d} --id {rows[0][0]}");
 
         await node.OkAsync($"user end-sessions ann@{d} --id {rows[0][0]}");
