@@ -107,9 +107,7 @@ internal sealed class ImportUsersCommand
     {
         var files = new SourceFiles(arguments.GetRequiredValue(_path), null);
         var list = new UserList(arguments.GetValue(_domain)?.TrimStart('@'));
-        ReadAliases(Read(files.Users), list);
-        list.Faults.AddRange(list.Users.Select(static user => new ImportNote(
-            user.Line, $"{user.Address} has no target or has a password; add users with \"import users\"")));
+        AliasFile.ReadWithoutUsers(Read(files.Users), list);
         return SendAsync(arguments, files, list, cancellationToken);
     }
 
@@ -165,12 +163,9 @@ internal sealed class ImportUsersCommand
         if (files.Aliases is not null)
         {
             list.LineOffset = SourceFiles.AliasOffset;
-            ReadAliases(Read(files.Aliases), list);
+            AliasFile.Read(Read(files.Aliases), list);
         }
     }
-
-    private static void ReadAliases(string text, UserList list) =>
-        (CsvUsers.HasTargets(text) ? (Action<string, UserList>)CsvUsers.Read : VirtualAliases.Read)(text, list);
 
     private static string Read(string path)
     {

@@ -33,6 +33,28 @@ public sealed partial class ConsoleImportTests(ConsoleSite site) : IClassFixture
     }
 
     [Theory]
+    [InlineData("shop:alice@D\n")]
+    [InlineData("shop@D alice@D\n")]
+    [InlineData("Alias;Target\nshop@D;alice@D\n")]
+    public async Task A_file_of_aliases_adds_no_user(string text)
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+        string fields = $"aliases=on&domain={tenant.Domain}";
+        byte[] file = Encoding.UTF8.GetBytes(text.Replace("D", tenant.Domain, StringComparison.Ordinal));
+
+        Answer preview = await admin.UploadAsync(Page, "preview", file, fields);
+
+        Assert.Contains("name=\"aliases\" value=\"on\"", preview.Html, StringComparison.Ordinal);
+        Assert.Equal(
+            "/console/aliases", (await admin.PostAsync(Page, "import", $"{FormOf(preview)}&{fields}")).Location);
+        Assert.Equal(2, await UsersOfAsync(tenant));
+        Assert.Equal(
+            $"alice@{tenant.Domain}",
+            (await site.ApiAsync($"aliases/shop@{tenant.Domain}")).GetProperty("targets")[0].GetString());
+    }
+
+    [Theory]
     [InlineData("", "the file is empty")]
     [InlineData("address\nzo\u00EB@D\n", "line 2 is not UTF-8")]
     [InlineData("PK\u0003\u0004", "it is a workbook")]

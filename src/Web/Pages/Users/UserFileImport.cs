@@ -11,7 +11,8 @@ using Microsoft.AspNetCore.DataProtection;
 namespace MailCluster.Web.Pages.Users;
 
 /// <param name="Domain">Completes names without a domain.</param>
-internal sealed record UserFile(byte[] Content, string? Domain, string? Tenant, bool KeepsExisting);
+/// <param name="IsAliases">Reads the file as "mailcluster import aliases" does.</param>
+internal sealed record UserFile(byte[] Content, string? Domain, string? Tenant, bool KeepsExisting, bool IsAliases);
 
 /// <param name="Rows">What was read from the file.</param>
 /// <param name="Summary">
@@ -112,7 +113,11 @@ internal sealed class UserFileImport(
         }
 
         var rows = new UserList(file.Domain?.TrimStart('@'));
-        if (PasswdFile.IsOne(text))
+        if (file.IsAliases)
+        {
+            AliasFile.ReadWithoutUsers(text, rows);
+        }
+        else if (PasswdFile.IsOne(text))
         {
             PasswdFile.Read(text, rows, time.GetUtcNow());
         }
