@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -15,10 +14,7 @@ internal sealed class ImportQuotas(CallerDirectory lookup, IQuotaStore store, Ma
         foreach (var domain in users.Where(user => !caller.IsHost && user.StorageOctets is not null)
             .GroupBy(static user => user.Domain))
         {
-            // The import also finds a domain by its other IDN form.
-            var owned = await lookup.FindDomainAsync(caller, domain.Key, cancellationToken)
-                ?? await lookup.FindDomainAsync(caller, ImportPlan.OtherForm(domain.Key), cancellationToken);
-            if (owned is not null
+            if (await lookup.FindDomainAsync(caller, domain.Key, cancellationToken) is { } owned
                 && await store.FindAsync(new LimitTarget.Domain(owned.Name), cancellationToken) is { } levels)
             {
                 faults.AddRange(
@@ -30,6 +26,7 @@ internal sealed class ImportQuotas(CallerDirectory lookup, IQuotaStore store, Ma
             }
             else
             {
+                // The import itself may still find the domain, by the spelling of another row.
                 faults.Add(new(domain.First().Line, $"a quota needs an active domain, and {domain.Key} is not one"));
             }
         }

@@ -68,7 +68,8 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
             async session =>
             {
                 var hosted = await session.FindDomainAsync(claim.Name).ConfigureAwait(false)
-                    ?? await session.FindDomainAsync(ImportPlan.OtherForm(claim.Name)).ConfigureAwait(false);
+                    ?? await session.FindDomainAsync(DomainName.ToUnicode(claim.Name)).ConfigureAwait(false)
+                    ?? await session.FindDomainAsync(claim.AsciiName).ConfigureAwait(false);
                 if (hosted is not null)
                 {
                     return DirectoryChange.AlreadyExists;

@@ -169,6 +169,15 @@ public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>
     }
 
     [Fact]
+    public async Task A_claim_that_mixes_both_forms_of_a_hosted_name_is_not_activated()
+    {
+        await node.AddTenantAsync("bücher.köln.test");
+        await node.OkAsync("domain add xn--bcher-kva.köln.test", await node.AddTenantAsync("mixer.test"));
+
+        await node.RefusedAsync("domain approve xn--bcher-kva.köln.test", null, "already hosted");
+    }
+
+    [Fact]
     public async Task A_claim_or_an_import_does_not_reveal_or_take_the_domain_of_another_tenant()
     {
         var own = await node.AddTenantAsync("curious.test");
@@ -231,22 +240,21 @@ public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>
         Assert.DoesNotMatch("(x|ann)@victim.test", seen);
     }
 
-    private ValueTask<RecipientVerdict> ResolveAsync(string domain) =>
-        node.Get<AccountDirectory>().ResolveAsync("postmaster", domain, Cancelled);
-
     [Theory]
     [InlineData("bücher.test", "xn--bcher-kva.test")]
-    [InlineData("xn--mller-kva.test", "müller.test")]
-    public async Task An_import_by_a_tenant_keeps_to_the_quota_under_both_forms_of_a_domain(string domain, string other)
+    [InlineData("bücher.müller.test", "xn--bcher-kva.müller.test")]
+    public async Task No_spelling_of_a_domain_lets_a_tenant_import_a_user_without_a_quota(string domain, string other)
     {
         var caller = (await node.Get<BearerTokens>().FindAsync(await node.AddTenantAsync(domain), true, Cancelled))!;
         await node.Get<QuotaOperations>()
             .ChangeAsync(Caller.Host, QuotaLevel.Domain, domain, new("2G", null, null), Cancelled);
 
-        Assert.Contains("only the host", Assert.Single(await ImportAsync("none")).Reason, StringComparison.Ordinal);
-        Assert.Empty(await ImportAsync("1G"));
+        var import = await node.Get<ImportOperations>().ImportAsync(
+            caller, new([new($"bob@{domain}"), new($"eve@{other}") { Quota = "none" }], []), Cancelled);
 
-        async Task<IReadOnlyList<ImportNote>> ImportAsync(string quota) => (await node.Get<ImportOperations>()
-            .ImportAsync(caller, new([new($"bob@{other}") { Quota = quota }], []), Cancelled)).Value!.Faults;
+        Assert.Contains("quota", Assert.Single(import.Value!.Faults).Reason, StringComparison.Ordinal);
     }
+
+    private ValueTask<RecipientVerdict> ResolveAsync(string? domain) =>
+        node.Get<AccountDirectory>().ResolveAsync("postmaster", domain, Cancelled);
 }
