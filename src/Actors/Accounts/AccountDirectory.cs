@@ -25,7 +25,7 @@ public sealed class AccountDirectory : IDisposable
     private readonly BoundedCache<AddressName, NameEntry> _names;
     private readonly BoundedCache<string, DomainRecord?> _domains;
 
-    // This cache has a single entry: the first two domains in name order.
+    // Entry 0 has the first two domains in name order, and entry 1 the host's first domain.
     private readonly BoundedCache<int, ImmutableArray<DomainRecord>> _first;
 
     public AccountDirectory(IDirectoryStore store, AccountOptions options, TimeProvider time, AccountMetrics metrics)
@@ -35,7 +35,7 @@ public sealed class AccountDirectory : IDisposable
         _metrics = metrics;
         _names = new(options.NameCacheEntries, options.NameLifetime, time);
         _domains = new(options.DomainCacheEntries, options.NameLifetime, time);
-        _first = new(2, options.NameLifetime, time);
+        _first = new(4, options.NameLifetime, time);
         store.Changed += Drop;
     }
 
@@ -46,7 +46,7 @@ public sealed class AccountDirectory : IDisposable
     /// nothing. The postmaster is never refused (RFC 5321 §4.5.1).
     /// </summary>
     /// <param name="domain">
-    /// Null for "RCPT TO:&lt;postmaster&gt;", which means the postmaster of the first domain in name order.
+    /// Null for "RCPT TO:&lt;postmaster&gt;", which means the postmaster of the host's first domain in name order.
     /// </param>
     public async ValueTask<RecipientVerdict> ResolveAsync(
         string localPart, string? domain, CancellationToken cancellationToken)
@@ -282,12 +282,18 @@ public sealed class AccountDirectory : IDisposable
     }
 
     /// <summary>
-    /// Resolves the postmaster of the first domain, which is taken to be the operator's. This is the fallback for a
-    /// postmaster address that has no mailbox.
+    /// Resolves the postmaster of the first domain that the host has added, which is taken to be the operator's. This
+    /// is the fallback for a postmaster address that has no mailbox.
     /// </summary>
     private async ValueTask<RecipientVerdict> FirstPostmasterAsync(CancellationToken cancellationToken)
     {
-        var first = await FirstDomainsAsync(cancellationToken);
+        if (!_first.TryGet(1, out var first))
+        {
+            var version = _first.Version;
+            first = await _store.FindHostDomainAsync(cancellationToken) is { } found ? [found] : [];
+            _first.Set(1, first, version);
+        }
+
         if (first.IsEmpty || !AddressName.TryFold(AddressName.Postmaster, first[0].Name, out var name))
         {
             return Unknown;

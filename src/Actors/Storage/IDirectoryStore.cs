@@ -103,6 +103,13 @@ public interface IDirectoryStore
     ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
         string? after, int limit, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Returns the first domain in name order that the host has added. Only if there is none, it returns the first that
+    /// a tenant has added.
+    /// </summary>
+    internal async ValueTask<DomainRecord?> FindHostDomainAsync(CancellationToken cancellationToken) =>
+        (await ListDomainsAsync(null, 1, cancellationToken)).FirstOrDefault();
+
     ValueTask<ImmutableArray<AccountRecord>> ListAccountsAsync(
         string domain, string? after, int limit, CancellationToken cancellationToken);
 

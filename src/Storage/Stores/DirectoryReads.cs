@@ -39,6 +39,12 @@ internal static class DirectoryReads
         this ISqlSession session, string after, int limit) =>
         session.ListAsync(Domains + "WHERE folded > $1 ORDER BY folded LIMIT $2", Domain, Folded.Domain(after), limit);
 
+    public static ValueTask<DomainRecord?> FindHostDomainAsync(this ISqlSession session) =>
+        session.FindAsync(
+            Domains + "WHERE folded = coalesce((SELECT min(h.folded) FROM domain h WHERE h.was_claimed = 0), "
+            + "(SELECT min(c.folded) FROM domain c))",
+            Domain);
+
     /// <summary>Lists the domains of one tenant.</summary>
     public static ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
         this ISqlSession session, TenantId tenant, string after, int limit) =>

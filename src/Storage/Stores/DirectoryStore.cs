@@ -31,6 +31,9 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
         string localPart, string domain, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => session.FindAliasAsync(localPart, domain), cancellationToken);
 
+    ValueTask<DomainRecord?> IDirectoryStore.FindHostDomainAsync(CancellationToken cancellationToken) =>
+        engine.ReadAsync(static session => session.FindHostDomainAsync(), cancellationToken);
+
     public ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
         string? after, int limit, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => session.ListDomainsAsync(after ?? "", limit), cancellationToken);

@@ -82,7 +82,10 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
                     return DirectoryChange.NotFound;
                 }
 
-                _ = await session.InsertDomainAsync(tenant.Name, claim.Name, time.GetUtcNow()).ConfigureAwait(false);
+                var added = await session.InsertDomainAsync(tenant.Name, claim.Name, time.GetUtcNow())
+                    .ConfigureAwait(false);
+                _ = await session.RunAsync("UPDATE domain SET was_claimed = 1 WHERE id = $1", added.Id.Value)
+                    .ConfigureAwait(false);
                 return DirectoryChange.Done;
             },
             cancellationToken);

@@ -33,6 +33,9 @@ internal sealed class TwoFormDirectory(IDirectoryStore store) : IDirectoryStore
         string localPart, string domain, CancellationToken cancellationToken) =>
         FirstAsync(domain, form => store.FindAliasAsync(localPart, form, cancellationToken));
 
+    ValueTask<DomainRecord?> IDirectoryStore.FindHostDomainAsync(CancellationToken cancellationToken) =>
+        store.FindHostDomainAsync(cancellationToken);
+
     public ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
         string? after, int limit, CancellationToken cancellationToken) =>
         store.ListDomainsAsync(after, limit, cancellationToken);

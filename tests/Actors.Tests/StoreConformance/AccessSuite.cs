@@ -96,6 +96,22 @@ public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    public async Task The_domain_of_the_host_is_a_claimed_one_only_if_there_is_no_other()
+    {
+        await Store.Tenants.AddAsync("Acme", new(), Token);
+        var claim = new DomainClaim(
+            (await Store.Tenants.FindAsync("Acme", Token))!.Id, "Acme", "a.test", "proof", Time.GetUtcNow());
+        var claims = new DomainClaimStore(Sql, Time);
+        await claims.AddAsync(claim, Token);
+        await claims.ActivateAsync(claim, Token);
+        Assert.Equal("a.test", (await Store.Directory.FindHostDomainAsync(Token))?.Name);
+
+        await Store.Directory.AddDomainAsync("Host", "b.test", Token);
+
+        Assert.Equal("b.test", (await Store.Directory.FindHostDomainAsync(Token))?.Name);
+    }
+
+    [Fact]
     public async Task A_time_step_and_a_challenge_are_taken_once_and_the_account_shows_the_factor()
     {
         var (alice, now, factors) =

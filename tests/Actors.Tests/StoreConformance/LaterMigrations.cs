@@ -38,7 +38,7 @@ internal static class LaterMigrations
 
     private const string UndoAccess =
         "DROP TABLE administrator; DROP TABLE api_token; DROP TABLE audit; DROP TABLE domain_claim; "
-        + "ALTER TABLE account DROP COLUMN suspended_by_host; ";
+        + "ALTER TABLE account DROP COLUMN suspended_by_host; ALTER TABLE domain DROP COLUMN was_claimed; ";
 
     private const string UndoSecrets =
         "DROP TABLE data_key; DROP TABLE wrapped_data_key; DROP TABLE IF EXISTS master_key_holder; ";

@@ -178,6 +178,15 @@ public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>
     }
 
     [Fact]
+    public async Task A_domain_that_a_tenant_adds_does_not_get_the_mail_for_the_postmaster_of_the_host()
+    {
+        await node.OkAsync("domain add 0.test", await node.AddTenantAsync("1.test"));
+        await node.OkAsync("domain approve 0.test");
+
+        Assert.Equivalent(await ResolveAsync("1.test"), await ResolveAsync(null));
+    }
+
+    [Fact]
     public async Task A_claim_or_an_import_does_not_reveal_or_take_the_domain_of_another_tenant()
     {
         var own = await node.AddTenantAsync("curious.test");

@@ -62,6 +62,9 @@ CREATE TABLE domain_claim (
     PRIMARY KEY (tenant, ascii_name)
 );
 
+-- 1 if the domain began as a tenant's claim. Its postmaster does not get the mail for the host's.
+ALTER TABLE domain ADD COLUMN was_claimed INTEGER NOT NULL DEFAULT 0;
+
 -- 1 while a suspension is the host's, which the tenant cannot lift. Until now, only the host could suspend a user.
 ALTER TABLE account ADD COLUMN suspended_by_host INTEGER NOT NULL DEFAULT 0;
 UPDATE account SET suspended_by_host = 1 WHERE suspended;
