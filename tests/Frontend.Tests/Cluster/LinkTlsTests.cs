@@ -116,6 +116,20 @@ public sealed class LinkTlsTests : IDisposable
         Assert.Equal(0, read);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_connection_that_sends_nothing_is_closed(bool isTls)
+    {
+        await using var one = await LinkHost.StartAsync(
+            1, options: isTls ? Tls(_authority.Issue("one")) : null,
+            settings: "akka.remote { handshake-timeout = 200ms, dot-netty.tcp.connection-timeout = 200ms }");
+        using var client = new TcpClient();
+        await client.ConnectAsync("127.0.0.1", one.Port, TestContext.Current.CancellationToken);
+        await client.GetStream().CopyToAsync(Stream.Null, TestContext.Current.CancellationToken)
+            .WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+    }
+
     [Fact]
     public async Task A_node_with_and_a_node_without_tls_do_not_link_and_both_say_what_to_do()
     {
