@@ -41,7 +41,7 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
         Receive<Changed>(changed => Report((shard, _) => shard == changed.Shard));
         Receive<Left>(left => Wake([.. left.Shards.Select(static shard => shard.Shard)]));
         Receive<Wanted>(wanted => Send(wanted.By, [.. Read(wanted.Shards)]));
-        Receive<Arrived>(arrived => Settle(arrived.Shards, arrived.IsStale));
+        Receive<Arrived>(arrived => Settle(arrived.Shards, arrived.IsStale, SourceState.BitOf(arrived.From)));
     }
 
     public enum Tick
@@ -66,17 +66,20 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
             .Select(static one => new ReportedPermit(
                 one.Source!.Value, one.Row.Binding, one.Row.Connection, one.Row.IsPending))
             .ToLookup(static permit => permit.Source.Shard);
-        var (applied, isStale) = (ImmutableArray.CreateBuilder<ShardReports>(), false);
+        var (completed, isStale) = (ImmutableArray.CreateBuilder<ShardReports>(), false);
         foreach (var shard in reports.IsDead(from) ? [] : Read(report.Shards))
         {
             if (reports.Find(shard.Shard) is { } own && own.Shard == shard)
             {
                 isStale |= own.Apply(from, report.Version, report.Parts, permits[shard.Shard]);
-                applied.Add(own);
+                if (own.ReportedVersion(from) == report.Version)
+                {
+                    completed.Add(own);
+                }
             }
         }
 
-        return new(applied.DrainToImmutable(), isStale);
+        return new(from, completed.DrainToImmutable(), isStale);
     }
 
     protected override void PreStart()
@@ -201,7 +204,7 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
         Settle(shards, isStale: false);
     }
 
-    private void Settle(ImmutableArray<ShardReports> shards, bool isStale)
+    private void Settle(ImmutableArray<ShardReports> shards, bool isStale, uint holders = SourceState.AllHolders)
     {
         foreach (var shard in shards)
         {
@@ -212,7 +215,7 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
             }
         }
 
-        Wake([.. shards.Select(static shard => shard.Shard.Shard)]);
+        Wake([.. shards.Select(static shard => shard.Shard.Shard)], holders);
         if (isStale)
         {
             GatherLater();
@@ -222,18 +225,22 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
     /// <summary>
     /// Makes the running entities read the reports, and starts an entity for every other reported source.
     /// </summary>
-    private void Wake(HashSet<ShardId> shards)
+    /// <param name="holders">
+    /// The nodes whose permits may have changed. Waking the other entities too would make every node's work grow with
+    /// the connections of the whole cluster.
+    /// </param>
+    private void Wake(HashSet<ShardId> shards, uint holders = SourceState.AllHolders)
     {
         foreach (var group in shards.Select(ShardGroup.Of).Distinct())
         {
             foreach (var entity in _parts.Live.Find(
-                group, entity => entity.IdleAt == LiveEntity.Never && shards.Contains(entity.Shard)))
+                group, entity => (entity.Interests & holders) != 0 && shards.Contains(entity.Shard)))
             {
                 entity.Actor.Tell(SourceProtocol.CheckReports.Instance, ActorRefs.NoSender);
             }
         }
 
-        foreach (var source in shards.SelectMany(shard => _reports.Find(shard)?.Untaken() ?? []))
+        foreach (var source in shards.SelectMany(shard => _reports.Find(shard)?.Untaken(holders) ?? []))
         {
             _relay.Tell(EntityAddress.Of(source), SourceProtocol.CheckReports.Instance);
         }
@@ -248,6 +255,7 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
 
     public sealed record Wanted(NodePeer By, ReportRequest Shards);
 
+    /// <param name="Shards">The shards whose report is complete with this part.</param>
     /// <param name="IsStale">True if a release has overtaken the report, so another one is needed.</param>
-    public sealed record Arrived(ImmutableArray<ShardReports> Shards, bool IsStale);
+    public sealed record Arrived(NodePeer From, ImmutableArray<ShardReports> Shards, bool IsStale);
 }

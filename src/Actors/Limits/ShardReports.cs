@@ -55,12 +55,16 @@ internal sealed class ShardReports(
         }
     }
 
-    /// <summary>Returns the sources whose reported permits no entity has taken yet.</summary>
-    public HomeKey[] Untaken()
+    /// <summary>Returns the sources with reported permits of these nodes that no entity has taken yet.</summary>
+    public HomeKey[] Untaken(uint holders)
     {
         lock (_gate)
         {
-            return _untaken.Count == 0 ? [] : [.. _untaken.Keys];
+            return _untaken.Count == 0 ? [] :
+            [
+                .. _untaken.Where(one => one.Value.Exists(row => (SourceState.BitOf(row.Permit.Holder) & holders) != 0))
+                    .Select(static one => one.Key),
+            ];
         }
     }
 
@@ -172,13 +176,13 @@ internal sealed class ShardReports(
         }
     }
 
-    /// <summary>Drops what two later reports have superseded, in case its entity never started.</summary>
+    /// <summary>Keeps only the latest complete report, in case an entity never started or a part was lost.</summary>
     private void DropUntaken(NodePeer node)
     {
         var complete = _holders[node].Version;
         foreach (var (source, permits) in _untaken)
         {
-            permits.RemoveAll(one => one.Permit.Holder == node && one.State.Version < complete);
+            permits.RemoveAll(one => one.Permit.Holder == node && one.State.Version != complete);
             _ = permits.Count == 0 && _untaken.Remove(source);
         }
     }

@@ -223,7 +223,7 @@ internal sealed class SourceActor : UntypedActor
         }
 
         // Reports that arrive from now on make this entity look again.
-        _live.IdleAt = LiveEntity.Never;
+        _live.Interests = SourceState.AllHolders;
         var shard = reports.Find(_live.Shard);
         if (_state.Shard is { IsOver: true })
         {
@@ -287,6 +287,7 @@ internal sealed class SourceActor : UntypedActor
             _state.IsCounted = isOccupied;
         }
 
+        _live.Interests = _state.Waiting is null ? _state.Holders : SourceState.AllHolders;
         if (HoldsPermits)
         {
             _live.IdleAt = LiveEntity.Never;

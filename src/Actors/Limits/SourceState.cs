@@ -8,11 +8,17 @@ namespace MailCluster.Actors.Limits;
 /// <param name="reports">Null on a single node.</param>
 internal sealed class SourceState(PermitReports? reports)
 {
+    /// <summary>The set of bits that contains every node.</summary>
+    public const uint AllHolders = uint.MaxValue;
+
     private Dictionary<Permit, PermitState>? _permits;
     private BindingTally _tally;
     private BindingCounts[] _windows = [];
 
     public int PermitCount => _permits?.Count ?? 0;
+
+    /// <summary>The <see cref="BitOf"/> of each node that has had a permit since the source last had none.</summary>
+    public uint Holders { get; private set; }
 
     public bool HasWindows => _windows.Length > 0;
 
@@ -34,6 +40,9 @@ internal sealed class SourceState(PermitReports? reports)
     /// <summary>The nodes that have cached a refusal and must be told when a permit is free.</summary>
     public ImmutableArray<NodePeer> Refused { get; set; } = [];
 
+    /// <summary>Nodes may share a bit, which only costs an entity a needless look at a report.</summary>
+    public static uint BitOf(NodePeer holder) => 1u << (holder.Id.Value % 32);
+
     public int CountOf(string binding) => _tally.Of(binding);
 
     public PermitState? Find(Permit permit) =>
@@ -44,6 +53,7 @@ internal sealed class SourceState(PermitReports? reports)
         Remove(permit);
         (_permits ??= []).Add(permit, state);
         _tally.Add(state.Binding, 1);
+        Holders |= BitOf(permit.Holder);
         reports?.Count(permit.Holder, 1);
     }
 
@@ -55,6 +65,7 @@ internal sealed class SourceState(PermitReports? reports)
         }
 
         _tally.Add(state.Binding, -1);
+        Holders = _permits.Count == 0 ? 0 : Holders;
         reports?.Count(permit.Holder, -1);
         return true;
     }

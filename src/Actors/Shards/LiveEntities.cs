@@ -10,6 +10,7 @@ internal sealed class LiveEntity(IActorRef actor, ShardId shard)
     public const int Never = int.MaxValue;
 
     private volatile int _idleAt;
+    private volatile uint _interests;
 
     public IActorRef Actor => actor;
 
@@ -20,6 +21,13 @@ internal sealed class LiveEntity(IActorRef actor, ShardId shard)
     {
         get => _idleAt;
         set => _idleAt = value;
+    }
+
+    /// <summary>For a source: the nodes whose permit reports it must read, as a set of bits.</summary>
+    public uint Interests
+    {
+        get => _interests;
+        set => _interests = value;
     }
 
     /// <summary>True if the entity counts against its shard group's limit.</summary>

@@ -28,7 +28,13 @@ internal sealed class LimitsNode : IDisposable
         Shards = shards;
         _time = new NodeTime(scheduler);
         Homes = new OneHome(self, shards);
-        var system = SimulatedActors.Start(scheduler.Post, _time, NullLoggerFactory.Instance, _meters);
+        var system = SimulatedActors.Start(
+            turn =>
+            {
+                Turns++;
+                scheduler.Post(turn);
+            },
+            _time, NullLoggerFactory.Instance, _meters);
         var transport = new SimulatedTransport(network, self, Homes, system, _meters, NullLoggerFactory.Instance)
         {
             Alter = bug ?? (static message => message),
@@ -56,6 +62,9 @@ internal sealed class LimitsNode : IDisposable
     public SimulatedLinks Links { get; }
 
     public SourceLimits Limits { get; }
+
+    /// <summary>The number of times that an actor of this node has run.</summary>
+    public long Turns { get; private set; }
 
     public long Connections { get; set; }
 
