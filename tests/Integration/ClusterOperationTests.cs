@@ -43,6 +43,31 @@ public sealed class ClusterOperationTests
         }
     }
 
+    /// <summary>These are the addresses that the chart sets for IPv6 pods and for dual-stack pods.</summary>
+    [Theory]
+    [InlineData("[::1]")]
+    [InlineData("127.0.0.1")]
+    public void Nodes_that_listen_on_both_address_families_form_a_cluster(string advertised)
+    {
+        using Workplace files = new();
+        MakeLinkCertificate(files);
+        using NodeCluster cluster = NodeCluster.Start(2, 4, Configure, isLoopback: true);
+
+        for (int user = 1; user <= 4; user++)
+        {
+            cluster[1].Deliver(user, Message);
+            Assert.Single(cluster[2].Mailbox(user));
+        }
+
+        void Configure(NodeSettings settings)
+        {
+            int port = FreePort.On("0.0.0.0");
+            settings.Root["Cluster"]!["Endpoint"] = $"[::]:{port}";
+            settings.Root["Node"]!["AdvertisedAddress"] = $"{advertised}:{port}";
+            UseMutualTls(settings, files);
+        }
+    }
+
     [Fact]
     public void A_node_that_is_cut_off_from_its_peers_is_not_ready_and_accepts_mail_into_the_queue()
     {
