@@ -17,6 +17,7 @@ gssapi=('/usr/lib*/*/gssntlmssp/gssntlmssp.so:gss-ntlmssp')
 needs() {
   case $1 in
     Lint) echo flake8:flake8 mypy:mypy shellcheck:shellcheck ;;
+    Shared.Tests) echo sieve-test:dovecot-sieve ;;
     Actors.Tests) echo "${postgres[@]}" pgbouncer:pgbouncer ;;
     Remote.Tests) echo /usr/sbin/opendkim:opendkim openssl:openssl ;;
     Frontend.Tests) echo promtool:prometheus "${gssapi[@]}" "${postgres[@]}" ;;

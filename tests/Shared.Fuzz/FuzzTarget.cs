@@ -22,6 +22,7 @@ public sealed record FuzzTarget(string Name, FuzzBody Run)
         Of<ImapSessionTarget>(),
         Of<SaslTarget>(),
         Of<SaslBase64Target>(),
+        Of<SieveTarget>(),
     ];
 
     /// <summary>Returns the seed inputs, which always include the empty input.</summary>

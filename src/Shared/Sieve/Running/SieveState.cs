@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace MailCluster.Shared.Sieve.Running;
+
+/// <summary>The state that passes from one script to the next during a delivery.</summary>
+internal sealed class SieveState(SieveInput input)
+{
+    private int _edits;
+
+    public SieveInput Input => input;
+
+    public SieveHeader Header { get; private set; } = input.Header;
+
+    /// <summary>Null while the header is unchanged.</summary>
+    public SieveHeader? EditedHeader => Header == input.Header ? null : Header;
+
+    /// <summary>The size includes the edits of the header (RFC 5293 §7).</summary>
+    public long Size => input.Size + (EditedHeader is null ? 0 : Header.Length - input.Header.Length);
+
+    /// <summary>The internal variable of RFC 5232 §3.</summary>
+    public ImmutableArray<string> Flags { get; set; } = [];
+
+    public ImmutableArray<DuplicateMark> Marks { get; set; } = [];
+
+    /// <summary>The first data that was missing from the input. The run ends when this is set.</summary>
+    public SieveNeed? Need { get; set; }
+
+    /// <summary>The line of the command or test that is running.</summary>
+    public int Line { get; set; }
+
+    /// <summary>Returns 32 hexadecimal digits that identify a list of strings.</summary>
+    public static string Hash(params string?[] parts) => Convert.ToHexStringLower(
+        SHA256.HashData(Encoding.UTF8.GetBytes(string.Concat(parts.Select(static part => $"{part?.Length}:{part}")))),
+        0, 16);
+
+    public void Edit(SieveHeader header)
+    {
+        if (header != Header && ++_edits > SieveLimits.HeaderEdits)
+        {
+            throw new SieveException($"The script edits the header more than {SieveLimits.HeaderEdits} times.");
+        }
+
+        Header = header;
+    }
+
+    /// <summary>Returns the fields with these names, in the order of the names (RFC 5260 §6).</summary>
+    public List<SieveField> Fields(List<string> names)
+    {
+        var fields = new List<SieveField>();
+        foreach (var name in names)
+        {
+            input.Work.Spend(10 + (4L * Header.Fields.Length));
+            foreach (var field in Header.Fields)
+            {
+                if (field.Is(name))
+                {
+                    input.Work.Spend(50);
+                    fields.Add(field);
+                }
+            }
+        }
+
+        return fields;
+    }
+
+    /// <summary>Like Fields, but only the field that ":index" and ":last" select, if the node has them.</summary>
+    public List<SieveField> Fields(List<string> names, Syntax.SieveNode node)
+    {
+        var fields = Fields(names);
+        return node.Tag("index")?.Value.Number is not { } index ? fields
+            : index > fields.Count ? []
+            : [fields[node.Has("last") ? fields.Count - (int)index : (int)index - 1]];
+    }
+}
