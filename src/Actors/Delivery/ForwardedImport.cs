@@ -3,7 +3,6 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Shards;
 using MailCluster.Shared;
-using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Delivery;

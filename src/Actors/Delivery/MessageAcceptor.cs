@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
-using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;

@@ -1,5 +1,4 @@
 using MailCluster.Actors.Cluster;
-using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Shared;

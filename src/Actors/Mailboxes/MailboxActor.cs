@@ -1,10 +1,7 @@
-using System.Globalization;
 using Akka.Actor;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Runtime;
-using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
-using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Mailboxes;

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Cluster;
 using MailCluster.Shared;
-using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Runtime;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster.Wire;

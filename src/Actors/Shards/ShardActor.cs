@@ -1,5 +1,4 @@
 using Akka.Actor;
-using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Runtime;
 
 namespace MailCluster.Actors.Shards;

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using MailCluster.Actors.Cluster;
-using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared.Cluster;
 

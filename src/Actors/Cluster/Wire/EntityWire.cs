@@ -2,7 +2,6 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
-using MailCluster.Shared.Mailboxes.Folders;
 using Kind = MailCluster.Actors.Cluster.Wire.Body.KindOneofCase;
 
 namespace MailCluster.Actors.Cluster.Wire;

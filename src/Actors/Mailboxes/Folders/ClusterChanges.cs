@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
-using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Shards;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
