@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Actor;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;

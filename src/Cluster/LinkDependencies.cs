@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;

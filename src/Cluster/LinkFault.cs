@@ -1,5 +1,4 @@
 using MailCluster.Actors.Cluster.Wire;
-using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 

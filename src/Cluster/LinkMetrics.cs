@@ -1,8 +1,6 @@
 using System.Diagnostics.Metrics;
-using Google.Protobuf;
 using Google.Protobuf.Collections;
 using MailCluster.Actors;
-using MailCluster.Actors.Cluster.Wire;
 
 namespace MailCluster.Frontend.Cluster;
 

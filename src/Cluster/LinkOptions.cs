@@ -1,5 +1,3 @@
-using MailCluster.Actors.Cluster;
-
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>Limits and intervals of the links between nodes.</summary>

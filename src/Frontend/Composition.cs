@@ -33,7 +33,6 @@ using MailCluster.Shared;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.Logging;
 using ActorSystem = Akka.Actor.ActorSystem;
 
 namespace MailCluster.Frontend;

@@ -22,7 +22,6 @@ using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.Logging;
 using ActorSystem = Akka.Actor.ActorSystem;
 
 namespace MailCluster.Frontend;

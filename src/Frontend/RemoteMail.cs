@@ -24,7 +24,6 @@ using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 using MailCluster.Storage;
-using Microsoft.Extensions.Logging;
 using ActorSystem = Akka.Actor.ActorSystem;
 using Route = MailCluster.Remote.Routing.Route;
 using RouteOptions = MailCluster.Remote.Routing.RouteOptions;

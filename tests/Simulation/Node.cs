@@ -4,7 +4,6 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
-using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Simulation.Store;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using MailCluster.Storage.Stores;
 
 namespace MailCluster.Storage.Secrets;
 

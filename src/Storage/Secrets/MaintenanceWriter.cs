@@ -1,6 +1,5 @@
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
-using MailCluster.Storage.Stores;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Storage.Secrets;

@@ -1,5 +1,3 @@
-using MailCluster.Storage.Stores;
-
 namespace MailCluster.Storage.Secrets;
 
 /// <summary>How many values of a column are in each state.</summary>

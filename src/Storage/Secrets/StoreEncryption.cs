@@ -1,5 +1,4 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Stores;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Secrets;

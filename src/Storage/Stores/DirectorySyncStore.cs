@@ -213,10 +213,13 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
     private static async ValueTask<bool> ChangeUserAsync(ISqlSession session, SyncStep step)
     {
         var (user, domain) = (step.User!.Id, step.Address.Domain.Id.Value);
-        return await (step.Action == SyncAction.Link
-            ? session.RunAsync(Link, user, domain, step.Key, step.Address.Name)
-            : session.RunAsync(step.Action == SyncAction.Suspend ? Suspend : Resume, user, domain))
-            .ConfigureAwait(false) > 0;
+        if (step.Action == SyncAction.Link)
+        {
+            return await session.RunAsync(Link, user, domain, step.Key, step.Address.Name).ConfigureAwait(false) > 0;
+        }
+
+        var sql = step.Action == SyncAction.Suspend ? Suspend : Resume;
+        return await session.RunAsync(sql, user, domain).ConfigureAwait(false) > 0;
     }
 
     private async ValueTask<List<SyncStep>> WriteAsync(ISqlSession session, DomainRecord domain, List<SyncStep> batch)

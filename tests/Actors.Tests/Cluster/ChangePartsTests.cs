@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using MailCluster.Actors.Mailboxes.Folders;
-using MailCluster.Actors.Outbound;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;

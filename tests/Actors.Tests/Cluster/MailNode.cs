@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
-using MailCluster.Actors.Shards;
 using MailCluster.Actors.Tests.Delivery;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Shared;

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;

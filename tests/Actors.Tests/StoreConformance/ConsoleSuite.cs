@@ -6,7 +6,6 @@ using MailCluster.Shared.Tracing;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
-using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;

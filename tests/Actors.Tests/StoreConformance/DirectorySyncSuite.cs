@@ -2,7 +2,6 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
-using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;

@@ -5,7 +5,6 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Shards;
-using MailCluster.Frontend.Cluster;
 using MailCluster.Shared;
 using Xunit;
 

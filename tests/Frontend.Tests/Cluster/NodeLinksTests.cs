@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using MailCluster.Actors.Cluster;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Shared.Cluster;
 using Microsoft.Extensions.Logging;

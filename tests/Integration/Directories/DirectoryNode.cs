@@ -171,9 +171,11 @@ internal sealed class DirectoryAuthority : IDisposable
         using X509Certificate2 certificate = Issue(name, address);
         place.Write("ca.pem", Pem);
         place.Write("cert.pem", certificate.ExportCertificatePem());
-        File.SetUnixFileMode(
-            place.Write("key.pem", certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem()),
-            UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        var key = place.Write("key.pem", certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
+        if (!OperatingSystem.IsWindows())
+        {
+            File.SetUnixFileMode(key, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        }
     }
 
     public void Dispose() => Root.Dispose();

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using MailCluster.Integration.Support;
 using PuppeteerSharp;
 using Xunit;
 

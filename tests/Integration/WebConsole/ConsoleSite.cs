@@ -49,7 +49,7 @@ public sealed class ConsoleSite : IAsyncDisposable
             settings =>
             {
                 // The browser competes with the nodes for the CPU, which must not cost them their leases.
-                settings.Root["Cluster"]!["LeaseDuration"] = "00:00:10";
+                settings.Root[nameof(Cluster)]!["LeaseDuration"] = "00:00:10";
                 Configure(settings);
             },
             isLoopback: true);

@@ -95,7 +95,7 @@ internal static partial class PageTable
         await tenant.Site.ApiAsync(HttpMethod.Delete, $"users/{address}");
     }
 
-    private static Task AddInfoAliasAsync(ConsoleTenant tenant) => tenant.Site.ApiAsync(
+    private static async Task AddInfoAliasAsync(ConsoleTenant tenant) => await tenant.Site.ApiAsync(
         HttpMethod.Post, "aliases",
         new { address = $"info@{tenant.Domain}", targets = (string[])[tenant.User, tenant.Colleague] });
 }

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
-using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Limits;
 using MailCluster.Shared.Cluster;
 using MailCluster.Testing;

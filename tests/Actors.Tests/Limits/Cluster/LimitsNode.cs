@@ -1,8 +1,6 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Cluster;
-using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Limits;
-using MailCluster.Actors.Shards;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Shared.Cluster;
 using MailCluster.Testing;

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Google.Protobuf;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Limits;
