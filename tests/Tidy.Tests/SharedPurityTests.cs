@@ -59,7 +59,8 @@ public sealed class SharedPurityTests
     [InlineData("Cluster", "Storage", "Remote")]
     [InlineData("Admin", "Cluster", "Messages")]
     [InlineData("Import", "Admin")]
-    [InlineData("Frontend", "Import", "Conformance", "LoadTest")]
+    [InlineData("Web", "Import")]
+    [InlineData("Frontend", "Web", "Conformance", "LoadTest")]
     public void A_layer_refers_only_to_the_one_below(string project, params string[] below) => Assert.Equal(
         below.Select(name => $"MailCluster.{name}"),
         XDocument.Parse(Repository.Read($"src/{project}/MailCluster.{project}.csproj")).Descendants("ProjectReference")

@@ -37,6 +37,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", $"mailboxes/{Ann}/folders/ended", """{"folders":[1]}"""),
         ("POST", $"mailboxes/{Ann}/removed/restore", """{"since":"2026-01-01T00:00:00Z","messages":["A"]}"""),
         ("POST", "administrators", """{"name":"root","password":"long enough","role":"help-desk","tenant":"t"}"""),
+        ("PUT", "administrators/put", """{"password":"long enough","role":"help-desk","tenant":"t"}"""),
         ("PUT", "administrators/root/password", """{"password":"long enough"}"""),
         ("POST", "tokens", """{"name":"k","tenant":"t","scope":"read","expires":"2999-01-01T00:00:00Z","role":null}"""),
         ("PUT", "tenants/t/second-factor", """{"required":false}"""),

@@ -66,7 +66,7 @@ public sealed class ServeTests : IDisposable
             string[] shown = [.. node.Output.Where(line => line.Contains(" administrator", StringComparison.Ordinal))];
             Assert.Equal(2, shown.Length);
             Assert.Equal(isFirst ? shown : logins, logins = shown);
-            var words = shown[1].Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            var words = shown[1].Split('\t');
 
             var login = await ShellAsync(
                 $"jar={Data}/cookies; token=$(curl -sS -c $jar {url}/login | grep -o 'name=\"token\" value=\"[^\"]*'); "

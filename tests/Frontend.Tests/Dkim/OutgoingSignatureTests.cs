@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Http.Json;
-using System.Net.Mail;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
@@ -8,6 +7,8 @@ using System.Text.RegularExpressions;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Testing.Dns;
+using MailKit.Net.Smtp;
+using MailKit.Security;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using MimeKit;
@@ -122,9 +123,15 @@ public sealed partial class OutgoingSignatureTests : IAsyncLifetime
         patience.CancelAfter(TimeSpan.FromMinutes(2));
         var receiving = ReceiveAsync(patience.Token);
         var port = _node.Node.Listeners.Single(static listener => listener.Binding == "submission").Endpoint.Port;
-        using (var client = new SmtpClient("127.0.0.1", port) { Credentials = new NetworkCredential(User, Password) })
+        using (var client = new SmtpClient())
         {
-            await client.SendMailAsync(User, "bob@remote.test", "Signed", "Hello.", patience.Token);
+            using var sent = new MimeMessage(
+                [MailboxAddress.Parse(User)], [MailboxAddress.Parse("bob@remote.test")], "Signed",
+                new TextPart { Text = "Hello." });
+            await client.ConnectAsync("127.0.0.1", port, SecureSocketOptions.None, patience.Token);
+            await client.AuthenticateAsync(User, Password, patience.Token);
+            await client.SendAsync(sent, patience.Token);
+            await client.DisconnectAsync(quit: true, patience.Token);
         }
 
         using var stream = new MemoryStream(await receiving);

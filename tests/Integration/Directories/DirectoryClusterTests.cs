@@ -28,7 +28,8 @@ public sealed class DirectoryClusterTests
         Until.True(
             () => Syncs() > 0, "a node has synced", TimeSpan.FromMinutes(3), () => cluster[1].Log + cluster[2].Log);
         Assert.All(
-            (int[])[1, 2], node => Assert.Equal("OK", DirectoryNode.Login(cluster[node], "bob@staff.test", "bob-secret")));
+            (int[])[1, 2],
+            node => Assert.Equal("OK", DirectoryNode.Login(cluster[node], "bob@staff.test", "bob-secret")));
         Assert.Equal(1, Syncs());
         Assert.Contains(
             "no changes", cluster.Admin(2, "directory", "sync", "--tenant", "staff"), StringComparison.Ordinal);

@@ -59,9 +59,13 @@ public sealed class SieveActionTests
     [InlineData("set 'a#' '';", 1025, "more than 1024 variables")]
     [InlineData("if duplicate :uniqueid '#' { }", 17, "more than 16")]
     [InlineData("set 'a' 'x${a}${a}';", 5000, "takes too long")]
-    public void A_run_beyond_a_limit_fails(string command, int count, string cause) =>
-        A_failing_script_keeps_the_message_and_says_why(
-            string.Concat(Enumerable.Range(0, count).Select(n => string.Join($"{n}", command.Split('#')))), cause);
+    public void A_run_beyond_a_limit_fails(string command, int count, string cause)
+    {
+        var commands = Enumerable.Range(0, count).Select(n => string.Join($"{n}", command.Split('#')));
+        var result = Run(string.Concat(commands));
+        Assert.Equal("keep", SieveRig.Describe(result));
+        Assert.Contains(cause, result.Error?.Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void Included_scripts_share_only_global_variables()
