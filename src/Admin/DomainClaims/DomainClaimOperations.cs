@@ -108,10 +108,16 @@ internal sealed class DomainClaimOperations(
         Caller caller, string action, DomainClaim claim, CancellationToken cancellationToken)
     {
         using var audit = caller.Audit(action, claim.Tenant, claim.Name).Set("state", "pending", "active");
-        var change = await claims.ActivateAsync(claim, cancellationToken);
-        return change == DirectoryChange.AlreadyExists
-            ? Refusal.Conflict("The domain is in use", $"{claim.Name} is already hosted here. The host can move it.")
-            : Refusal.From(change, "pending domain", claim.Name);
+        return await claims.ActivateAsync(claim, caller.IsHost, cancellationToken) switch
+        {
+            DirectoryChange.AlreadyExists => Refusal.Conflict(
+                "The domain is in use", $"{claim.Name} is already hosted here. The host can move it."),
+            DirectoryChange.Conflict => Refusal.Conflict(
+                "Too many domains",
+                "A tenant can activate as many domains as it may have users, and at least "
+                + $"{DomainClaimStore.ActiveAllowance}. Remove a domain, or ask the host to approve {claim.Name}."),
+            var change => Refusal.From(change, "pending domain", claim.Name),
+        };
     }
 
     private async Task<Outcome<DomainClaimView>> WithClaimAsync(

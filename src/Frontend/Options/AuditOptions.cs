@@ -10,5 +10,5 @@ internal static class AuditOptions
             "How long entries are kept. The default covers a yearly review. Entries name users, also erased ones."),
         reader.Number("MaxEntriesPerTenant", AuditLimits.Default.PerTenantMax, 1000, int.MaxValue,
             "The maximum number of entries of each tenant, and of the host itself. The oldest are deleted first. One "
-            + "tenant's changes never displace another's entries."));
+            + "tenant's changes never displace another's entries. Mailbox users' changes are counted separately."));
 }

@@ -69,7 +69,10 @@ internal sealed class AuditLog(ISqlEngine engine, TimeProvider time)
         },
         cancellationToken);
 
-    /// <summary>Deletes old entries, and the oldest of each tenant that has too many, in short transactions.</summary>
+    /// <summary>
+    /// Deletes old entries, and the oldest of each tenant that has too many, in short transactions. The entries of
+    /// mailbox users (role 1) are counted separately, so that a user cannot displace those of administrators.
+    /// </summary>
     public async Task TrimAsync(TimeSpan keepFor, int perTenantMax, CancellationToken cancellationToken)
     {
         await DeleteAsync("at < $2", (time.GetUtcNow() - keepFor).ToUnixTimeMilliseconds()).ConfigureAwait(false);
@@ -78,11 +81,18 @@ internal sealed class AuditLog(ISqlEngine engine, TimeProvider time)
                 "SELECT tenant FROM audit GROUP BY tenant HAVING count(*) > $1", perTenantMax),
             cancellationToken).ConfigureAwait(false))
         {
+            await TrimRolesAsync(tenant, "role = 1").ConfigureAwait(false);
+            await TrimRolesAsync(tenant, "role <> 1").ConfigureAwait(false);
+        }
+
+        async Task TrimRolesAsync(long tenant, string roles)
+        {
             var last = await engine.ReadAsync(
                 session => session.NumberAsync(
-                    "SELECT id FROM audit WHERE tenant = $1 ORDER BY id DESC LIMIT 1 OFFSET $2", tenant, perTenantMax),
+                    $"SELECT id FROM audit WHERE tenant = $1 AND {roles} ORDER BY id DESC LIMIT 1 OFFSET $2", tenant,
+                    perTenantMax),
                 cancellationToken).ConfigureAwait(false);
-            await DeleteAsync("tenant = $2 AND id <= $3", tenant, last ?? 0).ConfigureAwait(false);
+            await DeleteAsync($"tenant = $2 AND {roles} AND id <= $3", tenant, last ?? 0).ConfigureAwait(false);
         }
 
         async Task DeleteAsync(string condition, params object[] values)

@@ -17,6 +17,14 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
 {
     public const int PerTenantMax = 1000;
 
+    /// <summary>The number of domains that a tenant can activate, however low its user limit is.</summary>
+    public const int ActiveAllowance = 5;
+
+    /// <summary>Returns a row if the tenant has a user limit and has used up the domains that come with it.</summary>
+    private const string IsFull =
+        "SELECT t.id FROM tenant t, (SELECT count(*) AS claimed FROM domain WHERE tenant = $1 AND was_claimed = 1) d "
+        + "WHERE t.id = $1 AND d.claimed >= t.users_max AND d.claimed >= $2";
+
     private const string Rows =
         "SELECT c.tenant, t.name, c.name, c.proof, c.created FROM domain_claim c JOIN tenant t ON t.id = c.tenant WHERE ";
 
@@ -62,7 +70,11 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
     /// <summary>
     /// Replaces the claim with the domain. Returns AlreadyExists if either form of the name is hosted.
     /// </summary>
-    public Task<DirectoryChange> ActivateAsync(DomainClaim claim, CancellationToken cancellationToken) =>
+    /// <param name="byHost">
+    /// If false, the result is Conflict for a tenant that has claimed as many domains as it may have users. Each domain
+    /// brings a postmaster mailbox, which the user limit does not count.
+    /// </param>
+    public Task<DirectoryChange> ActivateAsync(DomainClaim claim, bool byHost, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             new ChangeNotice(claim.Name),
             async session =>
@@ -73,6 +85,12 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
                 if (hosted is not null)
                 {
                     return DirectoryChange.AlreadyExists;
+                }
+
+                if (!byHost && await session.NumberAsync(IsFull, claim.Tenant.Value, (long)ActiveAllowance)
+                    .ConfigureAwait(false) is not null)
+                {
+                    return DirectoryChange.Conflict;
                 }
 
                 if (await session.FindTenantAsync(claim.Tenant).ConfigureAwait(false) is not { } tenant

@@ -71,6 +71,20 @@ public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    public async Task The_entries_of_users_do_not_displace_those_of_administrators()
+    {
+        await RecordAsync(1, "admin");
+        foreach (var target in (string[])["a", "b", "c"])
+        {
+            await RecordAsync(1, target, role: 1);
+        }
+
+        await Log.TrimAsync(TimeSpan.FromDays(1), 2, Token);
+
+        Assert.Equal(["c", "b", "admin"], (await ListAsync(s_all)).Select(row => row.Target));
+    }
+
+    [Fact]
     public async Task The_administrators_tokens_and_claims_of_a_tenant_are_removed_with_it()
     {
         await Store.Tenants.AddAsync("Acme", new(), Token);
@@ -103,12 +117,39 @@ public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)
             (await Store.Tenants.FindAsync("Acme", Token))!.Id, "Acme", "a.test", "proof", Time.GetUtcNow());
         var claims = new DomainClaimStore(Sql, Time);
         await claims.AddAsync(claim, Token);
-        await claims.ActivateAsync(claim, Token);
+        await claims.ActivateAsync(claim, byHost: false, Token);
         Assert.Equal("a.test", (await Store.Directory.FindHostDomainAsync(Token))?.Name);
 
         await Store.Directory.AddDomainAsync("Host", "b.test", Token);
 
         Assert.Equal("b.test", (await Store.Directory.FindHostDomainAsync(Token))?.Name);
+    }
+
+    [Theory]
+    [InlineData(1, DomainClaimStore.ActiveAllowance)]
+    [InlineData(6, 6)]
+    [InlineData(null, 7)]
+    public async Task The_user_limit_bounds_the_domains_that_a_tenant_activates_itself(int? usersMax, int expected)
+    {
+        await Store.Tenants.AddAsync("Acme", new() { UsersMax = usersMax }, Token);
+        await Store.Directory.AddDomainAsync("Acme", "a.test", Token);
+        var (tenant, claims) = ((await Store.Tenants.FindAsync("Acme", Token))!.Id, new DomainClaimStore(Sql, Time));
+
+        foreach (var (index, label) in "abcdefg".Index())
+        {
+            Assert.Equal(
+                index < expected ? DirectoryChange.Done : DirectoryChange.Conflict,
+                await ActivateAsync($"{label}.a.test", byHost: false));
+        }
+
+        Assert.Equal(DirectoryChange.Done, await ActivateAsync("g.b.test", byHost: true));
+
+        async Task<DirectoryChange> ActivateAsync(string name, bool byHost)
+        {
+            var claim = new DomainClaim(tenant, "Acme", name, "proof", Time.GetUtcNow());
+            await claims.AddAsync(claim, Token);
+            return await claims.ActivateAsync(claim, byHost, Token);
+        }
     }
 
     [Fact]
@@ -146,9 +187,9 @@ public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(DirectoryChange.Done, await store.SetAsync(alice, false, byHost: true, audit, Token));
     }
 
-    private async Task RecordAsync(long tenant, string target)
+    private async Task RecordAsync(long tenant, string target, int role = 4)
     {
-        using var audit = new AuditScope(s_actor, "user.add", new TenantId(tenant), target, null);
+        using var audit = new AuditScope(s_actor with { Role = role }, "user.add", new TenantId(tenant), target, null);
         await Log.RecordAsync(audit, Token);
     }
 

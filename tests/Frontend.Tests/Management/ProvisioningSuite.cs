@@ -16,6 +16,29 @@ public abstract class ProvisioningSuite(ManagedNode node)
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task A_quota_that_a_tenant_has_set_outlasts_a_lower_default_until_the_host_removes_it()
+    {
+        var (d, quotas) = (await node.AddTenantAsync(), node.Service<QuotaOperations>());
+        var tenant = new Caller(
+            Role.TenantAdministrator, (await node.Running.Node.Store.Tenants.FindAsync(d, Cancelled))!.Id, "test");
+        await node.OkAsync($"quota set {d} --storage 2G");
+        Assert.Null(await PinAsync());
+
+        await node.OkAsync($"quota set {d} --storage 1G");
+
+        Assert.Equal(2L << 30, await QuotaAsync());
+        Assert.Contains($"ann@{d}", await node.OkAsync("audit --action quota"), StringComparison.Ordinal);
+        await node.OkAsync($"quota set ann@{d} --storage inherit --retention inherit");
+        Assert.Equal(RefusalKind.Forbidden, (await PinAsync())?.Kind);
+        Assert.Equal(1L << 30, await QuotaAsync());
+
+        Task<Refusal?> PinAsync() => quotas.ChangeAsync(tenant, QuotaLevel.Mailbox, $"ann@{d}", new("2G"), Cancelled);
+
+        async Task<long?> QuotaAsync() =>
+            (await quotas.FindAsync(tenant, QuotaLevel.Mailbox, $"ann@{d}", Cancelled)).Value!.Storage.Value;
+    }
+
+    [Fact]
     public async Task A_repeated_put_changes_nothing_and_get_returns_what_it_set()
     {
         var d = node.NewName();
