@@ -91,8 +91,11 @@ internal sealed class AcmeRig : IAsyncDisposable
     {
         await (_services?.DisposeAsync() ?? default);
         var options = Options(Folder, settings);
+        var protector = new SecretProtector();
+        using var encryption = new StoreEncryption(Engine, protector, null, Clock, NullLogger.Instance);
+        await encryption.OpenAsync(options.Store.MasterKeyFile, Token);
         var services = new ServiceCollection().AddMetrics().AddLogging();
-        services.AddSingleton<TimeProvider>(Clock).AddSingleton<ISqlEngine>(Engine).AddSingleton(new SecretProtector())
+        services.AddSingleton<TimeProvider>(Clock).AddSingleton<ISqlEngine>(Engine).AddSingleton(protector)
             .AddSingleton(Store.Directory).AddSingleton(Store.Tenants).AddSingleton<DnsMetrics>()
             .AddSingleton(new DnsOptions { Servers = [Dns.EndPoint], Tries = 1, Timeout = TimeSpan.FromSeconds(60) });
         services.AddAcme(options);

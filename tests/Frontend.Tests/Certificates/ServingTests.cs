@@ -5,6 +5,8 @@ using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Tests.Setup;
+using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 
@@ -139,6 +141,53 @@ public sealed class ServingTests
         await rig.RunAsync();
 
         Assert.True((await rig.ServedAsync(AcmeRig.Host)).MatchesHostname(AcmeRig.Host));
+    }
+
+    [Fact]
+    public async Task With_a_master_key_the_keys_are_stored_encrypted_and_served_after_a_restart()
+    {
+        await using var rig = await AcmeRig.StartAsync();
+        var file = Path.Combine(rig.Folder, "master.key");
+        await File.WriteAllTextAsync(file, MasterKey.Generate().FileText, Token);
+        await rig.RestartAsync($"Store:MasterKeyFile={file}");
+        await rig.RunAsync();
+        var issued = (await rig.ServedAsync(AcmeRig.Host)).Thumbprint;
+
+        await rig.RestartAsync($"Store:MasterKeyFile={file}");
+        await rig.AddDomainAsync("a.test", "mail");
+        await rig.RunAsync();
+
+        var served = await rig.ServedAsync(AcmeRig.Host);
+        Assert.True(served.HasPrivateKey && served.MatchesHostname(AcmeRig.Host));
+        Assert.Equal(issued, served.Thumbprint);
+        Assert.True((await rig.ServedAsync("mail.a.test")).MatchesHostname("mail.a.test"));
+        var keys = await rig.Engine.ReadAsync(
+            session => session.ListAsync(
+                "SELECT private_key FROM certificate_key UNION ALL SELECT private_key FROM acme_account",
+                row => row.Octets(0)),
+            Token);
+        Assert.Equal(3, keys.Length);
+        Assert.All(keys, key => Assert.True(key.AsSpan().StartsWith(DataKey.Marker)));
+    }
+
+    [Fact]
+    public async Task A_pending_domain_gets_no_certificate_until_it_is_active()
+    {
+        await using var rig = await AcmeRig.StartAsync();
+        await rig.AddDomainAsync("a.test");
+        var tenant = (await rig.Store.Tenants.FindAsync("a.test", Token))!.Id;
+        var claims = new DomainClaimStore(rig.Engine, rig.Clock);
+        var claim = new DomainClaim(tenant, "a.test", "new.test", "proof", rig.Clock.Now);
+        Assert.Equal(DirectoryChange.Done, await claims.AddAsync(claim, Token));
+        rig.Dns.Add("mail.new.test", AcmeRig.Here);
+
+        await rig.RunAsync();
+
+        Assert.Empty(rig.OrdersFor("mail.new.test"));
+        Assert.False((await rig.ServedAsync("mail.new.test")).MatchesHostname("mail.new.test"));
+        await claims.ActivateAsync(claim, byHost: false, Token);
+        await rig.RunAsync();
+        Assert.True((await rig.ServedAsync("mail.new.test")).MatchesHostname("mail.new.test"));
     }
 
     [Fact]
