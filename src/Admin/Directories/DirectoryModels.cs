@@ -103,6 +103,9 @@ internal sealed record SyncReport(
     public const string Done = "done";
     public const string Stopped = "stopped";
     public const string Failed = "failed";
+
+    [Description("The sync was asked to relink. If it stopped, the confirmation must ask for that again")]
+    public bool Relink { get; init; }
 }
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]

@@ -143,7 +143,10 @@ internal sealed class DirectorySync(
     {
         var (directory, started) = (claim.Directory, time.GetTimestamp());
         var report = new SyncReport(
-            SyncReport.Done, null, request.DryRun, time.GetUtcNow(), 0, null, 0, 0, new(), [], 0, []);
+            SyncReport.Done, null, request.DryRun, time.GetUtcNow(), 0, null, 0, 0, new(), [], 0, [])
+        {
+            Relink = request.Relink,
+        };
         var written = new List<SyncStep>();
         try
         {

@@ -17,6 +17,9 @@ internal enum QuotaLevel
 /// <summary>Manages the storage quota, warning level and retention time of tenants, domains and mailboxes.</summary>
 internal sealed class QuotaOperations(CallerDirectory lookup, IQuotaStore store, MailboxQuotas quotas)
 {
+    /// <summary>The title of the refusal that asks for a confirmation.</summary>
+    public const string ShorterRetention = "The retention time would be shorter";
+
     public static string NameOf(QuotaLevel level) => level.ToString().ToLowerInvariant();
 
     public static long? Percent(long? used, EffectiveLimits limits) =>
@@ -43,8 +46,14 @@ internal sealed class QuotaOperations(CallerDirectory lookup, IQuotaStore store,
             Percent(used, limits));
     }
 
+    public Task<Refusal?> ChangeAsync(
+        Caller caller, QuotaLevel level, string name, NewLimits asked, CancellationToken cancellationToken) =>
+        ChangeAsync(caller, level, name, asked, mayShorten: true, cancellationToken);
+
+    /// <param name="mayShorten">If false, a shorter retention time is refused, because it removes mail.</param>
     public async Task<Refusal?> ChangeAsync(
-        Caller caller, QuotaLevel level, string name, NewLimits asked, CancellationToken cancellationToken)
+        Caller caller, QuotaLevel level, string name, NewLimits asked, bool mayShorten,
+        CancellationToken cancellationToken)
     {
         long? storage = null;
         long? warning = null;
@@ -78,10 +87,9 @@ internal sealed class QuotaOperations(CallerDirectory lookup, IQuotaStore store,
             return Refusal.NotFound(NameOf(level), name);
         }
 
-        if (!caller.IsHost && !MayLower(quotas.Of(levels), quotas.Of(level == QuotaLevel.Domain
-            ? levels with { Domain = Apply(levels.Domain) } : levels with { Mailbox = Apply(levels.Mailbox) })))
+        if (Check(caller, quotas.Of(levels), quotas.Of(With(levels, level, Apply)), mayShorten) is { } refusal)
         {
-            return Refusal.Forbidden("Only the host can raise a storage quota or a retention time.");
+            return refusal;
         }
 
         using var audit = new AuditScope(caller.Actor, "quota.set", target.Tenant, levels.Name, target.Account);
@@ -106,6 +114,24 @@ internal sealed class QuotaOperations(CallerDirectory lookup, IQuotaStore store,
     public static bool MayLower(EffectiveLimits old, EffectiveLimits now) =>
         (now.Storage.Value ?? long.MaxValue) <= (old.Storage.Value ?? long.MaxValue)
         && (now.Retention.Value ?? long.MaxValue) <= (old.Retention.Value ?? long.MaxValue);
+
+    private static LimitLevels With(LimitLevels levels, QuotaLevel level, Func<MailboxLimits, MailboxLimits> change) =>
+        level switch
+        {
+            QuotaLevel.Tenant => levels with { Tenant = change(levels.Tenant) },
+            QuotaLevel.Domain => levels with { Domain = change(levels.Domain) },
+            _ => levels with { Mailbox = change(levels.Mailbox) },
+        };
+
+    private static Refusal? Check(Caller caller, EffectiveLimits old, EffectiveLimits now, bool mayShorten) =>
+        !caller.IsHost && !MayLower(old, now)
+            ? Refusal.Forbidden("Only the host can raise a storage quota or a retention time.")
+        : !mayShorten && now.Retention.Value is { } days && days < (old.Retention.Value ?? long.MaxValue)
+            ? Refusal.Conflict(
+                ShorterRetention,
+                $"This removes mail from the inbox once it is {days} day{(days == 1 ? "" : "s")} old, including the "
+                + "mail that is there now. Nothing was saved yet. Confirm it below and save again.")
+        : null;
 
     private static object Text(long? limit) => limit switch
     {

@@ -38,6 +38,20 @@ function setBusy(form, isBusy) {
   form.querySelector(".busy")?.toggleAttribute("hidden", !isBusy);
 }
 
+// Asks for the percentage of a slow form once a second. A node that is not doing the work returns none.
+async function followProgress(form) {
+  const busy = form.querySelector(".busy[data-progress]");
+  while (busy && form.hasAttribute("data-busy")) {
+    await new Promise((resolve) => setTimeout(resolve, 1000));
+    const text = await fetch(busy.dataset.progress).then((response) => response.text()).catch(() => "");
+    if (/^\d+$/.test(text)) {
+      const bar = Object.assign(busy.querySelector("progress"), { max: 100, value: Number(text) });
+      (busy.querySelector("span") ?? bar.insertAdjacentElement("beforebegin", document.createElement("span")))
+        .textContent = `${text}%`;
+    }
+  }
+}
+
 document.addEventListener("click", (event) => {
   const button = event.target.closest("button[data-copy]");
   if (button) {
@@ -52,6 +66,7 @@ document.addEventListener("submit", (event) => {
     event.preventDefault();
   } else if (!event.defaultPrevented && form.querySelector(".busy")) {
     setBusy(form, true);
+    followProgress(form);
   }
 });
 

@@ -31,7 +31,7 @@ internal sealed class WebConsole : IDisposable
         _ = (http.Request.PathBase + http.Request.Path).StartsWithSegments(Urls.Root, out var rest);
         var visit = new Visit(http, "/" + rest.Value?.Trim('/'));
         var renderer = new PageRenderer(visit, _services, _loggers);
-        AddHeaders(http.Response.Headers);
+        AddHeaders(http.Response.Headers, http.Request.IsHttps);
         try
         {
             if (!await _assets.TryServeAsync(visit) && await TryServeAsync(visit, renderer) is { } problem)
@@ -52,8 +52,14 @@ internal sealed class WebConsole : IDisposable
         _uploads.Dispose();
     }
 
-    private static void AddHeaders(IHeaderDictionary headers)
+    private static void AddHeaders(IHeaderDictionary headers, bool isHttps)
     {
+        // RFC 6797 §7.2 forbids the header over plain HTTP. Subdomains are left out, because others may run them.
+        if (isHttps)
+        {
+            headers.StrictTransportSecurity = "max-age=31536000";
+        }
+
         headers.ContentSecurityPolicy = ContentPolicy;
         headers.XContentTypeOptions = "nosniff";
         headers.XFrameOptions = "DENY";

@@ -80,6 +80,26 @@ public sealed class WebListenerTests(WebListenerTests.Fixture fixture) : IClassF
         Assert.Equal(mail.RemoteCertificate!.GetCertHashString(), web.RemoteCertificate!.GetCertHashString());
     }
 
+    [Theory]
+    [InlineData("https", "/console/login", "Strict-Transport-Security: max-age=31536000")]
+    [InlineData("https", "/admin/v1/domains", null)]
+    [InlineData("plain", "/console/login", null)]
+    public async Task Only_the_console_over_https_requires_https_from_then_on(
+        string listener, string path, string? expected)
+    {
+        await using Stream web = listener == "https"
+            ? await HandshakeAsync(listener, SslApplicationProtocol.Http11)
+            : (await ConnectAsync(listener)).GetStream();
+        await web.WriteAsync(
+            Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: web.test\r\nConnection: close\r\n\r\n"), Cancelled);
+        using var reader = new StreamReader(web);
+
+        var lines = (await reader.ReadToEndAsync(Cancelled)).Split("\r\n");
+
+        Assert.Matches("^HTTP/1.1 (200|401) ", lines[0]);
+        Assert.Equal(expected, Array.Find(lines, line => line.StartsWith("Strict-", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task Connections_are_limited_by_the_address_in_the_proxy_header()
     {

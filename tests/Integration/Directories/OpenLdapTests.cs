@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using MailCluster.Integration.Support;
 using MailCluster.Integration.WebConsole;
 using Xunit;
@@ -7,7 +8,7 @@ using Xunit;
 namespace MailCluster.Integration.Directories;
 
 [Trait("Group", "directories")]
-public sealed class OpenLdapTests(DirectoryNode node) : IClassFixture<DirectoryNode>
+public sealed partial class OpenLdapTests(DirectoryNode node) : IClassFixture<DirectoryNode>
 {
     private const string Refused = "AUTHENTICATIONFAILED";
 
@@ -212,6 +213,30 @@ public sealed class OpenLdapTests(DirectoryNode node) : IClassFixture<DirectoryN
     }
 
     [Fact]
+    public async Task Confirming_a_stopped_relink_in_the_console_still_relinks()
+    {
+        const string Page = "/tenant/directory?tenant=relink";
+        using Slapd slapd = new(
+            node.Authority, "relink", Slapd.User("ann", "ann@relink.test") + Slapd.User("bob", "bob@relink.test"));
+        node.Connect("relink", slapd.Url);
+        node.Set("relink", new { suspendLimit = 0 });
+        node.Sync("relink");
+        slapd.Change("dn: uid=ann,BASE\nchangetype: delete\n\ndn: uid=bob,BASE\nchangetype: delete");
+        slapd.Change(Slapd.User("bob", "bob@relink.test"));
+        node.Call(HttpMethod.Post, "administrators", new { name = "relinker", password = ConsoleTenant.Password });
+        using ConsoleClient admin = new(ConsoleSite.UrlOf(node.Running));
+        await admin.LogInAsync("relinker");
+        await admin.PostAsync(Page, "relink");
+
+        Match form = ConfirmationForm().Match((await admin.GetAsync(Page)).Html);
+        Assert.True(form.Success);
+        await admin.PostAsync(Page, form.Groups[1].Value, $"confirm={form.Groups[2].Value}");
+
+        Assert.True(User("ann@relink.test").GetProperty("suspended").GetBoolean());
+        Assert.Equal("OK", node.Login("bob@relink.test", "bob-secret"));
+    }
+
+    [Fact]
     public async Task With_a_login_cache_a_password_works_until_a_sync_suspends_the_user()
     {
         await using DirectoryNode caching = new(loginCacheTime: "00:30:00");
@@ -237,6 +262,9 @@ public sealed class OpenLdapTests(DirectoryNode node) : IClassFixture<DirectoryN
             "mailcluster_directory_logins_total{result=\"accepted\"} 2", await caching.MetricsAsync(),
             StringComparison.Ordinal);
     }
+
+    [GeneratedRegex("""(?s).*data-action="(\w+)".*?name="confirm" value="(\d+)" """)]
+    private static partial Regex ConfirmationForm();
 
     private static int Count(JsonElement report, string name) =>
         report.GetProperty("problem").GetString() is { } problem

@@ -109,6 +109,31 @@ public sealed partial class ConsoleImportTests(ConsoleSite site) : IClassFixture
         Assert.Equal(20_002, await UsersOfAsync(tenant));
     }
 
+    [Fact]
+    public async Task A_running_import_reports_its_percentage_only_to_whoever_started_it()
+    {
+        const string Progress = $"{Page}?progress=1";
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+        using ConsoleClient host = await ConsoleClient.OfAsync(tenant, Who.Host);
+        IEnumerable<string> rows = Enumerable.Range(0, 3000).Select(number => $"u{number}@{tenant.Domain},secret\n");
+        Answer preview = await admin.UploadAsync(
+            Page, "preview", Encoding.UTF8.GetBytes("address,password\n" + string.Concat(rows)));
+        Assert.Contains($"data-progress=\"/console{Progress}\"", preview.Text, StringComparison.Ordinal);
+
+        Task<Answer> import = admin.PostAsync(Page, "import", FormOf(preview));
+        string percent = "";
+        while (percent is "" or "0" && !import.IsCompleted)
+        {
+            percent = (await admin.GetAsync(Progress)).Text;
+        }
+
+        Assert.Matches("^[1-9][0-9]?$", percent);
+        Assert.Empty((await host.GetAsync(Progress)).Text);
+        Assert.Equal(303, (await import).Status);
+        Assert.Empty((await admin.GetAsync(Progress)).Text);
+    }
+
     private static string FormOf(Answer preview) =>
         $"content={Uri.EscapeDataString(Content().Match(preview.Text).Groups[1].Value)}";
 

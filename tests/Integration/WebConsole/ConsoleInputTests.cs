@@ -128,6 +128,28 @@ public sealed partial class ConsoleInputTests(ConsoleSite site) : IClassFixture<
         Assert.Equal(before, (await site.ApiAsync(path)).ToString());
     }
 
+    [Theory]
+    [InlineData("/tenant/limits?tenant={tenant}", "quotas/tenants/{tenant}")]
+    [InlineData("/domain/settings?domain={domain}", "quotas/domains/{domain}")]
+    [InlineData("/user?address={user}", "quotas/mailboxes/{user}")]
+    public async Task A_shorter_retention_time_is_saved_only_after_a_confirmation(string page, string path)
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient host = await ConsoleClient.OfAsync(tenant, Who.Host);
+        (page, path) = (tenant.Fill(page), tenant.Fill(path));
+        string before = (await site.ApiAsync(path)).ToString();
+
+        Answer question = await host.PostAsync(page, "limits", "retention=30");
+
+        Assert.Contains("once it is 30 days old", question.Text, StringComparison.Ordinal);
+        Assert.Contains("name=\"shorten\"", question.Html, StringComparison.Ordinal);
+        Assert.Equal(before, (await site.ApiAsync(path)).ToString());
+        Assert.Equal(303, (await host.PostAsync(page, "limits", "retention=30&shorten=on")).Status);
+        Assert.Equal(303, (await host.PostAsync(page, "limits", "retention=60")).Status);
+        Assert.Equal(409, (await host.PostAsync(page, "limits", "retention=59")).Status);
+        Assert.Equal(60, (await site.ApiAsync(path)).GetProperty("retention").GetProperty("value").GetInt32());
+    }
+
     [Fact]
     public async Task Paging_shows_every_user_once()
     {

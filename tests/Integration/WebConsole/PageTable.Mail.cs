@@ -3,7 +3,7 @@ namespace MailCluster.Integration.WebConsole;
 /// <summary>The pages about the service, the directory and single users.</summary>
 internal static partial class PageTable
 {
-    private const string Limits = "storage=1+GiB&warning=80%25&retention=365+days";
+    private const string Limits = "storage=1+GiB&warning=80%25&retention=365+days&shorten=on";
 
     private static PageRow[] ServicePages =>
     [

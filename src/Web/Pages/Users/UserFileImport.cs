@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.IO.Compression;
 using System.Security.Cryptography;
 using MailCluster.Actors.Accounts;
@@ -31,11 +32,17 @@ internal sealed class UserFileImport(
 
     private static readonly TimeSpan PreviewLifetime = TimeSpan.FromHours(1);
 
+    private readonly ConcurrentDictionary<long, int> _percents = new();
+
+    /// <summary>Returns the progress of the login's import in percent, or null if none runs on this node.</summary>
+    public int? PercentOf(Login login) => _percents.TryGetValue(login.Id, out var percent) ? percent : null;
+
     /// <summary>Imports all rows or none.</summary>
     /// <param name="isPreview">Checks the rows but writes nothing.</param>
     public async Task<Outcome<UserFileReport>> RunAsync(
-        Caller caller, UserFile file, bool isPreview, CancellationToken cancellationToken)
+        ConsoleSession session, UserFile file, bool isPreview, CancellationToken cancellationToken)
     {
+        var (caller, login) = (session.Caller, session.Login);
         var read = caller.Require(Permission.ChangeTenant) ?? Read(file);
         if (read.IsRefused)
         {
@@ -44,13 +51,28 @@ internal sealed class UserFileImport(
 
         var rows = read.Value;
         var isDryRun = isPreview || rows.Faults.Count > 0;
-        List<ImportedUserRow> users = [.. rows.Users.Select(user => WithKeys(user, isDryRun, cancellationToken))];
-        var result = await imports.ImportAsync(
-            caller, new NewImport(users, rows.Aliases, file.Tenant, file.KeepsExisting, isDryRun), cancellationToken);
-        return result.IsRefused ? result.Refusal : new UserFileReport(rows, result.Value with
+        try
         {
-            Faults = Merge(rows.Faults, result.Value.Faults), Warnings = Merge(rows.Warnings, result.Value.Warnings),
-        });
+            List<ImportedUserRow> users = [];
+            foreach (var user in rows.Users)
+            {
+                _percents[login.Id] = 100 * users.Count / rows.Users.Count;
+                users.Add(WithKeys(user, isDryRun, cancellationToken));
+            }
+
+            var result = await imports.ImportAsync(
+                caller, new NewImport(users, rows.Aliases, file.Tenant, file.KeepsExisting, isDryRun),
+                cancellationToken);
+            return result.IsRefused ? result.Refusal : new UserFileReport(rows, result.Value with
+            {
+                Faults = Merge(rows.Faults, result.Value.Faults),
+                Warnings = Merge(rows.Warnings, result.Value.Warnings),
+            });
+        }
+        finally
+        {
+            _ = _percents.TryRemove(login.Id, out _);
+        }
     }
 
     /// <summary>
