@@ -25,7 +25,7 @@ internal sealed record BackupStart(
 internal sealed record SavedTenant(
     long Id, string Name, TenantTerms Terms, MailboxLimits Limits, int RequiresSecondFactor);
 
-internal sealed record SavedDomain(long Id, string Name, MailboxLimits Limits);
+internal sealed record SavedDomain(long Id, string Name, MailboxLimits Limits, bool WasClaimed = false);
 
 /// <summary>The columns of the account's row that hold passwords.</summary>
 internal sealed record SavedPasswords(

@@ -68,10 +68,10 @@ internal sealed class BackupReader : IAsyncDisposable
         var (mailboxes, isWhole) = (new BackupMailboxes(_backup, _schema), selection.Start.Mailbox is null);
         yield return new(new(Start: selection.Start));
         foreach (var domain in await ListAsync(
-            $"SELECT id, name, {_schema.Limits("domain")} FROM domain "
+            $"SELECT id, name, {_schema.Limits("domain")}, {_schema.Number("domain.was_claimed", "0")} FROM domain "
             + $"WHERE {(isWhole ? "tenant" : "id")} = $1 ORDER BY id",
-            static row => new SavedDomain(row.Number(0), row.Text(1), Limits(row, 2)), cancellationToken,
-            isWhole ? selection.Start.Tenant.Id : selection.Domain).ConfigureAwait(false))
+            static row => new SavedDomain(row.Number(0), row.Text(1), Limits(row, 2), row.Number(5) != 0),
+            cancellationToken, isWhole ? selection.Start.Tenant.Id : selection.Domain).ConfigureAwait(false))
         {
             yield return new(new(Domain: domain));
             for (var after = ""; after is not null;)

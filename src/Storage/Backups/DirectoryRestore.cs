@@ -17,12 +17,15 @@ internal sealed record Placed<T>(T? Record, bool IsNew = false, string? Obstacle
 /// </summary>
 internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, BackupStart start, bool isSameStore)
 {
+    private const string GivenAway =
+        "the address was given to a new user. If that is the same person, use \"mailbox restore-backup\"";
+
     private const string SetLimits = "SET storage_octets = $2, warning_percent = $3, retention_days = $4 WHERE id = $1";
 
     private const string SetPasswords =
         "UPDATE account SET salt = $2, iterations = $3, stored_key = $4, server_key = $5, foreign_hash = $6, "
         + "app_passwords = $7, credential_version = credential_version + $8, suspended = $9, "
-        + "suspended_by_host = $10 WHERE id = $1";
+        + "suspended_by_host = $10, restored_from = $11 WHERE id = $1";
 
     public static async Task<DirectoryRestore> OpenAsync(
         ISqlEngine engine, TimeProvider time, BackupStart start, CancellationToken cancellationToken) => new(
@@ -101,8 +104,8 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
         var (id, saved) = (account.Id.Value, user.Passwords);
         _ = await session.RunAsync(
             SetPasswords, id, saved.Salt, saved.Iterations, saved.StoredKey, saved.ServerKey, saved.ForeignHash,
-            saved.AppPasswords, saved.Version, user.IsSuspended, user.IsSuspendedByHost ? 1L : 0L)
-            .ConfigureAwait(false);
+            saved.AppPasswords, saved.Version, user.IsSuspended, user.IsSuspendedByHost ? 1L : 0L,
+            isSameStore ? user.Id : 0L).ConfigureAwait(false);
         _ = await SetLimitsAsync(session, "account", id, user.Limits).ConfigureAwait(false);
         if (user.Forwarding.Length > 0
             && await session.FindAliasAsync(account.LocalPart, account.DomainName).ConfigureAwait(false) is null)
@@ -162,19 +165,42 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
             .ConfigureAwait(false);
         var added = await session.InsertDomainAsync(tenant!.Name, saved.Name, time.GetUtcNow()).ConfigureAwait(false);
         _ = await SetLimitsAsync(session, "domain", added.Id.Value, saved.Limits).ConfigureAwait(false);
+        _ = await session.RunAsync(
+            "UPDATE domain SET was_claimed = $2 WHERE id = $1", added.Id.Value, saved.WasClaimed ? 1L : 0L)
+            .ConfigureAwait(false);
         return new(added, IsNew: true);
     }
+
+    /// <summary>
+    /// True if the account that has the saved user's address may be another person's. It gets the saved mail only if
+    /// the operator names the mailbox. The ids in a backup of another store mean nothing here.
+    /// </summary>
+    private async ValueTask<bool> IsSuccessorAsync(ISqlSession session, SavedUser saved, long account) =>
+        isSameStore && start.Mailbox is null && account != saved.Id
+        && await session.NumberAsync("SELECT id FROM account WHERE id = $1 AND restored_from = $2", account, saved.Id)
+            .ConfigureAwait(false) is null;
 
     private async ValueTask<Placed<AccountRecord>> PlaceAsync(
         ISqlSession session, SavedUser user, DomainRecord domain, bool isNewDomain)
     {
         var (now, isPostmaster) = (time.GetUtcNow(), Folded.LocalPart(user.LocalPart) == ImportPlan.Postmaster);
         var found = await FindAsync().ConfigureAwait(false);
-        if (found is not null && !(isNewDomain && isPostmaster))
+        var isPresent = found is not null && !(isNewDomain && isPostmaster);
+        if (isPresent && isSameStore && found!.Id.Value != user.Id && found.Id.Value < start.NextAccount)
         {
-            return isSameStore && found.Id.Value != user.Id && found.Id.Value < start.NextAccount
-                ? new(null, Obstacle: "another user has been renamed to this address")
-                : new(found);
+            return new(null, Obstacle: "another user has been renamed to this address");
+        }
+
+        var holder = found?.Id.Value
+            ?? await RemovedAccounts.FindAsync(session, user.LocalPart, domain).ConfigureAwait(false);
+        if (!isPostmaster && holder is { } id && await IsSuccessorAsync(session, user, id).ConfigureAwait(false))
+        {
+            return new(null, Obstacle: GivenAway);
+        }
+
+        if (isPresent)
+        {
+            return new(found);
         }
 
         if (await RemovedAccounts.RestoreAsync(session, user.LocalPart, domain.Name, now.ToUnixTimeMilliseconds())

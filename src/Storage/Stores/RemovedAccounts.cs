@@ -52,6 +52,10 @@ internal static class RemovedAccounts
         }
     }
 
+    /// <summary>Returns the id of the account that <see cref="RestoreAsync"/> would bring back, or null.</summary>
+    public static ValueTask<long?> FindAsync(ISqlSession session, string localPart, DomainRecord domain) =>
+        session.NumberAsync(Find, Folded.Domain(domain.Name), Folded.LocalPart(localPart), -domain.Tenant.Value);
+
     /// <inheritdoc cref="IRemovedStore.RestoreAccountAsync"/>
     public static async ValueTask<DirectoryChange> RestoreAsync(
         ISqlSession session, string localPart, string domainName, long now)

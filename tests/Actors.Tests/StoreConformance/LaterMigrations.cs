@@ -27,7 +27,8 @@ internal static class LaterMigrations
         + "DROP TABLE acme_challenge; ";
 
     private const string UndoRenames =
-        "DROP TABLE IF EXISTS node_answer; DROP TABLE restore_job; ALTER TABLE domain DROP COLUMN owned_since; ";
+        "DROP TABLE IF EXISTS node_answer; DROP TABLE restore_job; ALTER TABLE domain DROP COLUMN owned_since; "
+        + "ALTER TABLE account DROP COLUMN restored_from; ";
 
     private const string UndoSecondFactor =
         "DROP TABLE second_factor; ALTER TABLE account DROP COLUMN has_second_factor; "

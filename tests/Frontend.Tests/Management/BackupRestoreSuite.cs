@@ -97,6 +97,50 @@ public abstract class BackupRestoreSuite(ManagedNode node)
             StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_new_user_with_an_old_address_gets_the_old_mail_only_if_the_mailbox_is_named(bool isRemoved)
+    {
+        var d = await node.AddTenantAsync();
+        await node.AppendAsync($"ann@{d}", "INBOX", ["private"]);
+        var backup = await node.BackUpAsync();
+        await node.OkAsync($"user remove ann@{d} --for-good");
+        await node.OkAsync($"user add ann@{d} --password", ManagedNode.Password);
+        if (isRemoved)
+        {
+            await node.OkAsync($"user remove ann@{d}");
+        }
+
+        await node.RefusedAsync(
+            $"ann@{d} was left out: the address was given to a new user", $"tenant restore-backup {d}", backup);
+
+        Assert.Contains(
+            "and 0 were still there", await node.OkAsync($"mailbox restore-backup ann@{d}", backup),
+            StringComparison.Ordinal);
+        Assert.Single(await node.DescribeAsync($"ann@{d}"));
+    }
+
+    [Fact]
+    public async Task A_repeated_restore_recognizes_the_users_that_it_added_and_a_claimed_domain_stays_one()
+    {
+        var d = await node.AddTenantAsync();
+        await node.AppendAsync($"ann@{d}", "INBOX", ["mail"]);
+        await node.SqlAsync("UPDATE domain SET was_claimed = 1 WHERE name = $1", d);
+        var backup = await node.BackUpAsync();
+        await node.OkAsync($"user remove ann@{d} --for-good");
+        await node.OkAsync($"domain remove {d} --with-users");
+        await node.OkAsync($"tenant remove {d}");
+        await node.OkAsync($"tenant restore-backup {d}", backup);
+
+        Assert.Contains(
+            "0 messages were restored", await node.OkAsync($"tenant restore-backup {d}", backup),
+            StringComparison.Ordinal);
+
+        Assert.Single(await node.DescribeAsync($"ann@{d}"));
+        Assert.Contains(d, await node.SqlAsync("SELECT name FROM domain WHERE was_claimed = 1"));
+    }
+
     [Fact]
     public async Task Restored_aliases_and_forwarding_follow_later_renames()
     {

@@ -18,3 +18,6 @@ CREATE TABLE restore_job (
     is_running integer NOT NULL,
     report text NOT NULL
 );
+
+-- For an account that a restore has added, its id in the backup. A repeated restore recognizes it by that.
+ALTER TABLE account ADD COLUMN restored_from bigint;

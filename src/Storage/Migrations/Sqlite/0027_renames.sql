@@ -23,3 +23,6 @@ CREATE TABLE restore_job (
     is_running INTEGER NOT NULL,
     report TEXT NOT NULL
 );
+
+-- For an account that a restore has added, its id in the backup. A repeated restore recognizes it by that.
+ALTER TABLE account ADD COLUMN restored_from INTEGER;
