@@ -19,7 +19,9 @@ internal static class OldSpool
         DELETE FROM schema_version WHERE version >= (SELECT version FROM schema_version WHERE name LIKE '%outbound%');
         """;
 
-    private const string UndoEntities = "ALTER TABLE node DROP CONSTRAINT node_needs_mailcluster_0_6_or_newer;";
+    /// <summary>The nodes are marked as stopped too, because this upgrade is refused while one has a lease.</summary>
+    private const string UndoEntities =
+        "ALTER TABLE node DROP CONSTRAINT node_needs_mailcluster_0_6_or_newer; UPDATE node SET state = 3;";
 
     /// <summary>Undoes the full-text index and all later migrations, which differ between the engines.</summary>
     public const string UndoSqliteIndex =
