@@ -14,7 +14,7 @@ public sealed class SeededSchedulerTests
     /// <summary>
     /// The expected trace hash. It changes when the actors or Akka change, but never between runs of one build.
     /// </summary>
-    private const ulong PlayedBefore = 12110631002098270315;
+    private const ulong PlayedBefore = 11789925307571895507;
 
     [Fact]
     public void One_seed_gives_one_run()

@@ -15,7 +15,7 @@ internal sealed class ClusterLoad
     {
         _users = users ?? cluster.Users;
         _cluster = cluster;
-        Senders = new Senders((client, attempt) => cluster.Any(client + attempt), _ledger, _users, seed)
+        Senders = new Senders((client, attempt) => WaitForNode(client + attempt), _ledger, _users, seed)
         {
             Pause = Pause,
         };
@@ -23,7 +23,7 @@ internal sealed class ClusterLoad
             (client, attempt) =>
             {
                 Pause();
-                return cluster.Any(client + attempt);
+                return WaitForNode(client + attempt);
             },
             _ledger, _users / 2, seed);
         Senders.Start();
@@ -54,6 +54,18 @@ internal sealed class ClusterLoad
         Assert.True(_ledger.Removed > 0, "Nothing was removed.");
         _cluster.WaitUntilDelivered();
         _ledger.AssertKept(_cluster.Any(0)!, _users);
+    }
+
+    /// <summary>Clients outlast a restart of all nodes. They stop if no node has been running for a minute.</summary>
+    private Node? WaitForNode(int client)
+    {
+        using ManualResetEventSlim never = new(initialState: false, spinCount: 0);
+        for (int waits = 0; _cluster.Any(client) is null && waits < 120; waits++)
+        {
+            never.Wait(TimeSpan.FromMilliseconds(500));
+        }
+
+        return _cluster.Any(client);
     }
 
     /// <summary>
