@@ -107,7 +107,7 @@ public interface IDirectoryStore
     /// Returns the first domain in name order that the host has added. Only if there is none, it returns the first that
     /// a tenant has added.
     /// </summary>
-    internal async ValueTask<DomainRecord?> FindHostDomainAsync(CancellationToken cancellationToken) =>
+    async ValueTask<DomainRecord?> FindHostDomainAsync(CancellationToken cancellationToken) =>
         (await ListDomainsAsync(null, 1, cancellationToken)).FirstOrDefault();
 
     ValueTask<ImmutableArray<AccountRecord>> ListAccountsAsync(

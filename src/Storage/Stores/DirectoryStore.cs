@@ -31,7 +31,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
         string localPart, string domain, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => session.FindAliasAsync(localPart, domain), cancellationToken);
 
-    ValueTask<DomainRecord?> IDirectoryStore.FindHostDomainAsync(CancellationToken cancellationToken) =>
+    public ValueTask<DomainRecord?> FindHostDomainAsync(CancellationToken cancellationToken) =>
         engine.ReadAsync(static session => session.FindHostDomainAsync(), cancellationToken);
 
     public ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(

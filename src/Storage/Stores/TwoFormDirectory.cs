@@ -33,7 +33,7 @@ internal sealed class TwoFormDirectory(IDirectoryStore store) : IDirectoryStore
         string localPart, string domain, CancellationToken cancellationToken) =>
         FirstAsync(domain, form => store.FindAliasAsync(localPart, form, cancellationToken));
 
-    ValueTask<DomainRecord?> IDirectoryStore.FindHostDomainAsync(CancellationToken cancellationToken) =>
+    public ValueTask<DomainRecord?> FindHostDomainAsync(CancellationToken cancellationToken) =>
         store.FindHostDomainAsync(cancellationToken);
 
     public ValueTask<ImmutableArray<DomainRecord>> ListDomainsAsync(
