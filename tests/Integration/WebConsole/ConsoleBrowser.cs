@@ -124,8 +124,9 @@ internal sealed class ConsoleBrowser
             async () => {
               const { violations } = await axe.run({
                 resultTypes: ["violations"], preload: false,
-                // The dark look differs only in its colors.
-                ...(matchMedia("(prefers-color-scheme: dark)").matches && { runOnly: ["cat.color"] }),
+                // The dark look differs only in its colors, so it gets only the default rules about color.
+                ...(matchMedia("(prefers-color-scheme: dark)").matches
+                  && { runOnly: { type: "rule", values: ["color-contrast", "link-in-text-block"] } }),
               });
               const root = document.documentElement;
               return violations.map(one => `${one.id}: ${one.help}: ${one.nodes[0].html.slice(0, 200)}`)
