@@ -39,7 +39,7 @@ public sealed class FullStopUpgradeTests
         Assert.Equal(0, cluster[2].Stop());
         Assert.Equal(0, cluster[1].Stop());
         Start(cluster, 1, Programs.MailCluster);
-        Assert.Contains("Use a newer version", Refused(cluster.Settings(2), Old).Output, StringComparison.Ordinal);
+        Assert.Contains("Start a newer program", Refused(cluster.Settings(2), Old).Output, StringComparison.Ordinal);
         Start(cluster, 2, Programs.MailCluster);
         cluster.WaitUntilBalanced();
 

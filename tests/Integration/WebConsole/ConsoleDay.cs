@@ -102,6 +102,7 @@ internal sealed class ConsoleDay(ConsoleTenant tenant, Dictionary<Who, ConsoleBr
         ConsoleMail.Deliver(Node, $"sales@{tenant.Domain}");
         Until.True(() => Maildrop.Count(Node.Pop3, $"carol@{tenant.Domain}", password) == 1, "the alias delivers");
 
+        await admin.FollowAsync("Users");
         await admin.FollowAsync("Import");
         await (await admin.Page.QuerySelectorAsync("[name=file]")).UploadFileAsync(tenant.Site.Workplace.Write(
             "users.csv", "Email;Password;Aliases;Phone\r\ndora;s3cret;office;1\r\nemil;;;2\r\n"));
