@@ -48,12 +48,8 @@ public sealed class FullStopUpgradeTests
         mail.Write(cluster[2], cluster[1], cluster.WaitUntilDelivered);
         int[] oneOfEachOwner = [.. Enumerable.Range(1, Users).DistinctBy(cluster.HomeOf)];
         Assert.Equal(2, oneOfEachOwner.Length);
-        foreach (int user in oneOfEachOwner)
-        {
-            mail.Restore(cluster[2], user);
-            mail.WriteMany(cluster[1], user);
-        }
-
+        Array.ForEach(oneOfEachOwner, user => mail.Restore(cluster[2], user));
+        Array.ForEach(oneOfEachOwner, user => mail.WriteMany(cluster[1], user));
         mail.AssertIntact(cluster[2]);
         UpgradeMail.AssertTotals(cluster[1]);
     }

@@ -60,6 +60,9 @@ internal sealed class ConsoleDay(ConsoleTenant tenant, Dictionary<Who, ConsoleBr
         await host.SubmitAsync("hold");
         await host.ExpectAsync("The message is held.");
         await host.ConfirmAsync("remove");
+        await host.ExpectAsync("The message was removed.");
+        Until.True(() => !Node.Admin("queue", "list").Contains('@'), "the bounce of the removed message is delivered");
+        await host.GoAsync("/queue");
         await host.ExpectAsync("The queue is empty");
 
         await host.FollowAsync("Tenants");
