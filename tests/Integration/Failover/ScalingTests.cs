@@ -74,6 +74,10 @@ public sealed class ScalingTests(ITestOutputHelper output)
         private readonly ImapObserver[] _observers =
             [.. WatchedUsers.Select(user => new ImapObserver(cluster[1].Endpoint("imaps"), user))];
 
+        // These log in once, because a node that is short of CPU time may defer new logins.
+        private readonly ImapDialogue[] _writers =
+            [.. WatchedUsers.Select(user => new ImapDialogue(cluster[1].Endpoint("imaps"), user))];
+
         /// <summary>The number of messages in each watched mailbox.</summary>
         public int Messages { get; private set; } = messages;
 
@@ -84,22 +88,13 @@ public sealed class ScalingTests(ITestOutputHelper output)
         {
             Task running =
                 Task.Factory.StartNew(action, default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-            ImapDialogue[] writers =
-                [.. WatchedUsers.Select(user => new ImapDialogue(cluster[1].Endpoint("imaps"), user))];
-            try
+            do
             {
-                do
-                {
-                    Array.ForEach(writers, writer => writer.Append("INBOX", "Subject: watched\r\n\r\nhello\r\n"u8));
-                    string exists = string.Create(CultureInfo.InvariantCulture, $"{++Messages} EXISTS");
-                    Assert.All(_observers, observer => Assert.Equal(exists, observer.Next()));
-                }
-                while (!running.Wait(TimeSpan.FromMilliseconds(250)));
+                Array.ForEach(_writers, writer => writer.Append("INBOX", "Subject: watched\r\n\r\nhello\r\n"u8));
+                string exists = string.Create(CultureInfo.InvariantCulture, $"{++Messages} EXISTS");
+                Assert.All(_observers, observer => Assert.Equal(exists, observer.Next()));
             }
-            finally
-            {
-                Array.ForEach(writers, writer => writer.Dispose());
-            }
+            while (!running.Wait(TimeSpan.FromMilliseconds(250)));
         }
 
         public void AssertComplete()
@@ -112,6 +107,10 @@ public sealed class ScalingTests(ITestOutputHelper output)
             }
         }
 
-        public void Dispose() => Array.ForEach(_observers, observer => observer.Dispose());
+        public void Dispose()
+        {
+            Array.ForEach(_observers, observer => observer.Dispose());
+            Array.ForEach(_writers, writer => writer.Dispose());
+        }
     }
 }
