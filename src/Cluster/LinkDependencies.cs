@@ -1,5 +1,3 @@
-using MailCluster.Shared.Cluster;
-
 namespace MailCluster.Frontend.Cluster;
 
 /// <summary>The dependencies that all links of a node share.</summary>

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Google.Protobuf.Collections;
 using MailCluster.Actors;
 
 namespace MailCluster.Frontend.Cluster;

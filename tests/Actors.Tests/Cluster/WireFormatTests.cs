@@ -8,7 +8,6 @@ using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
-using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;

@@ -7,7 +7,6 @@ using Google.Protobuf;
 using MailCluster.Actors;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
-using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Shared.Cluster;
 using Microsoft.Extensions.Logging;
