@@ -89,8 +89,8 @@ public sealed class PostgresSettingsTests : IDisposable
         await _engine.ExecuteAsync("CREATE SCHEMA elsewhere");
         await SetAsync("search_path = elsewhere");
         _ = await _engine.ExecuteAsync(
-            "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity "
-            + $"WHERE application_name = '{PostgresMailStore.ApplicationName(_engine.Node)}'");
+            "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() "
+            + $"AND application_name = '{PostgresMailStore.ApplicationName(_engine.Node)}'");
 
         await PostgresFenceTests.WaitAsync(async () => await store.CommitAsync() == CommitOutcome.Committed);
         await store.DeliverAsync(alice, 2);

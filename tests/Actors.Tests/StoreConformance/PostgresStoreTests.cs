@@ -132,8 +132,8 @@ public sealed class PostgresStoreTests : IDisposable
         await PostgresFenceTests.WaitAsync(() => Task.FromResult(Volatile.Read(ref quotas) == 1));
 
         await _engine.ExecuteAsync(
-            "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity "
-            + $"WHERE application_name = '{PostgresMailStore.ApplicationName(_engine.Node)}'");
+            "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() "
+            + $"AND application_name = '{PostgresMailStore.ApplicationName(_engine.Node)}'");
         await PostgresFenceTests.WaitAsync(() => Task.FromResult(domains.Contains("") && quotas == 2));
     }
 
