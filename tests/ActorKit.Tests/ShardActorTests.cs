@@ -73,6 +73,9 @@ public sealed class ShardActorTests : ActorKit
         MailboxId[] mailboxes = [.. InOneShard().Take(3)];
         _store.Gate = new TaskCompletionSource();
         var loading = mailboxes[..2].Select(mailbox => region.SnapshotAsync(mailbox, Long).AsTask()).ToArray();
+
+        // Entities start in parallel, so the third could otherwise take the place of one of these.
+        AwaitCondition(() => _store.Loads.Count == 2, TimeSpan.FromMinutes(1));
         var failed = await Assert.ThrowsAsync<AskFailedException>(
             async () => await region.SnapshotAsync(mailboxes[2], Long));
         Assert.Equal(AskFailure.MailboxFull, failed.Why);
