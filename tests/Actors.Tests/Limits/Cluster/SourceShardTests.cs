@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Limits;
 using MailCluster.Shared;
 using Xunit;
