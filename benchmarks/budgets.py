@@ -13,6 +13,7 @@ rate       messages that one address gets accepted in a minute, in a stable clus
 Run it as root on an idle machine, with the program built and PostgreSQL installed.
 """
 import argparse
+import contextlib
 import imaplib
 import importlib
 import os
@@ -22,6 +23,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -67,7 +69,9 @@ def imap_cost(tree: Path) -> float:
 
 def accepted(node: int, source: int) -> int:
     """Returns how many of RATE further transactions one address may begin."""
-    with smtplib.SMTP(f"127.0.0.{node}", 14525, timeout=30, source_address=(f"127.0.9.{source}", 0)) as smtp:
+    smtp = smtplib.SMTP(f"127.0.0.{node}", 14525, timeout=30, source_address=(f"127.0.9.{source}", 0))
+    # There is no QUIT, because a client that has exceeded the rate gets 421 for it.
+    with contextlib.closing(smtp):
         smtp.ehlo("client.example.test")
         for count in range(RATE):
             if smtp.mail("sender@elsewhere.test")[0] != 250:
@@ -80,13 +84,15 @@ def rate(tree: Path) -> str:
     os.environ["MailCluster__Smtp__Bindings__0__MessageRateLimit"] = str(RATE)
     os.environ["MailCluster__Smtp__Bindings__0__MessageRateSource"] = "IPAddress"
     sources = range(1, SOURCES + 1)
-    with cluster.Cluster(3, str(tree)) as nodes:
+    # The addresses work in parallel, because the tarpit delays each one that has exceeded the rate.
+    with cluster.Cluster(3, str(tree)) as nodes, ThreadPoolExecutor(SOURCES) as pool:
         began = time.monotonic()
-        stable = [sum(accepted(node, source) for node in (1, 2, 3)) for source in sources]
+        stable = list(pool.map(lambda source: sum(accepted(node, source) for node in (1, 2, 3)), sources))
         nodes.nodes[3].kill()
         nodes.nodes[3].wait()
         nodes.balance(1)
-        total = [before + accepted(1, source) + accepted(2, source) for before, source in zip(stable, sources)]
+        later = pool.map(lambda source: accepted(1, source) + accepted(2, source), sources)
+        total = [before + after for before, after in zip(stable, later)]
         seconds = time.monotonic() - began
     return (f"limit {RATE}: at most {max(stable)} while stable, and {max(total)} across a failover "
             f"({sum(count > RATE for count in total)} of {SOURCES} addresses above the limit, within {seconds:.0f} s)")
