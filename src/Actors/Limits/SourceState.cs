@@ -4,7 +4,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What one source entity holds: the permits of all nodes, and a rate window per listener.</summary>
+/// <summary>The state of one source entity: the permits of all nodes, and a rate window per listener.</summary>
 /// <param name="reports">Null on a single node.</param>
 internal sealed class SourceState(PermitReports? reports)
 {

@@ -3,7 +3,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Actors.Storage;
 
-/// <summary>Who made a change, and from where.</summary>
+/// <summary>The author of a change, and the client address.</summary>
 /// <param name="Role">The stored number of the role.</param>
 /// <param name="Source">The client's IP address, or empty for a job of the node itself.</param>
 internal sealed record AuditActor(string Name, int Role, string Source);

@@ -5,7 +5,7 @@ namespace MailCluster.Actors.Storage;
 
 internal readonly record struct NamedCount(string Name, long Count);
 
-/// <summary>What one run of a node counted in one hour.</summary>
+/// <summary>The counts of one node process for one hour.</summary>
 /// <param name="Run">A random number that the node chose at its start.</param>
 /// <param name="Events">Counts by the names in <see cref="Tracing.ActivityEvents"/>.</param>
 /// <param name="Reasons">The most frequent reasons for a refusal.</param>

@@ -22,7 +22,7 @@ internal sealed record DirectoryGroup(string Name, ImmutableArray<string> Addres
     public ImmutableArray<string> MemberUids { get; init; } = [];
 }
 
-/// <summary>What a sync has read from a directory.</summary>
+/// <summary>The entries that a sync has read from a directory.</summary>
 internal sealed class DirectoryContents
 {
     public List<DirectoryUser> Users { get; } = [];

@@ -11,7 +11,7 @@ using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>What an export contains.</summary>
+/// <summary>The contents of an export.</summary>
 /// <param name="User">The only user to export, or null for all users of the domains.</param>
 /// <param name="Octets">The stored size of the messages when the export was requested.</param>
 internal sealed record ExportPlan(

@@ -10,7 +10,7 @@ using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>What a console login needs after the password.</summary>
+/// <summary>The step that a console login needs after the password.</summary>
 internal enum SecondStep
 {
     None,

@@ -3,7 +3,7 @@ using MailCluster.Shared.Sieve.Syntax;
 
 namespace MailCluster.Shared.Sieve;
 
-/// <summary>Who owns a script. The scripts of one delivery run in this order.</summary>
+/// <summary>The owner of a script. The scripts of one delivery run in this order.</summary>
 internal enum SieveLevel
 {
     Host,

@@ -23,7 +23,7 @@ internal sealed record StoredAlias(HostedAddress Address, ImmutableArray<string>
 
 internal readonly record struct StoredTarget(HostedAddress Alias, int Position, string Target);
 
-/// <summary>What a tenant has before a sync.</summary>
+/// <summary>The stored state of a tenant before a sync.</summary>
 /// <param name="UsersLeft">How many more users the tenant may have.</param>
 internal sealed record TenantContents(
     IReadOnlyList<DomainRecord> Domains, IReadOnlyList<StoredUser> Users, IReadOnlyList<StoredAlias> Aliases,

@@ -1,6 +1,6 @@
 namespace MailCluster.Web.Hosting;
 
-/// <summary>What happens after a page has received a form.</summary>
+/// <summary>The response of a page to a submitted form.</summary>
 internal abstract record PageResult
 {
     private PageResult()

@@ -1,6 +1,6 @@
 namespace MailCluster.Frontend.Tests.Admin;
 
-/// <summary>Who may call each route, and what it records. <see cref="RoleTableTests"/> runs the rows.</summary>
+/// <summary>Lists the roles and the audit action of each route. <see cref="RoleTableTests"/> runs the rows.</summary>
 internal static class RoleTable
 {
     /// <summary>Every password in a body is this text, which must never reach the audit log.</summary>

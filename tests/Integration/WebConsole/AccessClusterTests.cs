@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Integration.WebConsole;
 
-/// <summary>What one node has accepted or revoked holds on the other.</summary>
+/// <summary>A code used or a token revoked on one node is refused on the other.</summary>
 [Trait("Group", "console")]
 [Collection(nameof(Alone))]
 public sealed class AccessClusterTests
