@@ -17,6 +17,9 @@ COPY src/Remote/MailCluster.Remote.csproj src/Remote/
 COPY src/Storage/MailCluster.Storage.csproj src/Storage/
 COPY src/LoadTest/MailCluster.LoadTest.csproj src/LoadTest/
 COPY src/Messages/MailCluster.Messages.csproj src/Messages/
+COPY src/Calendars/MailCluster.Calendars.csproj src/Calendars/
+COPY src/Objects/MailCluster.Objects.csproj src/Objects/
+COPY src/Dav/MailCluster.Dav.csproj src/Dav/
 COPY src/Cluster/MailCluster.Cluster.csproj src/Cluster/
 COPY src/Admin/MailCluster.Admin.csproj src/Admin/
 COPY src/Import/MailCluster.Import.csproj src/Import/

@@ -27,8 +27,8 @@ export DOTNET_TieredPGO=0 # the compiler exits too soon to gain from profiling i
 
 projects=(Lint Tidy.Tests Shared.Tests Shared.Fuzz Actors.Tests ActorKit.Tests Simulation LoadTest.Tests Remote.Tests
   Frontend.Tests Deployment)
-integration_groups=(crashes imports browsers console certificates directories filters tls load cluster failover
-  upgrades packages)
+integration_groups=(crashes imports browsers console certificates directories filters sieve policy sending calendars
+  objects tls load cluster failover upgrades packages)
 slow_groups=(seeds fuzz kubernetes "${integration_groups[@]}")
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }

@@ -44,6 +44,11 @@ needs() {
       echo /usr/share/samba/setup/ad-schema:samba-ad-provision
       echo '/usr/lib/*/samba/ldb/samba_dsdb.so:samba-dsdb-modules'
       echo '/usr/lib/*/samba/vfs/acl_xattr.so:samba-vfs-modules' ;;
+    sieve) echo "${basics[@]}" sieve-connect:sieve-connect ;;
+    policy) echo "${basics[@]}" ;;
+    calendars) echo "${basics[@]}" ;;
+    sending) echo "${basics[@]}" ;;
+    objects) echo "${basics[@]}" ;;
     load | packages | upgrades) echo "${basics[@]}" ;;
   esac
 }

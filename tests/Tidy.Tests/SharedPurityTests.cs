@@ -53,14 +53,17 @@ public sealed class SharedPurityTests
     [InlineData("Actors", "Shared")]
     [InlineData("LoadTest", "Shared")]
     [InlineData("Conformance", "Shared")]
-    [InlineData("Storage", "Actors")]
+    [InlineData("Objects", "Actors")]
+    [InlineData("Storage", "Actors", "Objects")]
     [InlineData("Remote", "Actors")]
     [InlineData("Messages", "Actors")]
     [InlineData("Cluster", "Storage", "Remote")]
-    [InlineData("Admin", "Cluster", "Messages")]
+    [InlineData("Calendars", "Messages")]
+    [InlineData("Admin", "Cluster", "Messages", "Calendars")]
+    [InlineData("Dav", "Admin")]
     [InlineData("Import", "Admin")]
     [InlineData("Web", "Import")]
-    [InlineData("Frontend", "Web", "Conformance", "LoadTest")]
+    [InlineData("Frontend", "Web", "Dav", "Conformance", "LoadTest")]
     public void A_layer_refers_only_to_the_one_below(string project, params string[] below) => Assert.Equal(
         below.Select(name => $"MailCluster.{name}"),
         XDocument.Parse(Repository.Read($"src/{project}/MailCluster.{project}.csproj")).Descendants("ProjectReference")

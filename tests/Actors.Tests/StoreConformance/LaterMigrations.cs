@@ -4,8 +4,9 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
-        UndoDirectories + UndoDkimRotation + UndoCertificates + UndoRenames + UndoSecondFactor + UndoWebSessions
-        + UndoAccess + UndoSecrets;
+        UndoSendingPolicy + UndoIncomingPolicy + UndoSieve + UndoTextIndex + UndoObjects + UndoScheduling
+        + UndoCalendars + UndoDirectories + UndoDkimRotation + UndoCertificates + UndoRenames + UndoSecondFactor
+        + UndoWebSessions + UndoAccess + UndoSecrets;
 
     /// <summary>Triggers are dropped differently on each engine. Run this before <see cref="Undo"/>.</summary>
     public const string UndoSqliteTriggers =
@@ -14,6 +15,27 @@ internal static class LaterMigrations
 
     /// <inheritdoc cref="UndoSqliteTriggers"/>
     public const string UndoPostgresTriggers = "DROP FUNCTION end_web_sessions CASCADE; ";
+
+    private const string UndoSendingPolicy =
+        "";
+
+    private const string UndoIncomingPolicy =
+        "";
+
+    private const string UndoSieve =
+        "";
+
+    private const string UndoTextIndex =
+        "";
+
+    private const string UndoObjects =
+        "";
+
+    private const string UndoScheduling =
+        "";
+
+    private const string UndoCalendars =
+        "";
 
     private const string UndoDirectories =
         "DROP TABLE tenant_directory; ALTER TABLE account DROP COLUMN directory_key; "
