@@ -130,6 +130,7 @@ internal static class Composition
         services.AddSingleton(store.SigningKeys).AddSingleton(store.Bodies);
         services.AddSingleton(cluster?.Mail.Engine ?? ((SqliteMailStore)store).Engine);
         services.AddSingleton<IAutoReplyStore, AutoReplyStore>();
+        services.AddSieve();
         services.AddSingleton(store.Quotas);
         services.AddSingleton(store.Tenants).AddSingleton(store.Trace);
         services.AddSingleton(store.Removed);

@@ -48,6 +48,8 @@ internal static class OwnedTables
         new("more_keyword", "id"),
         new("auto_replied", "sender"),
         new("auto_reply", "mailbox"),
+        new("sieve_script", "name"),
+        new("sieve_mark", "hash"),
         new("sent_recipients", "hour", Owner: "account"),
         new("second_factor", "id", Owner: "owner"),
         new("recent_login", "protocol", Owner: "account"),
@@ -70,7 +72,7 @@ internal static class OwnedTables
 
     /// <summary>These rows are deleted with the tenant that their column "tenant" names.</summary>
     public static readonly IReadOnlyList<string> OfTenant =
-        ["administrator", "api_token", "domain_claim", "tenant_directory"];
+        ["administrator", "api_token", "domain_claim", "tenant_directory", "sieve_script"];
 
     /// <summary>Tables that have a mailbox or domain column, but whose rows are not deleted with their owner.</summary>
     public static readonly IReadOnlyList<string> Independent =

@@ -23,7 +23,7 @@ internal static class LaterMigrations
         "";
 
     private const string UndoSieve =
-        "";
+        "DROP TABLE sieve_script; DROP TABLE sieve_mark; ";
 
     private const string UndoTextIndex =
         "";

@@ -1,0 +1,15 @@
+using MailCluster.Shared;
+using MailCluster.Shared.Sieve;
+
+namespace MailCluster.Actors.Sieve;
+
+/// <summary>The host, a tenant or a user, as the owner of Sieve scripts.</summary>
+/// <param name="Id">The id of the tenant or the mailbox. It is 0 for the host.</param>
+internal readonly record struct SieveOwner(SieveLevel Level, long Id)
+{
+    public static readonly SieveOwner Host = new(SieveLevel.Host, 0);
+
+    public static SieveOwner Of(TenantId tenant) => new(SieveLevel.Tenant, tenant.Value);
+
+    public static SieveOwner Of(MailboxId mailbox) => new(SieveLevel.User, mailbox.Value);
+}
