@@ -22,15 +22,14 @@ internal sealed class NodeNetwork : IDisposable
         int number = Interlocked.Increment(ref s_networks);
         _name = string.Create(
             CultureInfo.InvariantCulture, $"mc{Environment.ProcessId & 0xFFFF:x}{number & 0xFF:x}");
-        // Use a test network from RFC 2544, so that none of the machine's own routes is shadowed.
-        int third = (Environment.ProcessId + number) & 0xFF;
-        _net = CanCut ? string.Create(CultureInfo.InvariantCulture, $"198.18.{third}.") : "127.0.0.";
+        _net = "127.0.0.";
         if (!CanCut)
         {
             return;
         }
 
         Tool.Require("ip");
+        _net = FindFreeNetwork(Environment.ProcessId + number);
         try
         {
             Build();
@@ -95,6 +94,18 @@ internal sealed class NodeNetwork : IDisposable
     }
 
     private static string Ip(params string[] words) => Tool.Run("ip", words);
+
+    /// <summary>
+    /// Returns the prefix of an unused test network from RFC 2544. A test run that was killed leaves its bridge behind,
+    /// and the route to that bridge would take the traffic of a new network with the same addresses.
+    /// </summary>
+    private static string FindFreeNetwork(int first)
+    {
+        string used = Ip("-4", "-oneline", "address");
+        return Enumerable.Range(first, 256)
+            .Select(third => string.Create(CultureInfo.InvariantCulture, $"198.18.{third & 0xFF}."))
+            .First(network => !used.Contains($"inet {network}", StringComparison.Ordinal));
+    }
 
     private string NamespaceOf(int node) => string.Create(CultureInfo.InvariantCulture, $"{_name}n{node}");
 
