@@ -49,8 +49,11 @@ public sealed class ConsoleDayTests
         await host.GoAsync("/cluster");
 
         // The table refreshes itself until a dialog is open, so finding and clicking the button must be one step.
-        await host.Page.EvaluateExpressionAsync(
-            "document.querySelector('tbody tr:last-child [popovertarget]').click()");
+        await host.Page.EvaluateFunctionAsync(
+            """
+            name => [...document.querySelectorAll('tbody tr')].find(row => row.innerText.includes(name))
+                .querySelector('[popovertarget]').click()
+            """, NodeCluster.NameOf(3));
         await Task.WhenAll(host.Page.WaitForNavigationAsync(), host.Page.ClickAsync(":popover-open .primary"));
         await host.ExpectAsync($"{NodeCluster.NameOf(3)} is draining.");
         Assert.Equal(0, site.Cluster[3].WaitForExit());
