@@ -21,6 +21,10 @@ SEARCHES = {"no message has it": "xylophonist", "rare word": "harpsichord", "fre
             "CJK, four characters": "東京都庁", "CJK, two": "都庁"}
 INDEX_SECONDS_MOST = 600
 SEARCHER, OTHER = 2, 3  # users; the first has the mail of imap.py
+POSTGRES_INDEXED = ("SELECT (SELECT count(*) FROM indexed_text) "
+                    "+ (SELECT coalesce(sum(length(slots)), 0) / 8 FROM text_segment)")
+POSTGRES_INDEX_SIZE = ("SELECT sum(pg_total_relation_size(name::regclass)) "
+                       "FROM unnest(ARRAY['indexed_text', 'text_segment', 'text_part']) AS name")
 CPU_SECONDS_LEAST = 0.5  # of a measurement: the kernel counts in hundredths
 
 
@@ -97,7 +101,7 @@ def postgres(_):
             yield ({"Store__Kind": "PostgreSql", "Store__ConnectionString": connection,
                     "Cluster__Endpoint": f"127.0.0.1:{free_port()}"},
                    [int(open(f"{state}/data/postmaster.pid").readline())], lambda query: int(sql(query)),
-                   "SELECT pg_total_relation_size('indexed_text')")
+                   POSTGRES_INDEX_SIZE)
         finally:
             run("pg_ctl", "stop", "-D", "data", "-m", "immediate")
 
@@ -134,9 +138,9 @@ def search(client, word):
     return set(map(int, answer.split(b"\r\n")[0].split()[2:]))
 
 
-def until_indexed(ask, number, meanwhile):
+def until_indexed(ask, size, number, meanwhile):
     end = time.monotonic() + INDEX_SECONDS_MOST
-    while ask("SELECT count(*) FROM indexed_text") < number:
+    while ask(POSTGRES_INDEXED if size == POSTGRES_INDEX_SIZE else "SELECT count(*) FROM indexed_text") < number:
         if time.monotonic() > end:
             raise SystemExit("Some messages are not indexed")
         meanwhile()
@@ -169,7 +173,7 @@ def measure_texts(server, ask, size, texts):
     before, began = cpu(), time.monotonic()
     search(client, "xylophonist")
     yield "the first search, ms until its answer", (time.monotonic() - began) * 1000
-    until_indexed(ask, len(texts), lambda: time.sleep(1))
+    until_indexed(ask, size, len(texts), lambda: time.sleep(1))
     yield "the same, s until all is indexed", time.monotonic() - began
     server.settle()
     yield "the same with the indexing, CPU-s", cpu() - before
@@ -186,13 +190,13 @@ def measure_texts(server, ask, size, texts):
     client.leave()
 
 
-def measure_letters(server, ask, number):
+def measure_letters(server, ask, size, number):
     """The mail and the searches of imap.py, and what another user notices while that mail is indexed."""
     imap.fill(server, 1, number, 3072)
     other, waits = imap.Client(server, OTHER), []
     idle = [wait for _ in range(5) for wait in append_ms(other)]
     imap.search(server, number)
-    until_indexed(ask, 2 * number, lambda: waits.extend(append_ms(other)))
+    until_indexed(ask, size, 2 * number, lambda: waits.extend(append_ms(other)))
     other.leave()
     for title, some in ("on an idle node", idle), ("during the indexing", waits or idle):
         yield f"another user's APPEND {title}, median ms", statistics.median(some)
@@ -206,7 +210,8 @@ def measure_letters(server, ask, number):
 def measure(store, texts):
     with (tempfile.TemporaryDirectory() as state, store(state) as (settings, pids, ask, size),
           node(state, settings, pids) as server):
-        return {**dict(measure_texts(server, ask, size, texts)), **dict(measure_letters(server, ask, len(texts)))}
+        return {**dict(measure_texts(server, ask, size, texts)),
+                **dict(measure_letters(server, ask, size, len(texts)))}
 
 
 def main():

@@ -4,6 +4,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Storage.History;
+using MailCluster.Storage.Postgres.FullText;
 using MailCluster.Storage.Secrets;
 using Microsoft.Extensions.Logging;
 using Npgsql;
@@ -278,9 +279,9 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         Spool = spool;
         Quotas = new QuotaStore(engine);
         Folders = new FolderStore(engine);
-        Tenants = new TenantStore(engine, PostgresTextIndex.AwaitWrites);
+        Tenants = new TenantStore(engine, IndexLocks.AwaitWrites);
         MessageCache = new MessageCacheStore(engine);
-        TextIndex = new PostgresTextIndex(engine);
+        TextIndex = new PostgresTextIndex(engine, log);
         Outbound = new OutboundStore(engine);
         SigningKeys = new SigningKeyStore(engine, Secrets);
         StsPolicies = new StsPolicyStore(engine);
@@ -289,7 +290,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         AutoReplies = new AutoReplyStore(engine);
         Trace = new TraceStore(engine, spool.ListOfAsync);
         await feed.StartAsync().ConfigureAwait(false);
-        _sweeper = new PostgresSweeper(pool, options, _time, log, _metrics, new TextIndexPurge(engine), removed);
+        _sweeper = new PostgresSweeper(
+            pool, options, _time, log, _metrics, new TextIndexSweeper(engine, _time), removed);
         foreach (var writer in _writers)
         {
             writer.Start();

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
+using MailCluster.Storage.Postgres.FullText;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
@@ -21,17 +22,12 @@ internal sealed class PostgresSweeper : IAsyncDisposable
     private const string LockBodies =
         "SELECT id FROM body WHERE id = ANY ($1) FOR UPDATE SKIP LOCKED";
 
-    // Removes index rows of mailboxes that no longer have the body, not even among their removed messages.
-    private const string ForgetTexts =
-        "DELETE FROM indexed_text t WHERE body = ANY ($1) "
-        + "AND NOT EXISTS (SELECT FROM message m WHERE m.body = t.body AND abs(m.mailbox) = t.mailbox)";
-
     private readonly ReadPool _pool;
     private readonly PostgresStoreOptions _options;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly StorageMetrics _metrics;
-    private readonly TextIndexPurge _purge;
+    private readonly TextIndexSweeper _textIndex;
     private readonly RemovedStore _removed;
     private readonly CancellationTokenSource _stop = new();
     private readonly PeriodicTimer _timer;
@@ -39,10 +35,10 @@ internal sealed class PostgresSweeper : IAsyncDisposable
 
     public PostgresSweeper(
         ReadPool pool, PostgresStoreOptions options, TimeProvider time, ILogger log, StorageMetrics metrics,
-        TextIndexPurge purge, RemovedStore removed)
+        TextIndexSweeper textIndex, RemovedStore removed)
     {
         _removed = removed;
-        _purge = purge;
+        _textIndex = textIndex;
         _pool = pool;
         _options = options;
         _time = time;
@@ -71,7 +67,7 @@ internal sealed class PostgresSweeper : IAsyncDisposable
             StorageLog.Swept(_log, bodies, staged);
         }
 
-        await _purge.SweepAsync(cancellationToken).ConfigureAwait(false);
+        await _textIndex.SweepAsync(cancellationToken).ConfigureAwait(false);
         return bodies + staged;
     }
 
@@ -133,7 +129,6 @@ internal sealed class PostgresSweeper : IAsyncDisposable
 
         long[] locked = [.. await Sql.ListAsync(connection, LockBodies, row => row.GetInt64(0), stop, due)
             .ConfigureAwait(false)];
-        _ = await Sql.RunAsync(connection, ForgetTexts, stop, locked).ConfigureAwait(false);
         long[] free = [.. await Sql.ListAsync(
             connection,
             "SELECT b FROM unnest($1::bigint[]) AS u (b) WHERE NOT EXISTS (SELECT FROM message WHERE body = b) "

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using SQLitePCL;
 
 namespace MailCluster.Storage.Sqlite;
@@ -44,6 +45,62 @@ internal sealed class Database : IDisposable
         {
             database.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>Opens an empty database that never touches the disk.</summary>
+    public static Database OpenInMemory()
+    {
+        SqliteLibrary.Load();
+        var database = Open(":memory:", create: true, cacheKibibytes: 2000, TimeSpan.Zero);
+        database.Execute("PRAGMA temp_store = MEMORY");
+        return database;
+    }
+
+    /// <summary>Opens a read-only copy of a result of <see cref="Serialize"/>.</summary>
+    /// <exception cref="SqliteFault">There is not enough memory.</exception>
+    public static Database Deserialize(ArraySegment<byte> image)
+    {
+        var database = OpenInMemory();
+
+        // SQLite frees this memory when the database is closed, or at once if the call fails.
+        var copy = raw.sqlite3_malloc64(image.Count + 1);
+        var result = raw.SQLITE_NOMEM;
+        if (copy != IntPtr.Zero)
+        {
+            Marshal.Copy(image.Array!, image.Offset, copy, image.Count);
+            result = raw.sqlite3_deserialize(
+                database._handle, "main", copy, image.Count, image.Count,
+                raw.SQLITE_DESERIALIZE_FREEONCLOSE | raw.SQLITE_DESERIALIZE_READONLY);
+        }
+
+        if (result != raw.SQLITE_OK)
+        {
+            database.Dispose();
+            throw new SqliteFault(result, raw.sqlite3_errstr(result).utf8_to_string());
+        }
+
+        return database;
+    }
+
+    /// <summary>Returns the bytes that the database would have as a file.</summary>
+    public byte[] Serialize()
+    {
+        var copy = raw.sqlite3_serialize(_handle, "main", out var length, 0);
+        if (copy == IntPtr.Zero)
+        {
+            throw SqliteFault.Of(_handle);
+        }
+
+        try
+        {
+            var image = new byte[length];
+            Marshal.Copy(copy, image, 0, image.Length);
+            return image;
+        }
+        finally
+        {
+            raw.sqlite3_free(copy);
         }
     }
 

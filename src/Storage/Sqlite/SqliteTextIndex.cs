@@ -19,8 +19,7 @@ internal sealed class SqliteTextIndex(ISqlEngine engine) : ITextIndex
         + "WHERE EXISTS (SELECT 1 FROM message INDEXED BY message_body WHERE body = $2 AND mailbox = $1) "
         + "ON CONFLICT DO NOTHING RETURNING id";
 
-    public TextIndexReader Reader { get; } =
-        new(engine, "id", "SELECT rowid FROM text_index WHERE text_index MATCH $4", " AND ", " OR ");
+    private readonly TextIndexReader _reader = new(engine);
 
     /// <summary>
     /// Merges about 32 pages of the index. Each write creates a separate b-tree, and deleted rows stay in theirs until
@@ -40,7 +39,7 @@ internal sealed class SqliteTextIndex(ISqlEngine engine) : ITextIndex
 
     public ValueTask<IndexVerdict[]> FindAsync(
         MailboxId mailbox, TermQuery query, IReadOnlyList<BodyId> bodies, CancellationToken cancellationToken) =>
-        Reader.FindAsync(mailbox, query, bodies, cancellationToken);
+        _reader.FindAsync(mailbox, query, bodies, cancellationToken);
 
     public async Task<bool> AddAsync(
         MailboxId mailbox, IReadOnlyList<IndexedText> texts, CancellationToken cancellationToken)

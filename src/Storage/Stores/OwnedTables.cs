@@ -34,12 +34,16 @@ internal static class OwnedTables
     /// <summary>Holds a mailbox's removed messages too, under the negative id.</summary>
     public static readonly MailboxTable Messages = new("message", "number");
 
+    /// <summary>The full-text index. A segment is deleted after its parts, so that none is left behind.</summary>
+    public static readonly IReadOnlyList<MailboxTable> TextIndex =
+        [new("indexed_text", "body"), new("text_part", "id"), new("text_segment", "id")];
+
     /// <summary>These rows are kept while their user is removed, and are deleted when the user is erased.</summary>
     /// <remarks>They are erased in this order. A commit is refused once its folder is gone.</remarks>
     public static readonly IReadOnlyList<MailboxTable> OfMailbox =
     [
         Messages,
-        new("indexed_text", "body"),
+        .. TextIndex,
         new("tombstone", "modseq"),
         new("import_mark", "source"),
         new("foreign_unique_id", "unique_id"),

@@ -18,16 +18,13 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
     private const string TenantsWithoutIndex =
         "SELECT id, id FROM tenant WHERE search_index = 0 AND id > $1 ORDER BY id LIMIT $2";
 
-    // The second column is null if the mailbox has nothing in the index. min() costs one primary key lookup.
+    // This is null if account "a" has nothing in the index. Each min() costs one primary key lookup.
+    private const string FirstEntry =
+        "coalesce((SELECT min(body) FROM indexed_text WHERE mailbox = a.id), "
+        + "(SELECT min(id) FROM text_segment WHERE mailbox = a.id))";
+
     private const string Mailboxes =
-        "SELECT a.id, (SELECT min(body) FROM indexed_text WHERE mailbox = a.id) FROM account a "
-        + "WHERE a.tenant = $3 AND a.id > $1 ORDER BY a.id LIMIT $2";
-
-    private const string FirstText = "SELECT body FROM indexed_text WHERE mailbox = $1 ORDER BY body LIMIT 1";
-
-    private const string ForgetTexts =
-        "DELETE FROM indexed_text WHERE mailbox = $1 "
-        + "AND body IN (SELECT body FROM indexed_text WHERE mailbox = $1 ORDER BY body LIMIT $2)";
+        $"SELECT a.id, {FirstEntry} FROM account a WHERE a.tenant = $3 AND a.id > $1 ORDER BY a.id LIMIT $2";
 
     // Nodes of older versions store search signatures in the message cache instead of using the index.
     private const string IsSignature = "kind IN (6, 9, 12)";
@@ -99,8 +96,17 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
     /// </summary>
     private static async ValueTask<bool> ForgetSomeTextsAsync(ISqlSession session, long mailbox)
     {
-        _ = await session.RunAsync(ForgetTexts, mailbox, TextsPerWrite).ConfigureAwait(false);
-        return await session.ListAsync(FirstText, static row => row.Number(0), mailbox).ConfigureAwait(false) is [_];
+        foreach (var table in OwnedTables.TextIndex)
+        {
+            _ = await session.RunAsync(table.DeleteBatch, mailbox, TextsPerWrite).ConfigureAwait(false);
+            var first = $"SELECT min({table.Key}) FROM {table.Name} WHERE mailbox = $1";
+            if (await session.NumberAsync(first, mailbox).ConfigureAwait(false) is not null)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private async Task ForgetSignaturesAsync(long mailbox, CancellationToken stop)

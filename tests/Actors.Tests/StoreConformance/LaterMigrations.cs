@@ -26,7 +26,7 @@ internal static class LaterMigrations
         "DROP TABLE sieve_script; DROP TABLE sieve_mark; ";
 
     private const string UndoTextIndex =
-        "";
+        "DROP TABLE text_part; DROP TABLE text_segment; DROP TABLE IF EXISTS text_removal; ";
 
     private const string UndoObjects =
         "";

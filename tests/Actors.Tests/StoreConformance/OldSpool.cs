@@ -36,8 +36,8 @@ internal static class OldSpool
     public const string UndoPostgresIndex = UndoEntities +
         LaterMigrations.UndoPostgresTriggers + LaterMigrations.Undo + UndoPostgresRestoreAndUsage +
         """
-        DROP TABLE indexed_text; DROP FUNCTION text_tokens, text_candidates;
-        DROP FUNCTION discard_row, count_messages, count_recent_messages CASCADE;
+        DROP TABLE indexed_text;
+        DROP FUNCTION queue_text_removals, count_messages, count_recent_messages CASCADE;
         """ + UndoFolderCounts;
 
     private const string UndoSqliteRestoreAndUsage =

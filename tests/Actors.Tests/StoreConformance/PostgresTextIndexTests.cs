@@ -1,6 +1,8 @@
+using System.Text.Json.Nodes;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Postgres.FullText;
 using Npgsql;
 using Xunit;
 
@@ -8,23 +10,106 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 
 public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine())
 {
-    [Fact]
-    public async Task No_setting_of_the_server_leaves_matches_out_or_passes_the_index_over()
-    {
-        var (alice, engine) = (await Store.AddUserAsync(), (PostgresEngine)Engine);
-        var bodies = await DeliverAsync(500, alice);
-        await AddAsync(alice, [.. bodies.Select(body => (body, "hello"))]);
-        await engine.ExecuteAsync("VACUUM ANALYZE indexed_text");
-        await engine.ExecuteAsync(
-            "DO $$ BEGIN EXECUTE format('ALTER DATABASE %1$I SET gin_fuzzy_search_limit = 1; "
-            + "ALTER DATABASE %1$I SET enable_bitmapscan = off', current_database()); END $$");
+    private const string Rows =
+        "SELECT (SELECT count(*) FROM indexed_text) || ' pending, ' || (SELECT count(*) FROM text_segment) "
+        + "|| ' segments, ' || (SELECT count(*) FROM text_part) || ' parts'";
 
-        // A search that scans the rows instead of using the index would call this function.
-        await engine.ExecuteAsync(
-            "CREATE OR REPLACE FUNCTION text_tokens(mailbox bigint, terms bytea) RETURNS tsvector "
-            + "LANGUAGE plpgsql IMMUTABLE STRICT COST 10000 AS 'BEGIN RAISE division_by_zero; END'");
-        await CrashAsync();
-        Assert.Equal([IndexVerdict.Candidate], (await FindAsync(alice, "hello", bodies)).Distinct());
+    [Fact]
+    public async Task Verdicts_stay_the_same_when_entries_are_packed_and_rebuilt_and_on_another_node()
+    {
+        var (alice, random) = (await Store.AddUserAsync(), new Random(58));
+        var bodies = await DeliverAsync(Segment.SlotsMax, alice);
+        string[] texts = [.. bodies.Select(_ => random.GetString("abcdefgh東京都", random.Next(200)))];
+        texts[1] = random.GetString("abcdefghijklmnopqrstuvwxyz", 20_000);
+        texts[2] = string.Concat(Enumerable.Range(0, 40_000).Select(_ => (char)random.Next(0x4E00, 0x9000)));
+        TermQuery[] queries =
+        [
+            .. Enumerable.Range(0, 20).Select(
+                _ => TermQuery.Of(random.GetString("abcdefgh", 3)).And(TermQuery.Of(random.GetString("東京都", 2)))
+                    .Or(TermQuery.Of(random.GetString("abcdefghxyz", 4)))),
+        ];
+        await AddAsync(alice, [.. bodies.Zip(texts).Skip(1)]);
+        var expected = await VerdictsAsync(Store);
+        Assert.Equal([IndexVerdict.Candidate, IndexVerdict.RuledOut], expected.Distinct().Order());
+
+        await AddAsync(alice, (bodies[0], "confidential"));
+        await AddAsync(alice, (bodies[5], "This body is in the segment already."));
+        Assert.Equal(["0 pending, 1 segments, 128 parts"], await Engine.QueryAsync(Rows));
+        await using (var other = await ((PostgresEngine)Engine).OpenPostgresAsync(Time, "b"))
+        {
+            Assert.Equal(expected, await VerdictsAsync(other));
+        }
+
+        await Store.CommitAsync(StoreSteps.Removal(alice, 2000, 1));
+        await SweepAfterAsync(TimeSpan.FromDays(2));
+        Assert.Equal([IndexVerdict.NotIndexed], await FindAsync(alice, "confidential", bodies[0]));
+        Assert.Equal(["0 pending, 1 segments, 128 parts"], await Engine.QueryAsync(Rows));
+        Assert.Equal(expected, await VerdictsAsync(Store));
+
+        await SweepAfterAsync(TextIndexSweeper.TermsKeptFor);
+        Assert.Equal(["1023 pending, 0 segments, 0 parts"], await Engine.QueryAsync(Rows));
+        Assert.Equal(expected, await VerdictsAsync(Store));
+
+        async Task<List<IndexVerdict>> VerdictsAsync(IMailStore store)
+        {
+            var verdicts = new List<IndexVerdict>();
+            foreach (var query in queries)
+            {
+                verdicts.AddRange(await store.TextIndex.FindAsync(alice, query, bodies[1..], Token));
+            }
+
+            return verdicts;
+        }
+    }
+
+    [Fact]
+    public async Task A_damaged_segment_rules_nothing_out_and_purge_and_erasure_leave_no_segment()
+    {
+        var alice = await Store.AddUserAsync();
+        var bodies = await DeliverAsync(Segment.SlotsMax, alice);
+        foreach (var damage in (string[])[
+            "UPDATE text_part SET image = set_byte(image, 50, 255 - get_byte(image, 50))",
+            "UPDATE text_part SET image = substr(image, 1, 50)", "DELETE FROM text_part"])
+        {
+            await FillAsync();
+            await RunSqlAsync(damage);
+            Assert.Equal([IndexVerdict.NotIndexed], (await FindAsync(alice, "hello", bodies)).Distinct());
+        }
+
+        await FillAsync();
+        await SetIndexAsync(isOn: false);
+        await Engine.SweepAsync(Store);
+        Assert.Equal(["0 pending, 0 segments, 0 parts"], await Engine.QueryAsync(Rows));
+
+        await SetIndexAsync(isOn: true);
+        await FillAsync();
+        await Store.Directory.RemoveAccountAsync("alice", "example.test", Token);
+        await Store.Removed.EraseAccountsAsync("alice", "example.test", Token);
+        Assert.Equal(["0 pending, 0 segments, 0 parts"], await Engine.QueryAsync(Rows));
+
+        async Task FillAsync()
+        {
+            Assert.True(await Store.TextIndex.AddAsync(alice, [.. bodies.Select(Hello)], Token));
+            Assert.Equal(["0 pending, 1 segments, 128 parts"], await Engine.QueryAsync(Rows));
+            Assert.Equal([IndexVerdict.Candidate], (await FindAsync(alice, "hello", bodies)).Distinct());
+        }
+    }
+
+    [Fact]
+    public async Task The_longest_text_writes_less_than_20_KB_of_WAL_after_a_checkpoint()
+    {
+        var alice = await Store.AddUserAsync();
+        var bodies = await DeliverAsync(200, alice);
+        await AddAsync(alice, [.. bodies.Skip(1).Select(body => (body, "hello"))]);
+        var terms = Convert.ToHexString(TermSet.Encode(Enumerable.Range(1, TextTerms.Most).Select(TermSet.Fold)));
+
+        // Other tests share the server, so the WAL position would count their writes too.
+        await RunSqlAsync("CHECKPOINT");
+        var plan = await ((PostgresEngine)Engine).ExecuteAsync(
+            "EXPLAIN (ANALYZE, WAL, FORMAT JSON) INSERT INTO indexed_text "
+            + FormattableString.Invariant($"VALUES ({alice.Value}, {bodies[0].Value}, '\\x{terms}')"));
+
+        Assert.InRange(JsonNode.Parse((string)plan!)![0]!["Plan"]!["WAL Bytes"]!.GetValue<int>(), 7680, 20_000);
     }
 
     [Fact]
@@ -32,7 +117,8 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
     {
         var alice = await Store.AddUserAsync();
         var bodies = await DeliverAsync(2, alice);
-        await using var holder = await BeginAsync($"SELECT FROM body WHERE id = {bodies[0].Value} FOR UPDATE");
+        await using var holder = await BeginAsync(
+            $"INSERT INTO indexed_text VALUES ({alice.Value}, {bodies[0].Value}, '')");
         var early = Store.TextIndex.AddAsync(alice, [Hello(bodies[0])], Token);
         await UntilWaitingAsync(early);
 
@@ -56,9 +142,9 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
         var bodies = await DeliverAsync(64, alice);
         await using var other = await ((PostgresEngine)Engine).OpenPostgresAsync(Time, "b");
 
-        // Block both at a row in the middle, where each would hold rows that the other needs next.
+        // Block the first at a row in the middle, where it holds rows that the other needs.
         await using var holder = await BeginAsync(
-            $"INSERT INTO indexed_text VALUES ({alice.Value}, {bodies[32].Value}, '', 1)");
+            $"INSERT INTO indexed_text VALUES ({alice.Value}, {bodies[32].Value}, '')");
         var forwards = Store.TextIndex.AddAsync(alice, [.. bodies.Select(Hello)], Token);
         var backwards = other.TextIndex.AddAsync(alice, [.. bodies.Select(Hello).Reverse()], Token);
         await UntilWaitingAsync(forwards, backwards);
@@ -70,25 +156,17 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
         Assert.Equal([IndexVerdict.RuledOut], (await FindAsync(alice, "world", bodies)).Distinct());
     }
 
-    [Fact]
-    public async Task Terms_from_a_node_that_is_not_upgraded_are_discarded()
-    {
-        var alice = await Store.AddUserAsync();
-        var bodies = await DeliverAsync(1, alice);
-
-        await RunSqlAsync(FormattableString.Invariant(
-            $"INSERT INTO indexed_text (mailbox, body, terms) VALUES ({alice.Value}, {bodies[0].Value}, 'abc')"));
-
-        Assert.Equal([IndexVerdict.NotIndexed], await FindAsync(alice, "hello", bodies));
-        await AddAsync(alice, (bodies[0], "hello"));
-        Assert.Equal([IndexVerdict.Candidate], await FindAsync(alice, "hello", bodies));
-    }
-
     protected override Task UndoIndexAsync(string statement) => RunSqlAsync(OldSpool.UndoPostgresIndex + statement);
 
     protected override Task RunSqlAsync(string statements) => ((PostgresEngine)Engine).ExecuteAsync(statements);
 
     private static IndexedText Hello(BodyId body) => new(body, TextTerms.Of(["hello"]));
+
+    private async Task SweepAfterAsync(TimeSpan delay)
+    {
+        Time.Move(delay);
+        await Engine.SweepAsync(Store);
+    }
 
     /// <summary>Begins a transaction that holds the statement's locks until it is closed and rolled back.</summary>
     private async Task<NpgsqlConnection> BeginAsync(FormattableString statement)

@@ -57,6 +57,29 @@ public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
         Assert.Equal(1, engine.Reads);
     }
 
+    [Fact]
+    public async Task The_upgrade_discards_the_terms_and_structures_of_the_old_decoder()
+    {
+        const CachedText oldStructure = (CachedText)11;
+        var alice = await Store.AddUserAsync();
+        var bodies = await DeliverAsync(1, alice);
+        await AddAsync(alice, (bodies[0], "garbage"));
+        await Store.MessageCache.WriteAsync([new(bodies[0], oldStructure, [1])], Token);
+        var storage = typeof(TextIndexPurge).Assembly;
+        using var migration = new StreamReader(storage.GetManifestResourceStream(
+            storage.GetManifestResourceNames().Single(name =>
+                name.StartsWith("Sqlite", StringComparison.Ordinal)
+                && name.EndsWith("messages_decoded_anew.sql", StringComparison.Ordinal)))!);
+
+        await RunSqlAsync(await migration.ReadToEndAsync(Token));
+
+        Assert.Empty(await Store.MessageCache.ReadAsync(oldStructure, bodies, Token));
+        Assert.Equal([IndexVerdict.NotIndexed], await FindAsync(alice, "text", bodies));
+        await AddAsync(alice, (bodies[0], "text"));
+        Assert.Equal([IndexVerdict.Candidate], await FindAsync(alice, "text", bodies));
+        Assert.Equal([IndexVerdict.RuledOut], await FindAsync(alice, "garbage", bodies));
+    }
+
     protected override Task UndoIndexAsync(string statement) => RunSqlAsync(OldSpool.UndoSqliteIndex + statement);
 
     protected override Task RunSqlAsync(string statements)

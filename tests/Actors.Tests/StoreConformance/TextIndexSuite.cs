@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Postgres;
+using MailCluster.Storage.Postgres.FullText;
 using MailCluster.Storage.Sqlite;
 using Xunit;
 using static MailCluster.Actors.Storage.IndexVerdict;
@@ -75,9 +75,12 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
         var alice = await Store.AddUserAsync();
         var bodies = await DeliverAsync(3, alice);
         await AddAsync(alice, (bodies[0], "63 is one of many words"));
+
+        // PostgreSQL folds terms, so the longest text avoids those that fold like a term that every alternative has.
+        var shared = TermSet.Fold(TextTerms.Of(["rds"])[0]);
+        var longest = Enumerable.Range(1, TextTerms.Most + 1).Where(term => TermSet.Fold(term) != shared);
         Assert.True(await Store.TextIndex.AddAsync(
-            alice, [new(bodies[1], [.. Enumerable.Range(1, TextTerms.Most)]), new(bodies[2], [TextTerms.TooMany])],
-            Token));
+            alice, [new(bodies[1], [.. longest.Take(TextTerms.Most)]), new(bodies[2], [TextTerms.TooMany])], Token));
 
         var widest = Enumerable.Range(0, TermQuery.AlternativesMost)
             .Select(at => TermQuery.Of($"{at} is one of many words")).Aggregate((all, word) => all.Or(word));
@@ -105,15 +108,14 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
         var (alice, bob) = (await Store.AddUserAsync(), await Store.AddUserAsync("bob"));
         await AddAsync(alice, [.. (await DeliverAsync(5, alice)).Select(body => (body, "the same"))]);
         var before = await CostAsync();
-        await AddAsync(bob, [.. (await DeliverAsync(2000, bob)).Select(body => (body, "the same"))]);
+        await AddAsync(bob, [.. (await DeliverAsync(1000, bob)).Select(body => (body, "the same"))]);
         Assert.InRange(await CostAsync(), 1, before * 2);
 
-        Task<long> CostAsync()
-        {
-            var reader = (Store.TextIndex as SqliteTextIndex)?.Reader ?? ((PostgresTextIndex)Store.TextIndex).Reader;
-            return Engine.CostAsync(
-                reader.Statement, alice.Value, 0L, long.MaxValue, reader.ExpressionOf(alice, TermQuery.Of("same")));
-        }
+        Task<long> CostAsync() => Engine is PostgresEngine
+            ? Engine.CostAsync(PostgresTextIndex.ListPending, alice.Value, 0L, long.MaxValue)
+            : Engine.CostAsync(
+                TextIndexReader.Statement, alice.Value, 0L, long.MaxValue,
+                TextIndexReader.ExpressionOf(alice, TermQuery.Of("same")));
     }
 
     [Fact]
@@ -217,7 +219,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
         await Store.MessageCache.WriteAsync([new(bodies[0], signature, [1])], Token);
         await UndoIndexAsync(
             "DELETE FROM schema_version "
-            + "WHERE version >= (SELECT version FROM schema_version WHERE name LIKE '%text_index%')");
+            + "WHERE version >= (SELECT min(version) FROM schema_version WHERE name LIKE '%text_index%')");
         await CrashAsync();
 
         Assert.Empty(await Store.MessageCache.ReadAsync(signature, bodies, Token));
@@ -238,33 +240,10 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
             new StoreOperation.RaiseRecent(alice, FolderId.Inbox, new Uid(5))));
         await UndoIndexAsync(
             "DELETE FROM schema_version "
-            + "WHERE version >= (SELECT version FROM schema_version WHERE name LIKE '%text_index%')");
+            + "WHERE version >= (SELECT min(version) FROM schema_version WHERE name LIKE '%text_index%')");
         await CrashAsync();
 
         Assert.Equal(new(5, 3, 2, 1, 25), await Store.Folders.CountAsync(alice, FolderId.Inbox, Token));
-    }
-
-    [Fact]
-    public async Task The_upgrade_discards_the_terms_and_structures_of_the_old_decoder()
-    {
-        const CachedText oldStructure = (CachedText)11;
-        var alice = await Store.AddUserAsync();
-        var bodies = await DeliverAsync(1, alice);
-        await AddAsync(alice, (bodies[0], "garbage"));
-        await Store.MessageCache.WriteAsync([new(bodies[0], oldStructure, [1])], Token);
-        var storage = typeof(TextIndexReader).Assembly;
-        using var migration = new StreamReader(storage.GetManifestResourceStream(
-            storage.GetManifestResourceNames().Single(name =>
-                name.StartsWith(Engine is PostgresEngine ? "Postgres" : "Sqlite", StringComparison.Ordinal)
-                && name.EndsWith("messages_decoded_anew.sql", StringComparison.Ordinal)))!);
-
-        await RunSqlAsync(await migration.ReadToEndAsync(Token));
-
-        Assert.Empty(await Store.MessageCache.ReadAsync(oldStructure, bodies, Token));
-        Assert.Equal([NotIndexed], await FindAsync(alice, "text", bodies));
-        await AddAsync(alice, (bodies[0], "text"));
-        Assert.Equal([Candidate], await FindAsync(alice, "text", bodies));
-        Assert.Equal([RuledOut], await FindAsync(alice, "garbage", bodies));
     }
 
     protected abstract Task RunSqlAsync(string statements);

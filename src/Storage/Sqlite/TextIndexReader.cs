@@ -3,13 +3,10 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Sqlite;
 
-/// <summary>Queries the full-text index of either engine.</summary>
-/// <param name="candidates">A query for the keys of the rows of indexed_text that match the expression $4.</param>
-/// <param name="key">The column that holds these keys.</param>
-/// <param name="and">The engine's AND operator; the next parameter is its OR operator.</param>
-internal sealed class TextIndexReader(ISqlEngine engine, string key, string candidates, string and, string or)
+/// <summary>Queries the FTS5 index of a single node.</summary>
+internal sealed class TextIndexReader(ISqlEngine engine)
 {
     /// <summary>
     /// Lists the indexed bodies in a range, negating the ids of those that cannot match. It is one statement so that
@@ -17,9 +14,9 @@ internal sealed class TextIndexReader(ISqlEngine engine, string key, string cand
     /// paged, because each page would evaluate all matches in the mailbox again. The result takes at most eight bytes
     /// per message.
     /// </summary>
-    public string Statement { get; } =
-        $"SELECT CASE WHEN {key} IN ({candidates}) THEN body ELSE -body END FROM indexed_text "
-        + "WHERE mailbox = $1 AND body BETWEEN $2 AND $3 ORDER BY body";
+    public const string Statement =
+        "SELECT CASE WHEN id IN (SELECT rowid FROM text_index WHERE text_index MATCH $4) THEN body ELSE -body END "
+        + "FROM indexed_text WHERE mailbox = $1 AND body BETWEEN $2 AND $3 ORDER BY body";
 
     /// <summary>
     /// Returns the prefix of a mailbox's tokens, which is followed by the term as six hexadecimal digits. This keeps a
@@ -28,12 +25,12 @@ internal sealed class TextIndexReader(ISqlEngine engine, string key, string cand
     public static string PrefixOf(MailboxId mailbox) =>
         string.Create(CultureInfo.InvariantCulture, $"{mailbox.Value}x");
 
-    public string ExpressionOf(MailboxId mailbox, TermQuery query)
+    public static string ExpressionOf(MailboxId mailbox, TermQuery query)
     {
         ArgumentOutOfRangeException.ThrowIfZero(query.Alternatives.Length);
         var prefix = PrefixOf(mailbox);
-        return string.Join(or, query.Alternatives.Add([TextTerms.TooMany]).Select(
-            terms => $"({string.Join(and, terms.Select(Token))})"));
+        return string.Join(" OR ", query.Alternatives.Add([TextTerms.TooMany]).Select(
+            terms => $"({string.Join(" AND ", terms.Select(Token))})"));
 
         string Token(int term) => prefix + term.ToString("x6", CultureInfo.InvariantCulture);
     }

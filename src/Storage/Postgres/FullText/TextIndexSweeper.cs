@@ -1,0 +1,108 @@
+namespace MailCluster.Storage.Postgres.FullText;
+
+/// <summary>
+/// Removes deleted messages from the full-text index. A pending row is deleted. In a segment the slot is vacated, and
+/// the terms stay until the segment is rebuilt. Every node runs this, and each skips what another has claimed.
+/// </summary>
+internal sealed class TextIndexSweeper(ISqlEngine engine, TimeProvider time)
+{
+    /// <summary>The longest time that a segment keeps the terms of a deleted message.</summary>
+    internal static readonly TimeSpan TermsKeptFor = TimeSpan.FromDays(30);
+
+    /// <summary>If a node fails while it rebuilds a segment, another one retries after this time.</summary>
+    private static readonly TimeSpan ClaimFor = TimeSpan.FromHours(1);
+
+    /// <summary>Each row may need an advisory lock, and the server has room for a limited number.</summary>
+    private const long RemovalsPerBatch = 256;
+
+    /// <summary>A rebuild takes about a second, and must not hold up the rest of the sweep for long.</summary>
+    private const int RebuildsPerSweep = 8;
+
+    private const string TakeRemovals =
+        "DELETE FROM text_removal WHERE ctid = ANY (ARRAY(SELECT ctid FROM text_removal LIMIT $1 "
+        + "FOR UPDATE SKIP LOCKED)) RETURNING owner, body";
+
+    // A copy of the message keeps the entry, and so does a removed message that can still be restored.
+    private const string ListGone =
+        "SELECT DISTINCT r.owner, r.body FROM unnest($1::bigint[], $2::bigint[]) AS r (owner, body) "
+        + "WHERE ((SELECT min(body) FROM indexed_text WHERE mailbox = r.owner) IS NOT NULL "
+        + "OR (SELECT min(id) FROM text_segment WHERE mailbox = r.owner) IS NOT NULL) "
+        + "AND NOT EXISTS (SELECT FROM message m WHERE m.body = r.body AND abs(m.mailbox) = r.owner OFFSET 0)";
+
+    // A row that is locked is being deleted by an erasure or a purge. Waiting for it could deadlock.
+    private const string DeletePending =
+        "DELETE FROM indexed_text WHERE mailbox = $1 AND body = ANY (ARRAY("
+        + "SELECT body FROM indexed_text WHERE mailbox = $1 AND body = ANY ($2) FOR UPDATE SKIP LOCKED))";
+
+    private const string UpdateSlots =
+        "UPDATE text_segment SET slots = $3, rebuild = least(rebuild, $4) WHERE mailbox = $1 AND id = $2";
+
+    private const string ClaimDue =
+        "UPDATE text_segment SET rebuild = $2 WHERE (mailbox, id) = (SELECT mailbox, id FROM text_segment "
+        + $"WHERE rebuild <= $1 ORDER BY rebuild LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING {Segment.Columns}";
+
+    private readonly TextIndexPurge _purge = new(engine);
+
+    public async Task SweepAsync(CancellationToken cancellationToken)
+    {
+        await _purge.SweepAsync(cancellationToken).ConfigureAwait(false);
+        while (await engine.WriteAsync(RemoveBatchAsync, cancellationToken).ConfigureAwait(false))
+        {
+        }
+
+        for (var rebuilds = 0; rebuilds < RebuildsPerSweep; rebuilds++)
+        {
+            if (await engine.WriteAsync(
+                session => session.FindAsync(ClaimDue, Segment.Read, After(TimeSpan.Zero), After(ClaimFor)),
+                cancellationToken).ConfigureAwait(false) is not { } segment)
+            {
+                return;
+            }
+
+            await new SegmentWriter(engine).UnpackAsync(segment, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <returns>True if more removals may be queued.</returns>
+    private async ValueTask<bool> RemoveBatchAsync(ISqlSession session)
+    {
+        var queued = await session.ListAsync(TakeRemovals, ReadRemoval, RemovalsPerBatch).ConfigureAwait(false);
+        if (queued.IsEmpty)
+        {
+            return false;
+        }
+
+        // This waits for writers that still saw the messages. Later writers do not add them.
+        long[] mailboxes = [.. queued.Select(static row => row.Mailbox)];
+        _ = await IndexLocks.LockMailboxesAsync(session, mailboxes).ConfigureAwait(false);
+        var gone = await session.ListAsync(
+            ListGone, ReadRemoval, mailboxes, queued.Select(static row => row.Body).ToArray()).ConfigureAwait(false);
+        foreach (var bodies in gone.GroupBy(static row => row.Mailbox, static row => row.Body))
+        {
+            await RemoveAsync(session, bodies.Key, [.. bodies]).ConfigureAwait(false);
+        }
+
+        return queued.Length == RemovalsPerBatch;
+
+        static (long Mailbox, long Body) ReadRemoval(ISqlRow row) => (row.Number(0), row.Number(1));
+    }
+
+    private async ValueTask RemoveAsync(ISqlSession session, long mailbox, HashSet<long> bodies)
+    {
+        _ = await session.RunAsync(DeletePending, mailbox, bodies.ToArray()).ConfigureAwait(false);
+        var segments = await Segment.ListAsync(session, mailbox, bodies.Min(), bodies.Max()).ConfigureAwait(false);
+        foreach (var segment in segments.Where(segment => segment.Bodies.Any(bodies.Contains)))
+        {
+            var changed = segment with
+            {
+                Slots = [.. segment.Slots.Select(body => bodies.Contains(Math.Abs(body)) ? Segment.Vacant : body)],
+            };
+            var isHalfVacant = changed.Bodies.Count() * 2 <= changed.Slots.Length;
+            _ = await session.RunAsync(
+                UpdateSlots, mailbox, segment.Id, changed.EncodeSlots(),
+                After(isHalfVacant ? TimeSpan.Zero : TermsKeptFor)).ConfigureAwait(false);
+        }
+    }
+
+    private long After(TimeSpan delay) => (time.GetUtcNow() + delay).ToUnixTimeMilliseconds();
+}
