@@ -208,7 +208,8 @@ internal static class Composition
             new QuotaNotices(
                 provider.GetRequiredService<MailboxQuotas>(), provider.GetRequiredService<IMailStore>().Bodies,
                 provider.GetRequiredService<QuotaMetrics>()),
-            provider.GetService<IShardHomes>()));
+            provider.GetService<IShardHomes>()).WithCollections(provider));
+        services.AddCollections();
         services.AddSingleton(new SourceLimitOptions
         {
             HashSecret = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),

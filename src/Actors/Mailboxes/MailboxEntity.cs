@@ -1,6 +1,7 @@
 using Akka.Actor;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Collections;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
@@ -23,6 +24,7 @@ internal abstract class MailboxEntity : UntypedActor
 
     private readonly LiveEntity _live;
     private MailboxSubscribers? _subscribers;
+    private CollectionWriter? _collections;
     private Phase _phase;
 
     protected MailboxEntity(MailboxDependencies parts)
@@ -58,6 +60,8 @@ internal abstract class MailboxEntity : UntypedActor
     /// <summary>True if no load, write or stashed request is pending.</summary>
     protected abstract bool IsQuiet { get; }
 
+    private bool IsIdle => IsQuiet && _collections is not { IsBusy: true };
+
     /// <summary>Starts to load the mailbox if it is not in memory.</summary>
     protected abstract void Wake();
 
@@ -80,16 +84,19 @@ internal abstract class MailboxEntity : UntypedActor
                 break;
             case EntityEnvelope:
                 break;
+            case CollectionProtocol.Ended ended when ended.Writer == _collections:
+                ended.Writer.Next();
+                break;
             case ShardProtocol.MayEnd:
                 _subscribers?.DropExpired();
-                if (IsQuiet && _live.IsAskedToEnd)
+                if (IsIdle && _live.IsAskedToEnd)
                 {
                     // An entity with subscribers stays, but without its snapshot.
                     Unload();
                 }
 
                 break;
-            case ShardProtocol.Stop when IsQuiet:
+            case ShardProtocol.Stop when IsIdle:
                 Context.Stop(Self);
                 return;
             case ShardProtocol.Stop:
@@ -118,6 +125,7 @@ internal abstract class MailboxEntity : UntypedActor
     protected override void PostStop()
     {
         Parts.Live.Remove(_live);
+        _collections?.Stop();
         EndSubscriptions();
     }
 
@@ -159,6 +167,9 @@ internal abstract class MailboxEntity : UntypedActor
                 }
 
                 break;
+            case CollectionChange or CollectionPart:
+                (_collections ??= new CollectionWriter(Mailbox, Parts, Self)).Receive(envelope);
+                break;
             case ChangeMailbox part:
                 Wake();
                 Assemble(envelope, part);
@@ -193,12 +204,12 @@ internal abstract class MailboxEntity : UntypedActor
 
     private void EndIfDue()
     {
-        if (_phase == Phase.Stopping && IsQuiet)
+        if (_phase == Phase.Stopping && IsIdle)
         {
             _phase = Phase.Finished;
             Self.Tell(ShardProtocol.Stop.Instance);
         }
-        else if (_phase == Phase.Running && !_live.IsCounted && _subscribers is not { IsEmpty: false } && IsQuiet)
+        else if (_phase == Phase.Running && !_live.IsCounted && _subscribers is not { IsEmpty: false } && IsIdle)
         {
             _phase = Phase.Passivating;
             NodeSetup.Of(Context.System).Metrics.Passivated();

@@ -64,8 +64,10 @@ internal sealed class MailboxLedger(
 
     public MaildropTotals Totals() => new(state.Count, state.Octets);
 
-    /// <summary>The committed size of all folders, in bytes.</summary>
-    private long Octets => state.Octets + folders.OtherOctets;
+    public long CollectionOctets { get; set; }
+
+    /// <summary>The committed size of all folders and collections, in bytes.</summary>
+    private long Octets => state.Octets + folders.OtherOctets + CollectionOctets;
 
     /// <summary>
     /// True while this mailbox has joined a delivery that is not in the commit queue yet. No other write may be queued
@@ -84,6 +86,7 @@ internal sealed class MailboxLedger(
     public void Begin(MailboxImage image)
     {
         _mayHaveFreedKeywords = image.IsBrief;
+        CollectionOctets = image.CollectionOctets;
         if (image.UnfinishedCopy is { } unfinished)
         {
             _copy = new LargeCopy(state, folders, parts.Options.MessagesPerCommit, unfinished);
@@ -418,7 +421,7 @@ internal sealed class MailboxLedger(
         }
     }
 
-    private bool Contribute(PendingWrite write, params ReadOnlySpan<StoreOperation> operations)
+    public bool Contribute(PendingWrite write, params ReadOnlySpan<StoreOperation> operations)
     {
         parts.Outstanding.Begin(state.Mailbox);
         Guard(write.Unit);

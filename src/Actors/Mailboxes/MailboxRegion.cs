@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Collections;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
@@ -163,6 +164,9 @@ internal sealed record MailboxDependencies(
     public BoundedCount Subscriptions { get; } = new(SubscriptionsMax);
 
     public ChangeParts ChangeParts { get; } = new();
+
+    /// <summary>Null if calendars and address books cannot be changed.</summary>
+    public CollectionDependencies? Collections { get; set; }
 
     /// <summary>Encodes snapshots for other nodes. <see cref="Maildrops"/> sets it before the node joins.</summary>
     public MaildropStreams? Streams { get; set; }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using MailCluster.Actors.Collections;
 using MailCluster.Actors.Runtime;
 
 namespace MailCluster.Actors.Mailboxes;
@@ -18,6 +19,7 @@ internal static class MailboxRequests
         {
             case Deliver deliver when waitsForQuiet || ledger.CollidesWithCopy(deliver):
             case MailboxProtocol.Remove or MailboxProtocol.Change when waitsForQuiet || ledger.IsCopying:
+            case CollectionProtocol.Commit when waitsForQuiet || ledger.IsHeld:
                 stash.PutAside(request, asker);
                 break;
             case MailboxProtocol.TakeSnapshot or MailboxProtocol.Remove or MailboxProtocol.Show
@@ -41,6 +43,9 @@ internal static class MailboxRequests
                 break;
             case MailboxProtocol.Change change:
                 return ledger.TryChange(change, asker, now);
+            case CollectionProtocol.Commit commit:
+                commit.Place(ledger);
+                break;
             case MailboxProtocol.Show:
                 asker.Answer(new MailboxProtocol.Totals(ledger.Totals()));
                 break;

@@ -55,6 +55,9 @@ public sealed record MailboxImage(
     internal bool IsInboxListed { get; init; } = true;
 
     internal UnfinishedCopy? UnfinishedCopy { get; init; }
+
+    /// <summary>The size of the mailbox's calendar items and cards.</summary>
+    internal long CollectionOctets { get; init; }
 }
 
 /// <summary>A large COPY that was interrupted and has to be rolled back.</summary>

@@ -148,6 +148,17 @@ public abstract record StoreOperation
     /// <summary>Ends <see cref="HideCopy"/>: the hidden messages that are left become visible at once.</summary>
     internal sealed record EndCopy(MailboxId Mailbox) : StoreOperation, IFolderWrite;
 
+    /// <summary>
+    /// Changes calendars and address books. The write batch is refused unless the mailbox's change counter is still
+    /// <paramref name="Counter"/>.
+    /// </summary>
+    /// <param name="Octets">The size of all of the mailbox's items after the change.</param>
+    internal sealed record WriteCollections(MailboxId Mailbox, long Counter, long Octets, CollectionRows Rows)
+        : StoreOperation
+    {
+        public override long Weight => 1024 + Rows.Put.Sum(static item => 256L + item.Octets);
+    }
+
     /// <summary>Records that the mailbox has received the quota warning.</summary>
     public sealed record MarkWarned(MailboxId Mailbox) : StoreOperation;
 

@@ -9,7 +9,8 @@ namespace MailCluster.Frontend.Admin;
 internal sealed class RestoreRoom(IRemovedStore removed, IQuotaStore store, MailboxQuotas quotas, ISqlEngine engine)
 {
     private const string RemovedUserOctets =
-        "SELECT (SELECT CAST(sum(octets) AS bigint) FROM folder f WHERE f.mailbox = a.id) FROM account a WHERE "
+        "SELECT (SELECT CAST(sum(octets) AS bigint) FROM folder f WHERE f.mailbox = a.id) "
+        + "+ (SELECT collection_octets FROM mailbox WHERE id = a.id) FROM account a WHERE "
         + "removed >= 0 AND removed_from = $1 AND folded = $2 || '/' || id AND tenant = $3 "
         + "ORDER BY removed DESC, id DESC LIMIT 1";
 

@@ -12,6 +12,9 @@ internal readonly record struct AcceptedRestore(long MessageNumber, long UidVali
 
     private static readonly DateTimeOffset Epoch = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
+    /// <summary>The version that all calendars and address books get, which makes older sync tokens invalid.</summary>
+    public long CollectionVersion => Actors.Collections.CollectionPlan.VersionAt(Epoch.AddSeconds(UidValidity));
+
     /// <param name="now">The latest time shown by any available clock.</param>
     public static AcceptedRestore At(DateTimeOffset now)
     {

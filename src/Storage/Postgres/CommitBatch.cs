@@ -110,6 +110,7 @@ internal sealed class CommitBatch
                 StoreOperation.RaiseRecent raise => Add(raise, raise.Mailbox.Value),
                 StoreOperation.SetUids uids => Add(uids, uids.Mailbox.Value),
                 StoreOperation.HideCopy hide => Add(hide, hide.Mailbox.Value),
+                StoreOperation.WriteCollections write => Add(write, write.Mailbox.Value),
                 StoreOperation.EndCopy end => Add(end, end.Mailbox.Value),
                 _ => throw new UnreachableException(),
             };

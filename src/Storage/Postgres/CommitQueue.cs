@@ -215,6 +215,9 @@ internal sealed class CommitQueue : ICommitter
                 case StoreOperation.RecordImport import:
                     lanes |= Of(import.Mailbox.Shard);
                     break;
+                case StoreOperation.WriteCollections write:
+                    lanes |= Of(write.Mailbox.Shard);
+                    break;
                 case StoreOperation.MarkWarned mark:
                     lanes |= Of(mark.Mailbox.Shard);
                     break;

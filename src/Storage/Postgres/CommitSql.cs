@@ -209,7 +209,8 @@ internal static class CommitSql
     public const string RearmWarning =
         "WITH u AS (SELECT unnest($1::bigint[]) AS mailbox, unnest($2::bigint[]) AS below), "
         + "rearmed AS (UPDATE mailbox m SET is_warned = false FROM u WHERE m.id = u.mailbox AND m.is_warned "
-        + "AND (SELECT coalesce(sum(f.octets), 0) FROM folder f WHERE f.mailbox = u.mailbox) < u.below) "
+        + "AND (SELECT coalesce(sum(f.octets), 0) FROM folder f WHERE f.mailbox = u.mailbox) "
+        + "+ m.collection_octets < u.below) "
         + "SELECT CASE WHEN EXISTS (SELECT FROM u WHERE NOT EXISTS (SELECT FROM mailbox m WHERE m.id = u.mailbox)) "
         + "THEN refuse('MC003', 'the mailbox for a quota warning does not exist') END";
 

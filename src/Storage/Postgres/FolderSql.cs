@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Collections;
 
 namespace MailCluster.Storage.Postgres;
 
@@ -72,6 +73,10 @@ internal static class FolderSql
     // A moved message lives on in another folder, so it must not be restorable here.
     private const string ForgetMoved = "DELETE FROM message WHERE mailbox = -$1 AND number = ANY ($2)";
 
+    private const string BeginCollections =
+        $"WITH m AS ({CollectionSql.Begin} RETURNING 1) "
+        + $"SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', '{CollectionSql.Conflict}') END FROM m";
+
     /// <summary>Consecutive renames share one statement, because a RENAME may move thousands of folders.</summary>
     public static IEnumerable<(string Sql, object[] Values)> Of(
         IReadOnlyList<StoreOperation> operations, bool isKept, Func<long> now)
@@ -81,7 +86,9 @@ internal static class FolderSql
         {
             if (operations[index] is not StoreOperation.RenameFolder rename)
             {
-                foreach (var statement in Of(operations[index], isKept, now))
+                foreach (var statement in operations[index] is StoreOperation.WriteCollections write
+                    ? CollectionSql.Of(write).Prepend((BeginCollections, CollectionSql.BeginValues(write)))
+                    : Of(operations[index], isKept, now))
                 {
                     yield return statement;
                 }

@@ -1,4 +1,5 @@
 using System.Data;
+using MailCluster.Storage.Collections;
 using MailCluster.Storage.History;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -150,6 +151,8 @@ public sealed class PostgresHistory
         var ours = time.GetUtcNow();
         var accepted = AcceptedRestore.At(ours > theirs ? ours : theirs);
         _ = await Sql.RunAsync(connection, Advance, cancellationToken, accepted.UidValidity).ConfigureAwait(false);
+        _ = await Sql.RunAsync(connection, CollectionSql.Invalidate, cancellationToken, accepted.CollectionVersion)
+            .ConfigureAwait(false);
         var mailboxes = await Sql.RunAsync(
             connection, Raise, cancellationToken, accepted.MessageNumber, accepted.UidValidity).ConfigureAwait(false);
         foreach (var identity in (string?[])[remembered, accepted.History])

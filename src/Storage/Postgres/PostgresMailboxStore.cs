@@ -63,8 +63,8 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
             BatchCommands =
             {
                 new("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"),
-                Of(mailbox, "SELECT tenant, last_number, modseq, is_warned, next_folder, next_uidvalidity "
-                    + "FROM mailbox WHERE id = $1"),
+                Of(mailbox, "SELECT tenant, last_number, modseq, is_warned, next_folder, next_uidvalidity, "
+                    + "collection_octets FROM mailbox WHERE id = $1"),
                 Of(mailbox, MailboxSql.ListFolders),
                 Of(mailbox, isBrief ? ListKeywords : ListKeywordsAndUnused),
                 isBrief ? new("SELECT WHERE false") : Of(mailbox, KeywordSql.ListMoreInUse),
@@ -94,6 +94,7 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
         var tenant = new TenantId(rows.GetInt64(0));
         var (lastNumber, modSeq) = (rows.GetInt64(1), rows.GetInt64(2));
         var isWarned = rows.GetBoolean(3);
+        var collectionOctets = rows.GetInt64(6);
         var (nextFolder, nextValidity) = (new FolderId(rows.GetInt32(4)), new UidValidity((uint)rows.GetInt64(5)));
         var folders = ImmutableArray.CreateBuilder<FolderImage>(1);
         await NextAsync(rows, cancellationToken).ConfigureAwait(false);
@@ -128,6 +129,7 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
             Keywords = keywords, UnusedKeywords = unused.First, NextFolder = nextFolder, NextUidValidity = nextValidity,
             UnusedMoreKeywords = inboxMax is null ? unused with { First = 0 } : default,
             IsBrief = inboxMax is not null, IsInboxListed = inbox is not null, UnfinishedCopy = copy.Build(),
+            CollectionOctets = collectionOctets,
         };
     }
 

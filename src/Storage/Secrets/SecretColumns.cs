@@ -76,6 +76,12 @@ internal static class SecretColumns
             "Directory users cannot log in until \"mailcluster directory set\" has stored the password again.",
     };
 
+    public static readonly SecretColumn CalendarUrl = new("published_calendar", "secret", "published calendar URLs")
+    {
+        NumberKeys = ["mailbox", "collection", "is_busy_only"],
+        AfterDiscard = "Their owners must publish the calendars again, and give subscribers the new URLs.",
+    };
+
     public static readonly IReadOnlyList<SecretColumn> All =
     [
         DkimKey,
@@ -85,5 +91,6 @@ internal static class SecretColumns
         CertificateKey,
         CertificateOrderKey,
         DirectoryPassword,
+        CalendarUrl,
     ];
 }

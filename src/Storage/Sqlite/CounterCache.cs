@@ -12,9 +12,10 @@ internal sealed class CounterCache(Database database, int tombstonesPerMailbox)
     private readonly List<FolderCounters> _dirtyFolders = [];
     private readonly List<MailboxCounters> _dirtyMailboxes = [];
     private readonly List<(long Mailbox, long Octets)> _written = [];
+    private readonly List<long> _resized = [];
     private readonly Statement _load = database.Get(
         "SELECT m.last_number, m.modseq, m.tombstones, m.tombstone_floor, f.id, f.uid_next, f.highest_modseq, "
-            + "f.last_number, f.octets, f.oldest, m.is_warned "
+            + "f.last_number, f.octets, f.oldest, m.is_warned, m.collection_octets "
         + "FROM mailbox m LEFT JOIN folder f ON f.mailbox = m.id WHERE m.id = ?");
 
     private readonly Statement _writeFolder = database.Get(
@@ -50,6 +51,7 @@ internal sealed class CounterCache(Database database, int tombstonesPerMailbox)
                 Tombstones = _load.Long(2),
                 TombstoneFloor = _load.Long(3),
                 IsWarned = _load.Long(10) != 0,
+                CollectionOctets = _load.Long(11),
             };
             if (!_load.IsNull(4))
             {
@@ -84,8 +86,15 @@ internal sealed class CounterCache(Database database, int tombstonesPerMailbox)
         }
     }
 
+    /// <summary>Notes a change of the mailbox's size that no folder has caused.</summary>
+    public void Resized(MailboxCounters mailbox) => _resized.Add(mailbox.Mailbox);
+
     /// <summary>Starts a new transaction by forgetting which mailboxes the previous one wrote.</summary>
-    public void Begin() => _written.Clear();
+    public void Begin()
+    {
+        _written.Clear();
+        _resized.Clear();
+    }
 
     /// <summary>Updates the usage cache. Call it after the transaction is committed.</summary>
     public void Publish(UsageCache usage)
@@ -126,6 +135,12 @@ internal sealed class CounterCache(Database database, int tombstonesPerMailbox)
             mailbox.IsDirty = false;
         }
 
+        foreach (var mailbox in _resized)
+        {
+            _written.Add((mailbox, Find(mailbox)?.Octets() ?? 0));
+        }
+
+        _resized.Clear();
         _dirtyFolders.Clear();
         _dirtyMailboxes.Clear();
         if (_mailboxes.Count > MailboxesMax)

@@ -20,6 +20,9 @@ internal sealed class MailboxCounters(long mailbox)
 
     public bool IsWarned { get; set; }
 
+    /// <summary>The size of the calendar items and cards.</summary>
+    public long CollectionOctets { get; set; }
+
     /// <summary>True if the mailbox's row must be written back.</summary>
     public bool IsDirty { get; set; }
 
@@ -27,10 +30,10 @@ internal sealed class MailboxCounters(long mailbox)
 
     public void Remove(FolderCounters folder) => _folders.Remove(folder.Folder);
 
-    /// <summary>Returns the total size of the messages in all folders.</summary>
+    /// <summary>Returns the total size of the messages in all folders, and of the collections.</summary>
     public long Octets()
     {
-        var octets = 0L;
+        var octets = CollectionOctets;
         foreach (var folder in _folders.Values)
         {
             octets += folder.Octets;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using MailCluster.Storage.Collections;
 using MailCluster.Storage.History;
 
 namespace MailCluster.Storage.Sqlite;
@@ -42,6 +43,8 @@ internal static class SqliteHistory
                     next_uidvalidity = max(next_uidvalidity, {accepted.UidValidity})
                     + (SELECT count(*) FROM folder WHERE folder.mailbox = mailbox.id);
                 """));
+            _ = SqliteSqlEngine.Completed(
+                new SqliteQueries(database).RunAsync(CollectionSql.Invalidate, accepted.CollectionVersion));
             AddHistory(database, remembered?.History);
             AddHistory(database, accepted.History);
             database.Execute("COMMIT");

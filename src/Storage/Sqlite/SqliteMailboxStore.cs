@@ -46,7 +46,8 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
         try
         {
             var head = database.Get(
-                "SELECT tenant, last_number, modseq, is_warned, next_folder, next_uidvalidity FROM mailbox WHERE id = ?");
+                "SELECT tenant, last_number, modseq, is_warned, next_folder, next_uidvalidity, collection_octets "
+                + "FROM mailbox WHERE id = ?");
             head.Bind(1, mailbox.Value);
             if (!head.Step())
             {
@@ -58,6 +59,7 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
             var lastNumber = head.Long(1);
             var modSeq = head.Long(2);
             var isWarned = head.Long(3) != 0;
+            var collectionOctets = head.Long(6);
             var (nextFolder, nextValidity) = (new FolderId((int)head.Long(4)), new UidValidity((uint)head.Long(5)));
             head.Reset();
             var folders = Folders(database, mailbox, ref lastNumber, ref modSeq);
@@ -74,6 +76,7 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
                 UnusedMoreKeywords =
                     isBrief || keywords.Length <= KeywordSet.FirstCount ? default : UnusedMore(database, mailbox),
                 IsBrief = isBrief, IsInboxListed = inbox is not null, UnfinishedCopy = FindCopy(database, mailbox),
+                CollectionOctets = collectionOctets,
             };
         }
         finally

@@ -91,6 +91,7 @@ internal sealed class UnitWriter(
                 StoreOperation.SetUids uids => _folders.Set(uids),
                 StoreOperation.HideCopy hide => _folders.Hide(hide),
                 StoreOperation.EndCopy end => _folders.End(end),
+                StoreOperation.WriteCollections write => CollectionRowWriter.Write(database, counters, write),
                 StoreOperation.RecordImport import => Record(import),
                 StoreOperation.MarkWarned mark => Warn(mark.Mailbox, null),
                 StoreOperation.RearmWarning rearm => Warn(rearm.Mailbox, rearm.Below),

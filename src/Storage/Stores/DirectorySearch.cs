@@ -33,6 +33,7 @@ internal sealed class DirectorySearch(ISqlEngine engine)
         var query = new Query();
         var sql = "SELECT a.id, a.local_part, p.name, t.name, CAST(a.suspended OR t.is_suspended <> 0 AS integer), "
             + "(SELECT CAST(coalesce(sum(f.octets), 0) AS bigint) FROM folder f WHERE f.mailbox = a.id) "
+            + "+ coalesce((SELECT collection_octets FROM mailbox WHERE id = a.id), 0) "
             + $"FROM ({Addresses(query, "account", filter)}) p "
             + "JOIN account a ON a.domain = p.domain AND a.folded = p.folded JOIN tenant t ON t.id = a.tenant "
             + "ORDER BY p.domain_folded, p.folded";

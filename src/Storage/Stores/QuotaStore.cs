@@ -121,7 +121,8 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
     {
         var octets = await engine.ReadAsync(
             session => session.NumberAsync(
-                "SELECT CAST(sum(octets) AS bigint) FROM folder WHERE mailbox = $1", mailbox),
+                "SELECT (SELECT CAST(sum(octets) AS bigint) FROM folder WHERE mailbox = $1) + collection_octets "
+                + "FROM mailbox WHERE id = $1", mailbox),
             cancellationToken).ConfigureAwait(false) ?? 0;
         usage?.Put(mailbox, octets, version);
         return octets;

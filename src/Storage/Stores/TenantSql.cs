@@ -54,7 +54,8 @@ internal static class TenantSql
 
     public static readonly string UsageOfUsers =
         "SELECT t.local_part, CAST(t.folded <> 'postmaster' AS integer), "
-        + Sums("folder x WHERE x.mailbox = t.id", "messages", "octets") + ", "
+        + Sums("folder x WHERE x.mailbox = t.id", "messages", "octets")
+        + " + coalesce((SELECT collection_octets FROM mailbox WHERE id = t.id), 0), "
         + Traffic(
             "traffic x WHERE x.month = $1 AND x.tenant = t.tenant AND x.domain = t.domain AND x.mailbox = t.id")
         + " FROM account t WHERE t.folded > $3 AND t.domain = (SELECT id FROM domain WHERE folded = $4) "

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
@@ -15,6 +16,11 @@ public sealed class FrozenEnumTests
         typeof(ChangeOutcome), "Done=0 Conflict=1 LimitReached=2 OverQuota=3 Unavailable=4 Unknown=5 UniqueIdTaken=6")]
     [InlineData(typeof(MessageTraits), "None=0 Binary=1 Utf8Header=2 Junk=4")]
     [InlineData(typeof(MessageAttributes), "None=0 Seen=1 Answered=2 Flagged=4 Deleted=8 Draft=16")]
+    [InlineData(typeof(CollectionKind), "Home=0 Calendar=1 AddressBook=2 Inbox=3")]
+    [InlineData(
+        typeof(CollectionOutcome),
+        "Unavailable=0 Done=1 NoCollection=2 NoItem=3 ConditionFailed=4 UidConflict=5 NameTaken=6 InvalidName=7 "
+        + "Protected=8 TooLarge=9 TooMany=10 OverQuota=11")]
     [InlineData(typeof(NodeState), "Joining=0 Up=1 Draining=2 Down=3")]
     [InlineData(typeof(DmarcAction), "None=0 Junk=1 Refuse=2")]
     [InlineData(typeof(SpoolMarks), "None=0 DelayTold=1 RequiresTls=2 HeldByLimit=4 HeldByOperator=8 Failed=16")]

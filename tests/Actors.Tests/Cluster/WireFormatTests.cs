@@ -5,6 +5,7 @@ using Akka.Streams;
 using Google.Protobuf;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Collections;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
@@ -17,8 +18,8 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Testing;
 using MailCluster.Testing.Cluster;
-using Xunit;
 using static MailCluster.Actors.Tests.Limits.LimitsRun;
+using Xunit;
 using Wire = MailCluster.Actors.Cluster.Wire;
 
 namespace MailCluster.Actors.Tests.Cluster;
@@ -39,6 +40,22 @@ public sealed class WireFormatTests : ISourceRefSerializer
     private static readonly ImmutableArray<StoreOperation.InsertBody> Bodies = [new(new(77), Bytes.Memory, 300, 1)];
 
     private static readonly ReportRequest Shards = new() { Shards = { 0, 1023 }, Epochs = { 5, 600 } };
+
+    private static readonly CollectionChange CollectionsChange = new(
+    [
+        new CollectionWrite.Create(CollectionKind.Calendar, "w", Collection.Named("W")),
+        new CollectionWrite.Rename(5, "x"),
+        new CollectionWrite.SetProperties(5, ImmutableDictionary<string, string?>.Empty.Add("a", null).Add("b", "c")),
+        new CollectionWrite.Put(5, "i", [1], new("u", "VTODO", DateTimeOffset.UnixEpoch, DateTimeOffset.MaxValue))
+        {
+            Condition = new(true, 7, 8), ScheduleTag = ScheduleTagChange.Keep,
+        },
+        new CollectionWrite.Delete(5, "i", ItemCondition.Absent),
+        new CollectionWrite.Drop(5),
+    ])
+    {
+        Mail = [new("s", ["r"], [2], 3)], IgnoresQuota = true,
+    };
 
     private static readonly Dictionary<string, object> Messages = new()
     {
@@ -82,6 +99,11 @@ public sealed class WireFormatTests : ISourceRefSerializer
         ["change-part"] = new ChangeMailbox { Mailbox = 3, Change = Bytes, Transfer = 9, Before = 10, IsMore = true },
         ["changed"] = new MailboxProtocol.Changed(new(ChangeOutcome.Done, new ModSeq(300), new(7), new Uid(9))),
         ["parts-missing"] = ClusterChanges.PartsMissing,
+        ["change-collections"] = new CollectionPart { Part = new() { Mailbox = 3, Change = Bytes } },
+        ["collections-changed"] = new CollectionResult(CollectionOutcome.UidConflict)
+        {
+            Written = [new(9, true, 7)], FailedAt = 1, ConflictingName = "a",
+        },
         ["watch"] = new WatchMailbox { Mailbox = 3 },
         ["has-changed"] = new MailboxHasChanged { Mailbox = 3, Modseq = 300 },
         ["watch-ended"] = new WatchEnded { Mailbox = 3, IsFull = true },
@@ -149,6 +171,7 @@ public sealed class WireFormatTests : ISourceRefSerializer
                 Verdict = IntroductionAnswer.Types.Verdict.NoCommonVersion, From = WireFrames.Write(Two),
                 OldestWireVersion = 3, NewestWireVersion = 4,
             }),
+            ("collection-request", CollectionWire.Write(CollectionsChange)),
             .. Messages.Select(one => (one.Key, (IMessage)EntityWire.Write(one.Value, this))),
         ];
         var written = frames.Select(frame => $"{frame.Name} {Convert.ToHexStringLower(frame.Message.ToByteArray())}");
@@ -159,6 +182,8 @@ public sealed class WireFormatTests : ISourceRefSerializer
     public void Every_frozen_body_is_read_as_the_message_that_was_written()
     {
         var frozen = Frozen();
+        var request = CollectionRequest.Parser.ParseFrom(frozen["collection-request"]);
+        Assert.Equal(request, CollectionWire.Write(CollectionWire.Read(request)!));
         foreach (var (name, message) in Messages)
         {
             var read = EntityWire.Read(Body.Parser.ParseFrom(frozen[name]), this);

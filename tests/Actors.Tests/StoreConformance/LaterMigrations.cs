@@ -11,10 +11,13 @@ internal static class LaterMigrations
     /// <summary>Triggers are dropped differently on each engine. Run this before <see cref="Undo"/>.</summary>
     public const string UndoSqliteTriggers =
         "DROP TRIGGER end_web_sessions_of_account; DROP TRIGGER end_web_sessions_of_tenant; "
+        + "DROP TRIGGER usage_of_collections; DROP TRIGGER usage_of_moved_collections; "
         + "DROP TRIGGER usage_of_moved_account; ";
 
     /// <inheritdoc cref="UndoSqliteTriggers"/>
-    public const string UndoPostgresTriggers = "DROP FUNCTION end_web_sessions CASCADE; ";
+    public const string UndoPostgresTriggers =
+        "DROP FUNCTION usage_of_collections, usage_of_moved_collections CASCADE; "
+        + "DROP FUNCTION end_web_sessions CASCADE; ";
 
     private const string UndoSendingPolicy =
         "";
@@ -35,7 +38,8 @@ internal static class LaterMigrations
         "";
 
     private const string UndoCalendars =
-        "";
+        "DROP TABLE collection; DROP TABLE collection_item; DROP TABLE collection_tombstone; "
+        + "DROP TABLE published_calendar; ALTER TABLE mailbox DROP COLUMN collection_octets; ";
 
     private const string UndoDirectories =
         "DROP TABLE tenant_directory; ALTER TABLE account DROP COLUMN directory_key; "

@@ -63,3 +63,6 @@ public sealed class PostgresLargeMailboxTests() : LargeMailboxSuite(new Postgres
 
 public sealed class PostgresConsoleTests() : ConsoleSuite(
     new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
+
+public sealed class PostgresCollectionTests() : CollectionSuite(
+    new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });

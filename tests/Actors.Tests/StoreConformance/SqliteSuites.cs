@@ -63,3 +63,6 @@ public sealed class SqliteLargeMailboxTests() : LargeMailboxSuite(new SqliteEngi
 
 public sealed class SqliteConsoleTests() : ConsoleSuite(
     new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
+
+public sealed class SqliteCollectionTests() : CollectionSuite(
+    new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });

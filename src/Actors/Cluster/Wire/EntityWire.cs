@@ -1,5 +1,6 @@
 using System.Runtime.Serialization;
 using Akka.Actor;
+using MailCluster.Actors.Collections;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using Kind = MailCluster.Actors.Cluster.Wire.Body.KindOneofCase;
@@ -22,6 +23,8 @@ internal static class EntityWire
         ImportMessage import => new() { ImportMessage = import },
         MessageImported imported => new() { MessageImported = imported },
         ChangeMailbox part => new() { ChangePart = part },
+        CollectionPart part => new() { ChangeCollections = part },
+        CollectionResult result => new() { CollectionsChanged = CollectionWire.Write(result) },
         WatchMailbox watch => new() { WatchMailbox = watch },
         MailboxHasChanged changed => new() { MailboxHasChanged = changed },
         WatchEnded ended => new() { WatchEnded = ended },
@@ -48,6 +51,8 @@ internal static class EntityWire
         Kind.ImportMessage => body.ImportMessage,
         Kind.MessageImported => body.MessageImported,
         Kind.ChangePart => body.ChangePart,
+        Kind.ChangeCollections => body.ChangeCollections,
+        Kind.CollectionsChanged => CollectionWire.Read(body.CollectionsChanged),
         Kind.WatchMailbox => body.WatchMailbox,
         Kind.MailboxHasChanged => body.MailboxHasChanged,
         Kind.WatchEnded => body.WatchEnded,
@@ -72,6 +77,7 @@ internal static class EntityWire
         MailboxProtocol.Remove => Kind.RemoveMessages,
         MailboxProtocol.Show => Kind.ShowMaildrop,
         MailboxProtocol.Change or ChangeMailbox => Kind.ChangeMailbox,
+        CollectionPart => Kind.ChangeCollections,
         _ => Kind.None,
     };
 
@@ -81,6 +87,7 @@ internal static class EntityWire
         DeliverMessage deliver => deliver.Head.Length,
         ImportMessage import => import.Head.Length,
         ChangeMailbox part => part.Change.Length,
+        CollectionPart part => part.Part.Change.Length,
         MailboxProtocol.Change change => change.Octets,
         _ => 0,
     };

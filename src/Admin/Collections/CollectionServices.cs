@@ -1,0 +1,20 @@
+using MailCluster.Actors.Collections;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Storage;
+using MailCluster.Storage.Collections;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Registers the storage of calendars and address books. Nothing is created until it is used.</summary>
+internal static class CollectionServices
+{
+    public static void AddCollections(this IServiceCollection services) =>
+        services.AddSingleton<ICollectionStore, CollectionStore>().AddSingleton<CollectionChanges>();
+
+    public static MailboxRegion WithCollections(this MailboxRegion region, IServiceProvider provider)
+    {
+        region.Parts.Collections = new CollectionDependencies(
+            provider.GetRequiredService<ICollectionStore>, provider.GetRequiredService<ICollectionMailer>);
+        return region;
+    }
+}

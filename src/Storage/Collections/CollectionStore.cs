@@ -1,0 +1,232 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using MailCluster.Actors.Collections;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Collections;
+
+internal sealed class CollectionStore(ISqlEngine engine) : ICollectionStore
+{
+    private const int BatchItemsMax = 500;
+    private const int BatchOctetsMax = 4 * 1024 * 1024;
+
+    private const string Collections =
+        "SELECT id, kind, name, version, floor, items, octets, tombstones, properties FROM collection "
+        + "WHERE mailbox = $1 ";
+
+    private const string ItemColumns =
+        "SELECT collection, name, version, uid, component, starts, ends, octets, modified, schedule_tag, properties";
+
+    private const string InCollection = " WHERE mailbox = $1 AND collection = $2 ";
+    private const string Items = $"{ItemColumns} FROM collection_item{InCollection}";
+    private const string ItemsWithData = $"{ItemColumns}, data FROM collection_item{InCollection}";
+    private const string ByUid = $"{ItemColumns} FROM collection_item WHERE mailbox = $1 AND uid = ANY ($2)";
+    private const string ByName = $"{Items}AND name = ANY ($3)";
+
+    private const string InRange =
+        $"{Items}AND is_long = 0 AND starts BETWEEN $5 AND $4 AND ends >= $3 "
+        + $"UNION ALL {Items}AND is_long = 1 AND starts <= $4 AND ends >= $3";
+
+    // One statement, so that both tables are read at the same moment. A size of -1 marks a removal.
+    private const string Changes =
+        $"{Items}AND version > $3 UNION ALL SELECT collection, name, version, '', '', 0, 0, -1, 0, 0, '' "
+        + $"FROM collection_tombstone{InCollection}AND version > $4 ORDER BY 3 LIMIT $5";
+
+    public ValueTask<ImmutableArray<Collection>> ListAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => ListAsync(session, mailbox), cancellationToken);
+
+    public async ValueTask<Collection?> FindAsync(
+        MailboxId mailbox, CollectionKind kind, string name, CancellationToken cancellationToken) =>
+        name.Length > 0 && !CollectionPlan.IsValidName(name)
+            ? null
+            : await engine.ReadAsync(
+                session => session.FindAsync(
+                    Collections + "AND kind = $2 AND name = $3", row => ReadCollection(mailbox, row), mailbox.Value,
+                    (long)kind, name),
+                cancellationToken).ConfigureAwait(false)
+            ?? Collection.Defaults(mailbox).FirstOrDefault(each => each.Kind == kind && each.Name == name);
+
+    public ValueTask<CollectionItem?> FindItemAsync(
+        Collection collection, string name, CancellationToken cancellationToken) =>
+        !CollectionPlan.IsValidName(name) ? default : engine.ReadAsync(
+            session => session.FindAsync(
+                ItemsWithData + "AND name = $3", ReadItemWithData, collection.Mailbox.Value, collection.Id, name),
+            cancellationToken);
+
+    public ValueTask<ImmutableArray<CollectionItem>> FindByUidAsync(
+        MailboxId mailbox, IReadOnlyCollection<string> uids, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => session.ListAsync(ByUid, ReadItem, mailbox.Value, Keys(uids)), cancellationToken);
+
+    public ValueTask<ImmutableArray<CollectionItem>> FindItemsAsync(
+        Collection collection, IReadOnlyCollection<string> names, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(ByName, ReadItem, collection.Mailbox.Value, collection.Id, Keys(names)),
+            cancellationToken);
+
+    public async ValueTask<ImmutableArray<CollectionItem>> ListItemsAsync(
+        Collection collection, ItemFilter filter, CancellationToken cancellationToken)
+    {
+        var from = (filter.From ?? DateTimeOffset.MinValue).ToUnixTimeMilliseconds();
+        var until = (filter.Until ?? DateTimeOffset.MaxValue).ToUnixTimeMilliseconds();
+        var items = await engine.ReadAsync(
+            session => filter is { From: null, Until: null }
+                ? session.ListAsync(Items, ReadItem, collection.Mailbox.Value, collection.Id)
+                : session.ListAsync(
+                    InRange, ReadItem, collection.Mailbox.Value, collection.Id, from, until,
+                    from - CollectionSql.ShortMilliseconds),
+            cancellationToken).ConfigureAwait(false);
+        return filter.Component is { } component
+            ? items.RemoveAll(item => !item.Index.Component.Equals(component, StringComparison.OrdinalIgnoreCase))
+            : items;
+    }
+
+    public async IAsyncEnumerable<CollectionItem> ReadAsync(
+        Collection collection, IEnumerable<CollectionItem> items,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        foreach (var names in Batches(items))
+        {
+            var found = (await engine.ReadAsync(
+                session => session.ListAsync(
+                    ItemsWithData + "AND name = ANY ($3)", ReadItemWithData, collection.Mailbox.Value, collection.Id,
+                    names),
+                cancellationToken).ConfigureAwait(false)).ToDictionary(static item => item.Name);
+            foreach (var name in names)
+            {
+                if (found.TryGetValue(name, out var item))
+                {
+                    yield return item;
+                }
+            }
+        }
+    }
+
+    public async ValueTask<ItemChanges?> ListChangesAsync(
+        Collection collection, string? syncToken, int limit, CancellationToken cancellationToken)
+    {
+        var (id, version) = (collection.Id, collection.Version);
+        if ((string.IsNullOrEmpty(syncToken) ? new(id, 0, 0) : SyncPosition.Parse(syncToken)) is not { } since
+            || since.Collection != id || since.Removals > version)
+        {
+            return null;
+        }
+
+        if (since.Items == version)
+        {
+            return new([], [], collection.SyncToken, IsTruncated: false);
+        }
+
+        // A client that has no items needs no earlier removals.
+        var removals = since.Removals == 0 ? version : since.Removals;
+        var (rows, floor) = await engine.ReadAsync(
+            async session => (
+                await session.ListAsync(
+                    Changes, ReadItem, collection.Mailbox.Value, id, since.Items, removals, limit + 1L)
+                    .ConfigureAwait(false),
+                await session.NumberAsync(
+                    "SELECT floor FROM collection WHERE mailbox = $1 AND id = $2", collection.Mailbox.Value, id)
+                    .ConfigureAwait(false)),
+            cancellationToken).ConfigureAwait(false);
+        if (floor is null || (removals < floor && since.Removals != 0))
+        {
+            return null;
+        }
+
+        var isTruncated = rows.Length > limit;
+        rows = isTruncated ? rows[..limit] : rows;
+        var last = rows.IsEmpty ? version : isTruncated ? rows[^1].Version : Math.Max(version, rows[^1].Version);
+        return new(
+            rows.RemoveAll(static row => row.Octets < 0),
+            [.. rows.Where(static row => row.Octets < 0).Select(static row => row.Name)],
+            new SyncPosition(id, last, Math.Max(last, removals)).ToString(), isTruncated);
+    }
+
+    // The counter is read first. If it is still the same at the commit, the items were read at that state too.
+    public ValueTask<CollectionSnapshot> ReadForAsync(
+        MailboxId mailbox, ImmutableArray<CollectionWrite> writes, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            async session =>
+            {
+                var collections = await ListAsync(session, mailbox).ConfigureAwait(false);
+                var puts = writes.OfType<CollectionWrite.Put>().ToArray();
+                var names = puts.Select(static put => (put.Collection, put.Name))
+                    .Concat(writes.OfType<CollectionWrite.Delete>().Select(static each => (each.Collection, each.Name)))
+                    .ToLookup(static each => each.Collection, static each => each.Name);
+                var items = puts.Length == 0 ? [] : await session.ListAsync(
+                    ByUid, ReadItem, mailbox.Value, Keys(puts.Select(static put => put.Index.Uid)))
+                    .ConfigureAwait(false);
+                foreach (var named in names)
+                {
+                    items = items.AddRange(await session.ListAsync(
+                        ByName, ReadItem, mailbox.Value, named.Key, Keys(named)).ConfigureAwait(false));
+                }
+
+                var arriving = puts.Count(static put => put.Collection == Collection.InboxId);
+                if (arriving + collections[(int)Collection.InboxId].Items > CollectionLimits.InboxItemsMax)
+                {
+                    items = items.AddRange(await session.ListAsync(
+                        Items + "ORDER BY version LIMIT $3", ReadItem, mailbox.Value, Collection.InboxId,
+                        (long)writes.Length).ConfigureAwait(false));
+                }
+
+                return new CollectionSnapshot(collections, items);
+            },
+            cancellationToken);
+
+    private static async ValueTask<ImmutableArray<Collection>> ListAsync(ISqlSession session, MailboxId mailbox) =>
+        await session.ListAsync(Collections + "ORDER BY id", row => ReadCollection(mailbox, row), mailbox.Value)
+            .ConfigureAwait(false) is { Length: > (int)Collection.InboxId } stored
+            ? stored
+            : Collection.Defaults(mailbox);
+
+    /// <summary>Leaves out what cannot be stored, because PostgreSQL rejects a parameter with a NUL.</summary>
+    private static string[] Keys(IEnumerable<string> keys) => [.. keys.Where(CollectionPlan.IsValidUid).Distinct()];
+
+    private static IEnumerable<string[]> Batches(IEnumerable<CollectionItem> items)
+    {
+        var names = new List<string>();
+        var octets = 0L;
+        foreach (var item in items)
+        {
+            names.Add(item.Name);
+            octets += item.Octets;
+            if (names.Count == BatchItemsMax || octets >= BatchOctetsMax)
+            {
+                yield return [.. names];
+                names.Clear();
+                octets = 0;
+            }
+        }
+
+        if (names.Count > 0)
+        {
+            yield return [.. names];
+        }
+    }
+
+    private static Collection ReadCollection(MailboxId mailbox, ISqlRow row) =>
+        new(mailbox, row.Number(0), (CollectionKind)row.Number(1), row.Text(2))
+        {
+            Version = row.Number(3),
+            Floor = row.Number(4),
+            Items = (int)row.Number(5),
+            Octets = row.Number(6),
+            Tombstones = (int)row.Number(7),
+            Properties = CollectionSql.Properties(row.Text(8)),
+        };
+
+    private static CollectionItem ReadItem(ISqlRow row) => new(
+        row.Number(0), row.Text(1), row.Number(2),
+        new ItemIndex(row.Text(3), row.Text(4), Bound(row.Number(5)), Bound(row.Number(6))), (int)row.Number(7),
+        row.Time(8))
+    {
+        ScheduleTag = row.Number(9) is not 0 and var tag ? tag : null,
+        Properties = CollectionSql.Properties(row.Text(10)),
+    };
+
+    private static CollectionItem ReadItemWithData(ISqlRow row) => ReadItem(row) with { Data = row.Octets(11) };
+
+    private static DateTimeOffset? Bound(long milliseconds) =>
+        milliseconds is long.MinValue or long.MaxValue ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+}
