@@ -65,9 +65,9 @@ LABEL org.opencontainers.image.title="MailCluster" \
 VOLUME ["/var/lib/mailcluster", "/tmp"]
 WORKDIR /var/lib/mailcluster
 USER 10001:10001
-# SMTP, submission, submissions, POP3, POP3S, IMAP, IMAPS, public HTTPS and HTTP, internal HTTP, and links between
-# nodes. All ports are above 1024, so the container needs no capability.
-EXPOSE 2525 2587 2465 2110 2995 2143 2993 8443 8081 8080 7000
+# SMTP, submission, submissions, POP3, POP3S, IMAP, IMAPS, ManageSieve, public HTTPS and HTTP, internal HTTP, and links
+# between nodes. All ports are above 1024, so the container needs no capability.
+EXPOSE 2525 2587 2465 2110 2995 2143 2993 4190 8443 8081 8080 7000
 # SIGTERM starts a drain. Set the container's stop timeout to more than Node.DrainTimeout.
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["/usr/local/bin/healthcheck", "/health/ready"]

@@ -117,6 +117,7 @@ services:
       - "995:2995"
       - "143:2143"
       - "993:2993"
+      - "4190:4190"
       - "443:8443"
       - "80:8081"
     # The nodes accept the PROXY protocol only from this fixed address. Do not add HAProxy to another network of the

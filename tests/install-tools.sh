@@ -44,7 +44,10 @@ needs() {
       echo /usr/share/samba/setup/ad-schema:samba-ad-provision
       echo '/usr/lib/*/samba/ldb/samba_dsdb.so:samba-dsdb-modules'
       echo '/usr/lib/*/samba/vfs/acl_xattr.so:samba-vfs-modules' ;;
-    sieve) echo "${basics[@]}" sieve-connect:sieve-connect ;;
+    sieve)
+      echo "${basics[@]}" sieve-connect:sieve-connect; needs browsers
+      echo /usr/share/roundcube/plugins/managesieve/managesieve.php:roundcube-plugins
+      echo /usr/share/php/Net/Sieve.php:php-net-sieve ;;
     policy) echo "${basics[@]}" ;;
     calendars) echo "${basics[@]}" ;;
     sending) echo "${basics[@]}" ;;

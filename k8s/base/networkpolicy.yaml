@@ -19,6 +19,7 @@ spec:
         - port: pop3s
         - port: imap
         - port: imaps
+        - port: sieve
         - port: web
         - port: redirect
     # Node to node.

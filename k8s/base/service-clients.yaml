@@ -1,4 +1,4 @@
-# The service for mail clients: submission, IMAP, POP3 and the web.
+# The service for mail clients: submission, IMAP, POP3, ManageSieve and the web.
 apiVersion: v1
 kind: Service
 metadata:
@@ -28,6 +28,9 @@ spec:
     - name: imaps
       port: 993
       targetPort: imaps
+    - name: sieve
+      port: 4190
+      targetPort: sieve
     - name: web
       port: 443
       targetPort: web

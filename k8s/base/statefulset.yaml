@@ -75,6 +75,8 @@ spec:
               containerPort: 2143
             - name: imaps
               containerPort: 2993
+            - name: sieve
+              containerPort: 4190
             - name: web
               containerPort: 8443
             - name: redirect

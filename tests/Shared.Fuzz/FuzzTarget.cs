@@ -23,6 +23,7 @@ public sealed record FuzzTarget(string Name, FuzzBody Run)
         Of<SaslTarget>(),
         Of<SaslBase64Target>(),
         Of<SieveTarget>(),
+        Of<ManageSieveTarget>(),
     ];
 
     /// <summary>Returns the seed inputs, which always include the empty input.</summary>

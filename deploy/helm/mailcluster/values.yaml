@@ -178,6 +178,10 @@ configuration:
     Bindings:
       - { Name: imap, Endpoint: "0.0.0.0:2143", Tls: StartTls }
       - { Name: imaps, Endpoint: "0.0.0.0:2993", Tls: Implicit }
+  # ManageSieve, through which webmail and mail clients edit filters. Remove the listener to close its port.
+  Sieve:
+    Bindings:
+      - { Name: sieve, Endpoint: "0.0.0.0:4190", Tls: StartTls }
   # The listener "web" serves the console, the API and client discovery on port 443 of the clients' service. "redirect"
   # serves ACME challenges and redirects on port 80. Remove a listener to close its port.
   Web:

@@ -31,6 +31,8 @@ spec:
               value: "[::]:2143"
             - name: MailCluster__Imap__Bindings__1__Endpoint
               value: "[::]:2993"
+            - name: MailCluster__Sieve__Bindings__0__Endpoint
+              value: "[::]:4190"
             - name: MailCluster__Web__Bindings__0__Endpoint
               value: "[::]:8443"
             - name: MailCluster__Web__Bindings__1__Endpoint

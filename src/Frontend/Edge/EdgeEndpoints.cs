@@ -46,7 +46,7 @@ internal static class EdgeEndpoints
     public static void PreferInlineCompletions() =>
         Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
-    /// <summary>Returns all configured SMTP, POP3 and IMAP listeners.</summary>
+    /// <summary>Returns all configured SMTP, POP3, IMAP and ManageSieve listeners.</summary>
     public static IEnumerable<MailBinding> Of(
         MailClusterOptions options, SaslOffer sasl, bool canTls, BindingInspectors inspectors)
     {
@@ -69,6 +69,11 @@ internal static class EdgeEndpoints
         foreach (var imap in options.Imap.Bindings)
         {
             yield return Imap(imap, options.Imap, sasl, canTls, places);
+        }
+
+        foreach (var sieve in ManageSieveBinding.Of(options.Sieve, sasl, canTls))
+        {
+            yield return sieve;
         }
     }
 
@@ -221,5 +226,5 @@ internal static class EdgeEndpoints
     }
 
     /// <summary>Treats int.MaxValue as no limit, which avoids counting the connections.</summary>
-    private static int? LimitOf(int? setting) => setting is { } limit and < int.MaxValue ? limit : null;
+    public static int? LimitOf(int? setting) => setting is { } limit and < int.MaxValue ? limit : null;
 }

@@ -10,7 +10,7 @@ namespace MailCluster.Frontend.Edge;
 /// <summary>The metrics of client connections. All tag values come from fixed sets.</summary>
 internal sealed class EdgeMetrics
 {
-    private static readonly string[] Protocols = ["smtp", "pop3", "imap"];
+    private static readonly string[] Protocols = ["smtp", "pop3", "imap", "sieve"];
     private static readonly string[] Origins = ["stranger", "user"];
 
     private readonly UpDownCounter<long> _open;
@@ -48,10 +48,12 @@ internal sealed class EdgeMetrics
             .WithSeries(("protocol", Protocols));
         _commands = meter.CreateCounter<long>(
             "mailcluster.edge.replies", "{reply}",
-            "Replies sent, by protocol and class (SMTP: 2, 3, 4, 5; POP3: ok, err; IMAP: ok, no, bad).")
+            "Replies sent, by protocol and class (SMTP: 2, 3, 4, 5; POP3: ok, err; IMAP: ok, no, bad; "
+            + "ManageSieve: ok, no, bye).")
             .WithSeries(("protocol", ["smtp"]), ("class", ["2", "3", "4", "5"]))
             .WithSeries(("protocol", ["pop3"]), ("class", ["ok", "err"]))
-            .WithSeries(("protocol", ["imap"]), ("class", ["ok", "no", "bad"]));
+            .WithSeries(("protocol", ["imap"]), ("class", ["ok", "no", "bad"]))
+            .WithSeries(("protocol", ["sieve"]), ("class", ["ok", "no", "bye"]));
         _protocolErrors = meter.CreateCounter<long>(
             "mailcluster.edge.protocol.errors", "{error}", "Malformed or out-of-sequence client input, by protocol.")
             .WithSeries(("protocol", Protocols));

@@ -5,6 +5,7 @@ using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Cluster;
@@ -46,6 +47,7 @@ internal sealed class EdgeServices(
     TextIndexer indexer,
     ClientNames clientNames,
     NodeStatus status,
+    ISieveScripts sieveScripts,
     ClusterNode? cluster = null)
 {
     private readonly ImmutableArray<string> _ownName = [options.Node.Name];
@@ -58,6 +60,8 @@ internal sealed class EdgeServices(
     public ClientNames ClientNames => clientNames;
 
     public NodeStatus Status => status;
+
+    public ISieveScripts SieveScripts => sieveScripts;
 
     public MailboxQuotas Quotas => quotas;
 

@@ -133,7 +133,8 @@ public static class ConfigurationLoader
     private static void CheckTls(MailClusterOptions options, OptionReading reading)
     {
         var needs = options.Smtp.Bindings.Any(binding => binding.Tls != BindingTls.None)
-            || options.Pop3.Bindings.Concat(options.Imap.Bindings).Any(binding => binding.Tls != BindingTls.None)
+            || options.Pop3.Bindings.Concat(options.Imap.Bindings).Concat(options.Sieve.Bindings)
+                .Any(binding => binding.Tls != BindingTls.None)
             || options.Web.Bindings.Any(binding => binding.Tls != WebTls.None);
         if (needs && options.Tls.Certificates.IsEmpty && !options.Tls.SelfSignedFallback)
         {

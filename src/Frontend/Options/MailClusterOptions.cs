@@ -26,6 +26,8 @@ public sealed record MailClusterOptions
 
     public required ImapOptions Imap { get; init; }
 
+    internal SieveOptions Sieve { get; init; } = new();
+
     public required LogonOptions Accounts { get; init; }
 
     internal Remote.Ldap.LdapOptions Directories { get; init; } = new();
@@ -76,6 +78,11 @@ public sealed record MailClusterOptions
                 yield return (BindingKey("Imap", index), Imap.Bindings[index].Name, Imap.Bindings[index].Endpoints);
             }
 
+            for (var index = 0; index < Sieve.Bindings.Length; index++)
+            {
+                yield return (BindingKey("Sieve", index), Sieve.Bindings[index].Name, Sieve.Bindings[index].Endpoints);
+            }
+
             for (var index = 0; index < Web.Bindings.Length; index++)
             {
                 yield return (BindingKey("Web", index), Web.Bindings[index].Name, Web.Bindings[index].Endpoints);
@@ -116,6 +123,7 @@ public sealed record MailClusterOptions
             Outbound = reader.Section("Outbound", "Delivering mail to remote servers.", RemoteMailOptions.Read),
             Pop3 = reader.Section("Pop3", "Mailbox access over POP3.", Pop3Options.Read),
             Imap = reader.Section("Imap", "Mailbox access over IMAP.", ImapOptions.Read),
+            Sieve = reader.Section("Sieve", "Editing Sieve filters over ManageSieve.", SieveOptions.Read),
             Accounts = reader.Section("Accounts",
                 "Password hashing, limits on failed logins, NTLM and Kerberos. These settings apply to SMTP, POP3 and "
                 + "IMAP.", LogonOptions.Read),

@@ -29,6 +29,7 @@ internal static class PortOffset
                 },
                 Pop3 = options.Pop3 with { Bindings = Move(options.Pop3.Bindings, offset) },
                 Imap = options.Imap with { Bindings = Move(options.Imap.Bindings, offset) },
+                Sieve = options.Sieve with { Bindings = Move(options.Sieve.Bindings, offset) },
                 Web = options.Web with
                 {
                     Bindings =

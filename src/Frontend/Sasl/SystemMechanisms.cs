@@ -7,7 +7,7 @@ using MailCluster.Shared.Sasl;
 namespace MailCluster.Frontend.Sasl;
 
 /// <summary>The availability of a SASL mechanism that the operating system provides.</summary>
-/// <param name="Protocols">The protocols that offer it ("smtp", "pop3", "imap"); empty if none does.</param>
+/// <param name="Protocols">The protocols that offer it, such as "smtp"; empty if none does.</param>
 /// <param name="Words">The credentials that it uses, or the reason why it is not offered.</param>
 /// <param name="IsFault">True if the mechanism is configured but does not work.</param>
 internal sealed record SystemMechanism(
@@ -24,11 +24,11 @@ internal static class SystemMechanisms
     private const string GssLibrary = "libgssapi_krb5.so.2";
 
     /// <summary>
-    /// The Kerberos service names of each protocol (RFC 4954 §4, RFC 5034 §4, RFC 9051 §6.2.2). System.Net.Mail uses
-    /// SMTPSVC.
+    /// The Kerberos service names of each protocol (RFC 4954 §4, RFC 5034 §4, RFC 9051 §6.2.2, RFC 5804 §2.1).
+    /// System.Net.Mail uses SMTPSVC.
     /// </summary>
     private static readonly ImmutableArray<(string Protocol, string Service)> Services =
-        [("smtp", "smtp"), ("smtp", "SMTPSVC"), ("pop3", "pop"), ("imap", "imap")];
+        [("smtp", "smtp"), ("smtp", "SMTPSVC"), ("pop3", "pop"), ("imap", "imap"), ("sieve", "sieve")];
 
     /// <summary>
     /// A caveat for the log. curl always picks GSSAPI or NTLM if it is offered, and the server learns the user's name
@@ -61,7 +61,8 @@ internal static class SystemMechanisms
     {
         var wanted = options.Smtp.Bindings.SelectMany(binding => binding.AuthMechanisms)
             .Concat(options.Pop3.Bindings.SelectMany(binding => options.Pop3.MechanismsOf(binding)))
-            .Concat(options.Imap.Bindings.IsEmpty ? [] : options.Imap.AuthMechanisms).ToHashSet();
+            .Concat(options.Imap.Bindings.IsEmpty ? [] : options.Imap.AuthMechanisms)
+            .Concat(options.Sieve.Bindings.IsEmpty ? [] : options.Sieve.AuthMechanisms).ToHashSet();
         var found = ImmutableArray.CreateBuilder<SystemMechanism>();
         if (wanted.Contains(SaslMechanisms.Ntlm))
         {
@@ -73,9 +74,10 @@ internal static class SystemMechanisms
             found.Add(FindGssapi(Tell(KeytabVariable, options.Accounts.KerberosKeytabFile)));
         }
 
-        return options.Imap.Bindings.IsEmpty
-            ? [.. found.Select(static entry => entry with { Protocols = entry.Protocols.Remove("imap") })]
-            : found.ToImmutable();
+        return [.. found.Select(entry => entry with { Protocols = entry.Protocols.RemoveAll(HasNoListener) })];
+
+        bool HasNoListener(string protocol) =>
+            protocol == "imap" ? options.Imap.Bindings.IsEmpty : protocol == "sieve" && options.Sieve.Bindings.IsEmpty;
     }
 
     /// <summary>

@@ -79,6 +79,7 @@ public sealed class ComposeTests
                 options.Smtp.Bindings.Select(binding => binding.ProxyProtocolFrom)
                     .Concat(options.Pop3.Bindings.Select(binding => binding.ProxyProtocolFrom))
                     .Concat(options.Imap.Bindings.Select(binding => binding.ProxyProtocolFrom))
+                    .Concat(options.Sieve.Bindings.Select(binding => binding.ProxyProtocolFrom))
                     .Concat(options.Web.Bindings.Select(binding => binding.ProxyProtocolFrom)),
                 ranges => Assert.Equal($"{balancer}/32", Assert.Single(ranges).ToString()));
             Assert.Equal("12m", service["stop_grace_period"].Text());

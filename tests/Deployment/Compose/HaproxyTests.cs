@@ -43,7 +43,8 @@ public sealed partial class HaproxyTests
         var ports = options.Ports();
         var text = Repository.Read(ConfigurationFile);
         var listeners = Listener().Matches(text);
-        Assert.Equal(["imap", "imaps", "pop3", "pop3s", "redirect", "smtp", "submission", "submissions", "web"],
+        Assert.Equal(
+            ["imap", "imaps", "pop3", "pop3s", "redirect", "sieve", "smtp", "submission", "submissions", "web"],
             listeners.Select(match => match.Groups[1].Value).Order());
         foreach (Match listener in listeners)
         {
@@ -73,7 +74,10 @@ public sealed partial class HaproxyTests
             .Select(item => item.Text()).Order(StringComparer.Ordinal);
 
         Assert.Equal(
-            ["110:2110", "143:2143", "25:2525", "443:8443", "465:2465", "587:2587", "80:8081", "993:2993", "995:2995"],
+            [
+                "110:2110", "143:2143", "25:2525", "4190:4190", "443:8443", "465:2465", "587:2587", "80:8081",
+                "993:2993", "995:2995",
+            ],
             published);
     }
 

@@ -25,6 +25,7 @@ public sealed class RunningNodeTests : IAsyncLifetime
         environment.Add(new("MailCluster__Node__DataDirectory", _directory.FullName));
         environment.Add(new("MailCluster__BackPressure__MinFreeDisk", "0"));
         environment.Add(new("MailCluster__Http__Endpoint", "127.0.0.1:0"));
+        environment.Add(new("MailCluster__Sieve__Bindings__0__Endpoint", "127.0.0.1:0"));
         environment.AddRange(Enumerable.Range(0, 3).Select(
             index => KeyValuePair.Create($"MailCluster__Smtp__Bindings__{index}__Endpoint", "127.0.0.1:0")));
         environment.AddRange(

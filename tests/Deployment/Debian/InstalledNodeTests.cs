@@ -26,7 +26,7 @@ public sealed partial class InstalledNodeTests
         Assert.Equal(
             [
                 ("gateway", 25), ("pop3", 110), ("imap", 143), ("submissions", 465), ("submission", 587),
-                ("imaps", 993), ("pop3s", 995),
+                ("imaps", 993), ("pop3s", 995), ("sieve", 4190),
             ], mail);
     }
 

@@ -92,7 +92,7 @@ public sealed class ReferenceTests
                 port["name"].Text() switch
                 {
                     "smtp" => 25, "submission" => 587, "submissions" => 465, "pop3" => 110, "pop3s" => 995,
-                    "imap" => 143, "imaps" => 993, "links" => 7000, "web" => 443, "redirect" => 80,
+                    "imap" => 143, "imaps" => 993, "sieve" => 4190, "links" => 7000, "web" => 443, "redirect" => 80,
                     var other => throw new NotSupportedException(other),
                 }, port["port"]!.GetValue<int>()));
             if (service["spec"]!["clusterIP"]?.Text() != "None")
@@ -141,7 +141,8 @@ public sealed class ReferenceTests
 
         Assert.Equal(["Egress", "Ingress"], spec["policyTypes"].Items().Select(item => item.Text()).Order());
         Assert.Equal(
-            ["imap", "imaps", "pop3", "pop3s", "redirect", "smtp", "submission", "submissions", "web"], open.Order());
+            ["imap", "imaps", "pop3", "pop3s", "redirect", "sieve", "smtp", "submission", "submissions", "web"],
+            open.Order());
         Assert.Equal(["http", "links"], guarded.Order());
         Assert.All(open.Concat(guarded), port => Assert.Contains(port, overlay.Ports.Keys));
         Assert.All(spec["egress"].Items(), rule => Assert.NotNull(rule["to"]));

@@ -33,7 +33,7 @@ public sealed class InitTests : IDisposable
         var options = loaded.Options;
         Assert.Equal(("mx.example.org", data), (options.Node.Name, options.Node.DataDirectory));
         Assert.Equal(
-            [25, 110, 143, 443, 465, 587, 993, 995, 8080],
+            [25, 110, 143, 443, 465, 587, 993, 995, 4190, 8080],
             options.Listeners.SelectMany(listener => listener.Endpoints).Select(endpoint => endpoint.Port).Order());
         Assert.True(options.Outbound.IsOn);
         Assert.Null(options.Acme.DirectoryUrl);

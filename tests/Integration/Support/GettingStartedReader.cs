@@ -34,7 +34,7 @@ internal sealed partial class GettingStartedReader : IDisposable
     [
         ("Smtp__Bindings__0", 25), ("Smtp__Bindings__1", 587), ("Smtp__Bindings__2", 465), ("Imap__Bindings__0", 143),
         ("Imap__Bindings__1", 993), ("Pop3__Bindings__0", 110), ("Pop3__Bindings__1", 995),
-        ("Web__Bindings__0", 443),
+        ("Sieve__Bindings__0", 4190), ("Web__Bindings__0", 443),
     ];
 
     private readonly string _page = File.ReadAllText(Path.Combine(Programs.Root, "docs/getting-started.md"));

@@ -77,6 +77,33 @@ internal sealed class Roundcube(IPage page)
         await LoadAsync(() => page.ClickAsync(".formbuttons button.send"));
     }
 
+    /// <summary>Adds a filter that moves messages with this subject, and returns the names of all filters.</summary>
+    public async Task<string[]> AddFilterAsync(string name, string subject, string folder)
+    {
+        const string Form = "document.querySelector('#filter-box').contentWindow";
+        await page.GoToAsync(new Uri(new Uri(page.Url), "?_task=settings&_action=plugin.managesieve").ToString());
+        await WaitUntilIdleAsync();
+        await page.ClickAsync("#layout-content .toolbar a.create");
+        await page.WaitForFunctionAsync(
+            $"() => {Form}.rcmail?.loaded && {Form}.document.querySelector('#_name')", Polling);
+        await page.EvaluateFunctionAsync(
+            $$"""
+            (name, subject, folder) => {
+                const field = selector => {{Form}}.document.querySelector(selector);
+                field('#_name').value = name;
+                field('input[name^="_rule_target"]').value = subject;
+                field('select[name^="_action_mailbox"]').value = folder;
+                field('.formbuttons button').click();
+            }
+            """, name, subject, folder);
+        await FindAsync("#filterslist td", name);
+
+        // The list of a new page shows what the server has stored.
+        await ReloadAsync();
+        return await page.EvaluateExpressionAsync<string[]>(
+            "[...document.querySelectorAll('#filterslist td')].map(cell => cell.innerText.trim())");
+    }
+
     private async Task<string[]> ListedAsync()
     {
         await WaitUntilIdleAsync();

@@ -12,7 +12,8 @@ internal sealed partial class RoundcubeServer : IDisposable
 
     private readonly Process _server;
 
-    public RoundcubeServer(Workplace workplace, IPEndPoint imaps, IPEndPoint submission)
+    /// <param name="sieve">A ManageSieve listener, which turns on the filter page.</param>
+    public RoundcubeServer(Workplace workplace, IPEndPoint imaps, IPEndPoint submission, IPEndPoint? sieve = null)
     {
         Tool.Require("php");
         bool isInstalled = File.Exists($"{Installed}/index.php");
@@ -34,7 +35,9 @@ internal sealed partial class RoundcubeServer : IDisposable
                 'imap_host' => 'ssl://{imaps}', 'imap_conn_options' => $any,
                 'smtp_host' => 'tls://{submission}', 'smtp_conn_options' => $any,
                 'smtp_user' => '%u', 'smtp_pass' => '%p',
-                'des_key' => 'twenty-four octets of it', 'plugins' => [], 'enable_spellcheck' => false,
+                'des_key' => 'twenty-four octets of it', 'enable_spellcheck' => false,
+                'plugins' => [{(sieve is null ? "" : "'managesieve'")}],
+                'managesieve_host' => 'tls://{sieve}', 'managesieve_conn_options' => $any,
                 'search_mods' => ['*' => ['text' => 1]], 'refresh_interval' => 0,
                 'language' => 'en_US', 'display_next' => false,
                 'log_dir' => '{workplace.File("temp")}/', 'temp_dir' => '{workplace.File("temp")}/',

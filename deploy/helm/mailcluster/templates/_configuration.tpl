@@ -48,7 +48,7 @@ overrides the file, and names ignore case. The result is empty if the setting is
 {{- $endpoints := dict "links" (include "mailcluster.setting" (list . "Cluster" "Endpoint"))
   "http" (include "mailcluster.setting" (list . "Http" "Endpoint")) }}
 {{- $settings := include "mailcluster.settings" . | fromJson }}
-{{- range $section := list "Smtp" "Pop3" "Imap" "Web" }}
+{{- range $section := list "Smtp" "Pop3" "Imap" "Sieve" "Web" }}
 {{- range (index $settings $section | default dict).Bindings }}
 {{- $name := toString .Name }}
 {{- $_ := set $endpoints (eq $name "gateway" | ternary "smtp" $name) (toString .Endpoint) }}
@@ -56,7 +56,7 @@ overrides the file, and names ignore case. The result is empty if the setting is
 {{- end }}
 {{- range $name, $endpoint := $endpoints }}
 {{- $port := splitList "," $endpoint | first | trim | regexFind "[0-9]+$" }}
-{{- if and $port (or (hasKey $ports $name) (has $name (list "web" "redirect" "ingress"))) }}
+{{- if and $port (or (hasKey $ports $name) (has $name (list "sieve" "web" "redirect" "ingress"))) }}
 {{- $_ := set $ports $name (atoi $port) }}
 {{- end }}
 {{- end }}

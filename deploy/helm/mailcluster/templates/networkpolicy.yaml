@@ -24,6 +24,9 @@ spec:
         - port: pop3s
         - port: imap
         - port: imaps
+        {{- if $ports.sieve }}
+        - port: sieve
+        {{- end }}
         {{- if $ports.web }}
         - port: web
         {{- end }}

@@ -40,7 +40,7 @@ spec:
       targetPort: redirect
     {{- end }}
 ---
-# The service for mail clients: submission, IMAP, POP3 and the web.
+# The service for mail clients: submission, IMAP, POP3, ManageSieve and the web.
 apiVersion: v1
 kind: Service
 metadata:
@@ -72,6 +72,11 @@ spec:
     - name: imaps
       port: 993
       targetPort: imaps
+    {{- if $ports.sieve }}
+    - name: sieve
+      port: 4190
+      targetPort: sieve
+    {{- end }}
     {{- if $ports.web }}
     - name: web
       port: 443

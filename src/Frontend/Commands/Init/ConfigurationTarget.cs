@@ -10,7 +10,7 @@ namespace MailCluster.Frontend.Commands.Init;
 internal sealed class ConfigurationTarget : IDisposable
 {
     /// <summary>SHA-256 of deploy/debian/mailcluster.json; a test compares the two.</summary>
-    public const string PackagedDigest = "3d326e54d57458f0302d9e93eaab227fd7fac5802eb19eb3164cf62108b79ccb";
+    public const string PackagedDigest = "37ae4365a227ac2be1d5f3d28faf6fc2b7f060c2cbceb46df374f67f8efb12b1";
 
     /// <summary>The file has no secrets, and the node's user must be able to read it whatever the umask is.</summary>
     private const UnixFileMode Readable =

@@ -69,6 +69,8 @@ internal static class ConfigurationTemplate
                     { "Name": "pop3s", "Endpoint": "{{any}}:995", "Tls": "Implicit" }
                   ]
                 },
+                // ManageSieve, through which webmail and mail clients edit filters.
+                "Sieve": { "Bindings": [{ "Name": "sieve", "Endpoint": "{{any}}:4190", "Tls": "StartTls" }] },
                 // The console, the admin API for tokens, and the settings that mail clients look up.
                 "Web": {
                   "Bindings": [

@@ -1,3 +1,5 @@
+using MailCluster.Shared;
+using MailCluster.Shared.ManageSieve;
 using MailCluster.Shared.Pop3;
 using MailCluster.Shared.Smtp;
 
@@ -52,6 +54,13 @@ internal static class ConnectionRefusals
         _ => Pop3Replies.TooManyConnections,
     };
 
+    public static ManageSieveEffect.Reply ForManageSieve(ConnectionRefusal why) => why switch
+    {
+        ConnectionRefusal.Draining => ManageSieveReplies.ForEnd(ConnectionEndReason.Draining)!,
+        ConnectionRefusal.LimitUnknown => ManageSieveReplies.Bye("Try again later", ManageSieveReplies.TryLater),
+        _ => ManageSieveReplies.TooManyConnections,
+    };
+
     /// <summary>
     /// Returns the bytes to send to a connection that is shed under overload (OXSMTP-EV-15, RFC 3206 §3). With implicit
     /// TLS it is the internal_error alert (RFC 8446 §6.2), because a text reply would need an expensive handshake.
@@ -60,6 +69,7 @@ internal static class ConnectionRefusals
     {
         { Tls: Options.BindingTls.Implicit } => FatalAlert,
         { Protocol: "imap" } => "* BYE [LIMIT] Too many connections\r\n"u8.ToArray(),
+        { Protocol: "sieve" } => ManageSieveReplies.TooManyConnections.Bytes,
         { Protocol: "smtp" } => SmtpSession.Refusal(SmtpGreetingRefusal.TooManyConnections).Wire,
         _ => Pop3Replies.TooManyConnections.Wire,
     };

@@ -9,7 +9,7 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// Runs one connection's login attempts, and delays or blocks them based on earlier failures on any connection
 /// (decision 10). The delay comes before the password check, so its length reveals nothing about the password or user.
 /// </summary>
-/// <param name="protocol">"smtp", "pop3" or "imap".</param>
+/// <param name="protocol">"smtp", "pop3", "imap" or "sieve".</param>
 internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeServices services)
 {
     private readonly LogonLimits _limits = services.Limits.Logons;

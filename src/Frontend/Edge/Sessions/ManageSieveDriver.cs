@@ -1,0 +1,255 @@
+using System.Buffers;
+using MailCluster.Actors.Limits;
+using MailCluster.Actors.Sieve;
+using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Messages;
+using MailCluster.Shared;
+using MailCluster.Shared.ManageSieve;
+using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Wire;
+
+namespace MailCluster.Frontend.Edge.Sessions;
+
+/// <summary>Runs the effects of a ManageSieve session. There is one instance per connection.</summary>
+internal sealed class ManageSieveDriver(
+    ISessionTurns turns, ManageSieveSession session, ManageSieveBinding binding, EdgeServices services)
+    : IProtocolDriver
+{
+    public const string Protocol = "sieve";
+
+    private readonly EffectQueue<ManageSieveEffect> _effects = new();
+    private readonly LogonGuard _logons = new(turns, Protocol, services);
+    private AccountId? _permit;
+
+    public int LineOctetsMax => ManageSieveSession.LineBytesMax;
+
+    public bool IsBusy => session.IsInCommand;
+
+    public long Commands { get; private set; }
+
+    public long Messages => 0;
+
+    public long ProtocolErrors => session.ProtocolErrors;
+
+    public void Start(ConnectionSlot place, DateTimeOffset now)
+    {
+        if (place.Refusal is { } why)
+        {
+            _effects.List.Add(ConnectionRefusals.ForManageSieve(why));
+            _effects.List.Add(new ManageSieveEffect.End(ConnectionEndReason.LimitExceeded));
+        }
+        else
+        {
+            session.Start(_effects.List);
+        }
+    }
+
+    public void Line(ReadOnlySpan<byte> line, DateTimeOffset now)
+    {
+        Commands += session.IsInCommand ? 0 : 1;
+        session.Line(line, _effects.List);
+        NoteLogon();
+    }
+
+    public void Fault(LineFault fault, DateTimeOffset now) => session.LineFault(fault, _effects.List);
+
+    public void TimedOut(ConnectionEndReason why)
+    {
+        _effects.Clear();
+        session.TimedOut(why, _effects.List);
+    }
+
+    public void Drain() => session.Drain();
+
+    public bool WriteReplies()
+    {
+        while (_effects.TryPeek(out var effect))
+        {
+            if (effect is not ManageSieveEffect.Reply reply || reply.Bytes.Length > IOutgoing.UnflushedMax)
+            {
+                return false;
+            }
+
+            _effects.Dequeue();
+            turns.Connection.Output.Write(reply.Bytes.Span);
+            Count(reply);
+        }
+
+        return true;
+    }
+
+    public bool CarryOut()
+    {
+        if (WriteReplies() || !_effects.TryPeek(out var effect))
+        {
+            return false;
+        }
+
+        _effects.Dequeue();
+        switch (effect)
+        {
+            case ManageSieveEffect.Reply large:
+                turns.Send(new OctetsOut(large.Bytes), () => Count(large));
+                break;
+            case ManageSieveEffect.ReadLiteral read:
+                var literal = new LiteralIn(read.Size, read.IsKept);
+                turns.Receive(literal, () => session.Literal(literal.Octets));
+                break;
+            case ManageSieveEffect.Authenticate ask:
+                _logons.Ask(ask.Question, answer =>
+                {
+                    session.Authenticated(answer, _effects.List);
+                    NoteLogon();
+                });
+                break;
+            case ManageSieveEffect.Admit admit:
+                Admit(admit.User);
+                break;
+            case ManageSieveEffect.Release:
+                Release();
+                break;
+            case ManageSieveEffect.StartTls:
+                turns.StartTls(() => session.TlsStarted(
+                    turns.Connection.BindingFor(binding.Session.Mechanisms), _effects.List));
+                break;
+            case ManageSieveEffect.Run run:
+                // Compiling a large script takes too long for the thread that serves the sockets.
+                var owner = SieveOwner.Of(session.User!.Account.Mailbox);
+                turns.Ask(
+                    new ValueTask<ScriptResult>(Task.Run(() => RunAsync(owner, run.Request))),
+                    result => ScriptCommands.Respond(result, _effects.List));
+                break;
+            case ManageSieveEffect.End end:
+                turns.End(end.Reason);
+                break;
+            default:
+                throw new System.Diagnostics.UnreachableException();
+        }
+
+        return true;
+    }
+
+    public void Rest()
+    {
+    }
+
+    public void Abandon()
+    {
+        _logons.LeaveContext();
+        GiveBackPermit();
+    }
+
+    private static ScriptResult ResultOf(SieveOutcome outcome) => outcome.IsDone
+        ? new ScriptResult.Done()
+        : new ScriptResult.Refused(
+            outcome.Status switch
+            {
+                SieveStatus.NotFound => "NONEXISTENT",
+                SieveStatus.AlreadyExists => "ALREADYEXISTS",
+                SieveStatus.Active => "ACTIVE",
+                SieveStatus.TooLarge => ManageSieveReplies.MaxSize,
+                SieveStatus.TooManyScripts => "QUOTA/MAXSCRIPTS",
+                SieveStatus.OverQuota => "QUOTA",
+                _ => null,
+            },
+            outcome.Message);
+
+    private async Task<ScriptResult> RunAsync(SieveOwner owner, ScriptRequest request)
+    {
+        var scripts = services.SieveScripts;
+        var never = CancellationToken.None;
+        try
+        {
+            return request switch
+            {
+                ScriptRequest.List => new ScriptResult.Listed(
+                    [.. (await scripts.ListAsync(owner, never)).Select(static one => (one.Name, one.IsActive))]),
+                ScriptRequest.Get get => await scripts.GetAsync(owner, get.Name, never) is { } script
+                    ? new ScriptResult.Content(script.Content) : ResultOf(ScriptRules.NotFound),
+                ScriptRequest.Check check => ResultOf(scripts.Check(owner, check.Content)),
+                ScriptRequest.Put put => ResultOf(await scripts.PutAsync(owner, put.Name, put.Content, never)),
+                ScriptRequest.Activate activate => ResultOf(await scripts.ActivateAsync(owner, activate.Name, never)),
+                ScriptRequest.Delete delete => ResultOf(await scripts.DeleteAsync(owner, delete.Name, never)),
+                ScriptRequest.Rename rename =>
+                    ResultOf(await scripts.RenameAsync(owner, rename.Name, rename.NewName, never)),
+                ScriptRequest.HaveSpace space =>
+                    ResultOf(await scripts.HaveSpaceAsync(owner, space.Name, space.Size, never)),
+                _ => throw new System.Diagnostics.UnreachableException(),
+            };
+        }
+        catch (StoreUnavailableException e)
+        {
+            MessagesLog.StoreUnavailable(services.Log, e.Message);
+            return new ScriptResult.Refused(ManageSieveReplies.TryLater, "The store is unavailable; try again later.");
+        }
+    }
+
+    private void Admit(SaslIdentity user)
+    {
+        _logons.Succeeded();
+        if (binding.MaxConnectionsPerUser is not { } limit)
+        {
+            Admitted(null);
+            return;
+        }
+
+        turns.Ask(services.Limits.AdmitAsync(binding.Edge.Scope, user.Account, turns.Connection.Id, limit), admission =>
+        {
+            var refusal = admission switch
+            {
+                Admission.TooMany => "This user has too many sessions",
+                Admission.Unreachable => "Logins are not possible now; try again later",
+                _ => null,
+            };
+            _permit = refusal is null ? user.Account : null;
+            Admitted(refusal);
+        });
+    }
+
+    private void Admitted(string? refusal)
+    {
+        session.Admitted(refusal, _effects.List);
+        if (refusal is null)
+        {
+            turns.Connection.InactivityTimeout = binding.AuthenticatedTimeout;
+        }
+        else
+        {
+            Release();
+        }
+    }
+
+    private void Release()
+    {
+        GiveBackPermit();
+        turns.Connection.Login = null;
+        turns.Connection.InactivityTimeout = binding.Edge.InactivityTimeout;
+    }
+
+    private void GiveBackPermit()
+    {
+        if (_permit is { } account)
+        {
+            services.Limits.Release(binding.Edge.Scope, account, turns.Connection.Id);
+            _permit = null;
+        }
+    }
+
+    private void NoteLogon()
+    {
+        _logons.Note(session.LogonFailures);
+        if (!session.IsAuthenticating)
+        {
+            _logons.LeaveContext();
+        }
+    }
+
+    private void Count(ManageSieveEffect.Reply reply)
+    {
+        if (reply.Class is { } name)
+        {
+            services.Metrics.Replied(Protocol, name);
+        }
+    }
+}
