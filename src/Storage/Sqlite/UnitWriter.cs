@@ -28,9 +28,12 @@ internal sealed class UnitWriter(
 
     private readonly Statement _unstage = database.Get("DELETE FROM staged WHERE body = ? RETURNING chunks, octets");
     private readonly Statement _dropChunks = database.Get("DELETE FROM body_chunk WHERE id BETWEEN ? AND ?");
+
+    // Without OR FAIL, SQLite copies every page that the statement and its triggers change, to be able to undo this one
+    // statement. That is not needed, because a failure rolls back the whole write batch.
     private readonly Statement _insertMessage = database.Get(
-        "INSERT INTO message (mailbox, number, folder, uid, modseq, body, octets, wire_octets, internal_date, traits, "
-        + "flags, foreign_unique_id, keywords) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
+        "INSERT OR FAIL INTO message (mailbox, number, folder, uid, modseq, body, octets, wire_octets, internal_date, "
+        + "traits, flags, foreign_unique_id, keywords) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
 
     private readonly Statement _takeForeign = database.Get(
         "INSERT OR IGNORE INTO foreign_unique_id (mailbox, unique_id, number) VALUES (?, ?, ?)");
@@ -46,7 +49,8 @@ internal sealed class UnitWriter(
         "DELETE FROM message WHERE mailbox = ? AND number = ? AND folder = ?");
 
     private readonly Statement _hideMessage = database.Get(
-        "UPDATE message SET mailbox = -mailbox, removed = ?4 WHERE mailbox = ?1 AND number = ?2 AND folder = ?3");
+        "UPDATE OR FAIL message SET mailbox = -mailbox, removed = ?4 "
+        + "WHERE mailbox = ?1 AND number = ?2 AND folder = ?3");
 
     private readonly Statement _insertTombstone = database.Get(
         "INSERT INTO tombstone (mailbox, modseq, folder, uid) VALUES (?, ?, ?, ?)");
