@@ -10,6 +10,7 @@ using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Admin;
@@ -229,14 +230,18 @@ internal static class Composition
             provider.GetRequiredService<ISpoolStore>(), new SpoolOptions(),
             provider.GetRequiredService<SpoolMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(),
-            provider.GetRequiredService<ElsewhereRows>(), provider.GetRequiredService<SenderReports>()));
+            provider.GetRequiredService<ElsewhereRows>(), provider.GetRequiredService<SenderReports>(),
+            provider.GetRequiredService<SpooledFilters>()));
         services.AddSingleton(new DeliveryOptions()).AddSingleton<DeliveryMetrics>();
         services.AddSingleton(provider => new MessageAcceptor(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<Spool>(),
             provider.GetRequiredService<IMailStore>().Bodies, provider.GetRequiredService<DeliveryOptions>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<DeliveryMetrics>(),
             provider.GetRequiredService<ILoggerFactory>(),
-            provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<DeliveryAnswers>()));
+            provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<DeliveryAnswers>())
+        {
+            Filters = provider.GetRequiredService<DeliveryFilters>(),
+        });
         services.AddSingleton(provider => new MessageImporter(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<IMailboxStore>(),
             provider.GetRequiredService<DeliveryOptions>(), provider.GetRequiredService<TimeProvider>(),

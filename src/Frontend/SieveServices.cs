@@ -1,4 +1,6 @@
 using MailCluster.Actors.Sieve;
+using MailCluster.Frontend.Options;
+using MailCluster.Messages;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend;
@@ -10,5 +12,12 @@ internal static class SieveServices
     {
         services.AddSingleton<SieveScriptStore>();
         services.AddSingleton<ISieveScripts>(static provider => provider.GetRequiredService<SieveScriptStore>());
+        services.AddSingleton<ISieveDeliveryStore, SieveDeliveryStore>().AddSingleton<ISieveContent, SieveContent>();
+        services.AddSingleton(
+            static provider => new SieveHost(RemoteMail.HostNameOf(provider.GetRequiredService<MailClusterOptions>())));
+        services.AddSingleton<HeavyWork>().AddSingleton<ScriptCache>().AddSingleton<ScriptRunner>();
+        services.AddSingleton<FolderTargets>().AddSingleton<EditedBodies>().AddSingleton<Redirects>();
+        services.AddSingleton<OutgoingActions>().AddSingleton<FilterPlanner>().AddSingleton<SieveMetrics>();
+        services.AddSingleton<DeliveryFilters>().AddSingleton<SpooledFilters>();
     }
 }

@@ -30,6 +30,9 @@ public sealed record AcceptedMessage(
     /// <summary>The parent tracing span of the delivery, or default if there is none.</summary>
     public ActivityContext Span { get; init; }
 
+    /// <summary>The reply of the recipient's Sieve script, if the verdict is Refused.</summary>
+    internal SmtpReply? Refusal { get; set; }
+
     /// <summary>Returns the operation that stores the body, once for all mailboxes.</summary>
     public StoreOperation.InsertBody Content() => new(Body, Head, Octets, Chunks);
 

@@ -40,9 +40,11 @@ internal sealed class ForwardedDelivery
     /// Returns the other node that owns all the mailboxes, or null if there is no such node or the message is too
     /// large.
     /// </summary>
-    public NodePeer? HomeOf(StoreOperation.InsertBody body, ImmutableArray<MailboxId> mailboxes)
+    public NodePeer? HomeOf(
+        StoreOperation.InsertBody body, MailboxCommand.Deliver command, ImmutableArray<MailboxId> mailboxes)
     {
-        if (body.Head.Length > _options.ForwardedHeadMax || mailboxes.Length > _options.ForwardedMailboxesMax)
+        if (body.Head.Length + FilingWire.Write(command).Length > _options.ForwardedHeadMax
+            || mailboxes.Length > _options.ForwardedMailboxesMax)
         {
             return null;
         }
@@ -97,6 +99,7 @@ internal sealed class ForwardedDelivery
             WireOctets = command.WireOctets,
             Traits = (int)command.Traits,
             TraceParent = span.ForWire(),
+            Filings = FilingWire.Write(command),
         };
         foreach (var mailbox in mailboxes)
         {
@@ -151,7 +154,10 @@ internal sealed class ForwardedDelivery
             var traits = (MessageTraits)deliver.Traits;
             end = await _direct.DeliverAsync(
                 new StoreOperation.InsertBody(body, deliver.Head.Memory, deliver.Octets, deliver.Chunks),
-                new MailboxCommand.Deliver(body, checked((uint)deliver.Octets), deliver.WireOctets, traits),
+                new MailboxCommand.Deliver(body, checked((uint)deliver.Octets), deliver.WireOctets, traits)
+                {
+                    Filings = FilingWire.Read(deliver.Filings),
+                },
                 mailboxes,
                 envelope.TimeLeft(_relay.Time) / 2,
                 MailSpans.FromWire(deliver.TraceParent));

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
@@ -54,6 +55,9 @@ public sealed partial class MessageAcceptor
         _trace = trace;
     }
 
+    /// <summary>If null, no Sieve script runs before the commit.</summary>
+    internal DeliveryFilters? Filters { get; init; }
+
     /// <summary>
     /// Commits the message. A recipient that was removed after RCPT is skipped, logged and counted, and the others get
     /// the message. If all were removed, the message is not accepted, and the sender's next attempt gets a 550.
@@ -67,6 +71,7 @@ public sealed partial class MessageAcceptor
     {
         var since = _time.GetTimestamp();
         var patience = _options.PatienceWithin(acknowledgementDelay);
+        var received = message;
         message = (message.Traits & MessageTraits.Junk) != 0 ? message.WithoutUserForwards() : message;
         var mailboxes = message.Mailboxes();
         var body = message.Content();
@@ -76,6 +81,16 @@ public sealed partial class MessageAcceptor
 
         // If any recipient is remote, one write batch spools the copies for all recipients.
         var isOurs = !message.GoesElsewhere;
+        var filtered = isOurs && Filters?.MayFilter(mailboxes) == true
+            ? await Filters.DecideAsync(message, command, mailboxes) : null;
+        if (filtered?.Refusal is { } refusal)
+        {
+            received.Refusal = refusal;
+            return AcceptVerdict.Refused;
+        }
+
+        isOurs &= filtered != FilterDecision.ToSpool;
+        command = filtered?.Filings is { } filings ? command with { Filings = filings } : command;
         if (isOurs && _direct.IsHome(mailboxes))
         {
             var end = await _direct.DeliverAsync(body, command, mailboxes, patience, message.Span);
@@ -83,7 +98,7 @@ public sealed partial class MessageAcceptor
             verdict = isSpooled ? await SpoolAsync(end.Mailboxes) : VerdictOf(end.Outcome);
             mailboxes = end.Mailboxes;
         }
-        else if (isOurs && _forwarded?.HomeOf(body, mailboxes) is { } home)
+        else if (isOurs && _forwarded?.HomeOf(body, command, mailboxes) is { } home)
         {
             var end = await _forwarded.AskAsync(home, body, command, mailboxes, patience, message.Span);
             isSpooled = !end.IsDelivered && !end.Mailboxes.IsEmpty;
@@ -92,27 +107,10 @@ public sealed partial class MessageAcceptor
                 : AcceptVerdict.Unavailable;
             mailboxes = end is { IsDelivered: true, Mailboxes.IsEmpty: false } ? end.Mailboxes : mailboxes;
 
-            // The other node may have committed, or may still do so. Refuse only after our own commit has failed and
-            // theirs has stayed absent. A store outage proves nothing: the other node writes after it.
-            var absences = 0;
-            while (end.IsUnknown && verdict != AcceptVerdict.Committed && absences < _options.UnknownAttemptsMax)
+            if (end.IsUnknown && verdict != AcceptVerdict.Committed)
             {
-                if (await _forwarded.IsDeliveredAsync(body.Body) is not { } isDelivered)
-                {
-                    absences = 0;
-                }
-                else if (isDelivered)
-                {
-                    (verdict, isSpooled) = (AcceptVerdict.Committed, false);
-                    break;
-                }
-                else
-                {
-                    absences++;
-                }
-
-                await Task.Delay(_options.UnknownPause, _time, CancellationToken.None);
-                verdict = await SpoolAsync(end.Mailboxes);
+                (verdict, isSpooled) = await SettleAsync(
+                    _forwarded, body.Body, verdict, () => SpoolAsync(end.Mailboxes));
             }
         }
         else
@@ -124,7 +122,7 @@ public sealed partial class MessageAcceptor
         _metrics.Ended(verdict, isSpooled, _time.GetElapsedTime(since));
         if (verdict == AcceptVerdict.Committed)
         {
-            await TellAsync(message, isSpooled, mailboxes);
+            await TellAsync(message, isSpooled, mailboxes, filtered);
         }
 
         return verdict;
@@ -133,9 +131,38 @@ public sealed partial class MessageAcceptor
             _spool.AcceptAsync(message, left, since, acknowledgementDelay, hurry);
     }
 
-    private async ValueTask TellAsync(
-        AcceptedMessage message, bool isSpooled, ImmutableArray<MailboxId> mailboxes)
+    /// <summary>
+    /// The other node may have committed, or may still do so. Refuse only after our own commit has failed and theirs
+    /// has stayed absent. A store outage proves nothing: the other node writes after it.
+    /// </summary>
+    private async ValueTask<(AcceptVerdict Verdict, bool IsSpooled)> SettleAsync(
+        ForwardedDelivery forwarded, BodyId body, AcceptVerdict verdict, Func<ValueTask<AcceptVerdict>> spool)
     {
+        var absences = 0;
+        while (verdict != AcceptVerdict.Committed && absences < _options.UnknownAttemptsMax)
+        {
+            var isDelivered = await forwarded.IsDeliveredAsync(body);
+            if (isDelivered == true)
+            {
+                return (AcceptVerdict.Committed, false);
+            }
+
+            absences = isDelivered is null ? 0 : absences + 1;
+            await Task.Delay(_options.UnknownPause, _time, CancellationToken.None);
+            verdict = await spool();
+        }
+
+        return (verdict, true);
+    }
+
+    private async ValueTask TellAsync(
+        AcceptedMessage message, bool isSpooled, ImmutableArray<MailboxId> mailboxes, FilterDecision? filtered)
+    {
+        if (!isSpooled && filtered is not null)
+        {
+            Filters!.Committed(filtered);
+        }
+
         if (_trace is { IsOn: true } && MessageIdText.FromMessage(message.Head.Span) is { Length: > 0 } id)
         {
             _trace.Add(new TraceEvent(default, TraceKind.MessageId, message.Body, Reason: id));
@@ -143,7 +170,7 @@ public sealed partial class MessageAcceptor
 
         if (!isSpooled && _trace is not null)
         {
-            Trace(_trace, message, mailboxes);
+            Trace(_trace, message, mailboxes, filtered);
         }
 
         if (_answers is not null)
@@ -155,7 +182,8 @@ public sealed partial class MessageAcceptor
     /// <summary>
     /// Adds one trace event per recipient and mailbox. Spooled copies are traced when the spool delivers them.
     /// </summary>
-    private static void Trace(MailTrace trace, AcceptedMessage message, ImmutableArray<MailboxId> mailboxes)
+    private static void Trace(
+        MailTrace trace, AcceptedMessage message, ImmutableArray<MailboxId> mailboxes, FilterDecision? filtered)
     {
         var envelope = message.Envelope;
         var sender = TraceHeaders.AddressOf(envelope.From);
@@ -168,7 +196,7 @@ public sealed partial class MessageAcceptor
                 {
                     trace.Add(new TraceEvent(
                         default, TraceKind.Delivered, message.Body, mailbox, message.Octets, message.Source, sender,
-                        address, envelope.User?.Address ?? ""));
+                        address, envelope.User?.Address ?? "", filtered?.ReasonFor(mailbox) ?? ""));
                 }
             }
         }

@@ -3,6 +3,7 @@ using Akka.Actor;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
@@ -43,6 +44,14 @@ public sealed partial class Spool
         MailTrace? trace = null,
         ElsewhereRows? elsewhere = null,
         SenderReports? reports = null)
+        : this(system, region, store, options, metrics, log, trace, elsewhere, reports, filters: null)
+    {
+    }
+
+    /// <summary>With <paramref name="filters"/>, rows pass through the Sieve scripts of their mailboxes.</summary>
+    internal Spool(
+        ActorSystem system, MailboxRegion region, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics,
+        ILoggerFactory log, MailTrace? trace, ElsewhereRows? elsewhere, SenderReports? reports, SpooledFilters? filters)
     {
         _store = store;
         _elsewhere = elsewhere;
@@ -54,7 +63,10 @@ public sealed partial class Spool
         _waits = new AcknowledgementWaits(options.WaitersMax, _time);
         metrics.Observe(() => store.Count, () => _waits.Count, _time);
         _tells = new SpoolNotifications(region.Relay, _waits, options, metrics, WakeHere);
-        var courier = new SpoolSender(region, store, _tells, options, _time, metrics, trace, reports, Committed, _log);
+        var courier = new SpoolSender(region, store, _tells, options, _time, metrics, trace, reports, Committed, _log)
+        {
+            Filters = filters,
+        };
         _actor = system.ActorOf(
             SpoolActor.Props(courier, store, options, metrics, region.Homes, _time), "spool");
     }

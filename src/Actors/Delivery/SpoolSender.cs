@@ -3,6 +3,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
@@ -35,6 +36,8 @@ internal sealed class SpoolSender(
     private const string Silent = "the mailbox did not answer in time";
     private const string Refused = "the mailbox could not take the message";
     private static readonly RemoteReply Delivered = new(0, "2.0.0", "Delivered to the mailbox");
+
+    public SpooledFilters? Filters { get; init; }
 
     /// <param name="works">
     /// True if the mailbox has just accepted messages. Rows that are still in backoff are then delivered too.
@@ -111,10 +114,35 @@ internal sealed class SpoolSender(
     private async Task<SpoolProtocol.Visited> CarryAsync(
         MailboxId mailbox, ImmutableArray<SpoolRow> rows, TimeSpan patience, bool works, ShardEpoch guard)
     {
+        var failed = Filters is not null && await Filters.FindAsync(mailbox) is { } filtered
+            ? await FilterAsync(Filters, filtered, rows, guard) : await DeliverAsync(rows, patience);
+        if (failed.Exists(static each => each.End.IsElsewhere))
+        {
+            return Elsewhere(mailbox);
+        }
+
+        if (failed.Count > 0)
+        {
+            // A failing store cannot record the attempt either, and the mailbox is not at fault.
+            return failed.Exists(static each => each.End.Outcome != CommitOutcome.Refused)
+                ? new(mailbox, VisitEnd.Failed, options.MinBackoff)
+                : await DeferAsync(
+                    mailbox, [.. failed.Select(static each => each.Row)],
+                    failed.Exists(static each => each.End.IsLate) ? Silent : Refused, guard);
+        }
+
+        var isLast = works && rows.Length < options.VisitRowsMax;
+        return new(mailbox, isLast ? VisitEnd.Empty : VisitEnd.More, TimeSpan.Zero);
+    }
+
+    /// <summary>Delivers all rows at once, and returns those that failed.</summary>
+    private async ValueTask<List<(SpoolRow Row, RowEnd End)>> DeliverAsync(
+        ImmutableArray<SpoolRow> rows, TimeSpan patience)
+    {
         var deliveries = new Deliver[rows.Length];
         for (var i = 0; i < deliveries.Length; i++)
         {
-            deliveries[i] = New(rows[i]);
+            deliveries[i] = new(region, [rows[i].Mailbox], new StoreOperation.TakeSpooled(rows[i].Id), New(rows[i]));
             deliveries[i].Begin();
         }
 
@@ -130,56 +158,62 @@ internal sealed class SpoolSender(
             null,
             patience < TimeSpan.Zero ? TimeSpan.Zero : patience,
             Timeout.InfiniteTimeSpan);
-        var failed = ImmutableArray.CreateBuilder<SpoolRow>();
-        var (isOfStore, isElsewhere) = (false, false);
+        var failed = new List<(SpoolRow Row, RowEnd End)>();
         for (var i = 0; i < deliveries.Length; i++)
         {
             var outcome = await deliveries[i].Unit.Completion;
             if (outcome == CommitOutcome.Committed)
             {
-                tells.Ended(mailbox, [rows[i].Id]);
-                metrics.Attempted(SpoolVerdict.Delivered);
-                trace?.Add(EventOf(rows[i], TraceKind.Delivered, ""));
-                if (rows[i].Envelope.Wishes.WantsSuccess)
-                {
-                    await TellAsync(ReportedAction.Delivered, rows[i], Delivered);
-                }
+                await EndedAsync(rows[i], TraceKind.Delivered, "");
             }
             else
             {
-                failed.Add(rows[i]);
-                isOfStore |= outcome != CommitOutcome.Refused;
-                isElsewhere |= deliveries[i].IsElsewhere;
+                failed.Add((rows[i], new(outcome, deliveries[i].IsElsewhere)));
             }
         }
 
-        if (isElsewhere)
-        {
-            return Elsewhere(mailbox);
-        }
-
-        if (failed.Count > 0)
-        {
-            // A failing store cannot record the attempt either, and the mailbox is not at fault.
-            return isOfStore
-                ? new(mailbox, VisitEnd.Failed, options.MinBackoff)
-                : await DeferAsync(mailbox, failed.ToImmutable(), isLate ? Silent : Refused, guard);
-        }
-
-        var isLast = works && rows.Length < options.VisitRowsMax;
-        return new(mailbox, isLast ? VisitEnd.Empty : VisitEnd.More, TimeSpan.Zero);
+        return failed.ConvertAll(each => (each.Row, each.End with { IsLate = isLate }));
     }
 
-    private Deliver New(SpoolRow row) => new(
-        region,
-        [row.Mailbox],
-        new StoreOperation.TakeSpooled(row.Id),
-        new MailboxCommand.Deliver(
-            row.Body,
-            row.Octets,
-            row.WireOctets,
-            // Nodes of the previous version recorded the binary trait only in the envelope.
-            row.Traits | (row.Envelope.Body == SmtpBodyKind.BinaryMime ? MessageTraits.Binary : MessageTraits.None)));
+    /// <summary>Delivers the rows through the mailbox's scripts, one by one, and returns those that failed.</summary>
+    private async ValueTask<List<(SpoolRow Row, RowEnd End)>> FilterAsync(
+        SpooledFilters filters, FilteredMailbox mailbox, ImmutableArray<SpoolRow> rows, ShardEpoch guard)
+    {
+        var failed = new List<(SpoolRow Row, RowEnd End)>();
+        foreach (var row in rows)
+        {
+            // After a failure that does not depend on the message, the other rows would fail too.
+            var end = failed is [.., (_, { IsAboutMessage: false } last)]
+                ? last : await filters.DeliverAsync(mailbox, row, New(row), guard, options.VisitDeadline);
+            if (end.Outcome == CommitOutcome.Committed)
+            {
+                committed(end.Added);
+                await EndedAsync(row, end.Kind, end.Reason);
+            }
+            else
+            {
+                failed.Add((row, end));
+            }
+        }
+
+        return failed;
+    }
+
+    private ValueTask EndedAsync(SpoolRow row, TraceKind kind, string reason)
+    {
+        tells.Ended(row.Mailbox, [row.Id]);
+        metrics.Attempted(SpoolVerdict.Delivered);
+        trace?.Add(EventOf(row, kind, reason));
+        return row.Envelope.Wishes.WantsSuccess && kind != TraceKind.Returned
+            ? TellAsync(ReportedAction.Delivered, row, Delivered) : default;
+    }
+
+    private static MailboxCommand.Deliver New(SpoolRow row) => new(
+        row.Body,
+        row.Octets,
+        row.WireOctets,
+        // Nodes of the previous version recorded the binary trait only in the envelope.
+        row.Traits | (row.Envelope.Body == SmtpBodyKind.BinaryMime ? MessageTraits.Binary : MessageTraits.None));
 
     private async Task<SpoolProtocol.Visited> DeferAsync(
         MailboxId mailbox, ImmutableArray<SpoolRow> rows, string error, ShardEpoch guard)

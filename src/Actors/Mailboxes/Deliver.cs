@@ -48,6 +48,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     private readonly ImmutableArray<MailboxId> _mailboxes;
     private readonly StoreOperation[] _operations;
     private readonly IDeliveryParticipant[] _participants;
+    private List<StoreOperation>? _further;
     private EntityEnvelope? _inRegion;
     private int _joined;
     private int _refusal;
@@ -77,6 +78,9 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     public CommitUnit Unit { get; }
 
     public MailboxCommand.Deliver Command { get; }
+
+    /// <summary>True if the write batch checks a limit, so that a refusal says nothing about the mailbox.</summary>
+    public bool MayBeRefused { get; init; }
 
     public bool IsShared => _mailboxes.Length > 1;
 
@@ -109,7 +113,8 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     }
 
     /// <summary>Adds one mailbox's write to the write batch; called by each mailbox actor in ascending order.</summary>
-    public DeliveryJoin Join(IDeliveryParticipant participant, StoreOperation operation)
+    /// <param name="operations">At least one operation.</param>
+    public DeliveryJoin Join(IDeliveryParticipant participant, params ReadOnlySpan<StoreOperation> operations)
     {
         lock (_gate)
         {
@@ -118,7 +123,12 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
                 return DeliveryJoin.Over;
             }
 
-            _operations[_joined] = operation;
+            _operations[_joined] = operations[0];
+            if (operations.Length > 1)
+            {
+                (_further ??= []).AddRange(operations[1..]);
+            }
+
             _participants[_joined++] = participant;
             if (_joined < _participants.Length)
             {
@@ -126,7 +136,9 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
             }
 
             // Queue the write batch under the lock, so that it is in the queue whenever TryGiveUp sees _isOver.
-            var isPlaced = Unit.Contribute(_region.Committer, IsShared ? this : participant, _operations);
+            var isPlaced = Unit.Contribute(
+                _region.Committer, IsShared ? this : participant,
+                _further is null ? _operations : [.. _operations, .. _further]);
             Close();
             if (isPlaced)
             {

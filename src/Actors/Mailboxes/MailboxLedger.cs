@@ -95,6 +95,7 @@ internal sealed class MailboxLedger(
 
     /// <summary>Whether the message may go into the folder that a large COPY is writing to.</summary>
     public bool CollidesWithCopy(Deliver deliver) => _copy is { Folder: var target } && (target == FolderId.Inbox
+        || deliver.Command.Filings?.ContainsKey(state.Mailbox) == true
         || (target == folders.Junk?.Id && (deliver.Command.Traits & MessageTraits.Junk) != 0));
 
     /// <summary>Queues the next commit of a large COPY, if one is due.</summary>
@@ -130,6 +131,7 @@ internal sealed class MailboxLedger(
 
     public void Deliver(Deliver deliver, DateTimeOffset now)
     {
+        var copies = deliver.Command.Filings?.GetValueOrDefault(state.Mailbox) ?? default;
         var decision = MailboxDecider.Decide(state, deliver.Command, now, folders.Junk);
         if (decision.Event is not MailboxEvent.MessageAdded added)
         {
@@ -153,16 +155,16 @@ internal sealed class MailboxLedger(
         }
 
         Guard(deliver.Unit);
-        var join = deliver.Join(participant, Write(added));
-        if (join == DeliveryJoin.Over)
+        var (join, write) = copies.IsDefault
+            ? DeliveryJoins.Join(deliver, added, Write(added), state, folders, participant)
+            : DeliveryJoins.JoinFiled(deliver, copies, state, folders, participant, parts.Metrics, now);
+        if (write is null)
         {
             parts.Outstanding.End(state.Mailbox, deliver.Unit);
             return;
         }
 
-        state.Apply(added);
-        folders.Apply(added);
-        _pending.Add(new PendingWrite(deliver.Unit, added, ActorRefs.Nobody));
+        _pending.Add(write);
         if (join == DeliveryJoin.Held)
         {
             _held = deliver;

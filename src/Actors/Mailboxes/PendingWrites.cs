@@ -23,7 +23,8 @@ internal sealed class PendingWrites
     public void Add(PendingWrite write) => _writes.Add(write);
 
     /// <summary>Returns null if no delivery is pending.</summary>
-    public PendingWrite? LastDelivery() => _writes.FindLast(static write => write?.Event is MailboxEvent.MessageAdded);
+    public PendingWrite? LastDelivery() =>
+        _writes.FindLast(static write => write is { Event: MailboxEvent.MessageAdded } or { IsFiled: true });
 
     /// <summary>
     /// Records a write batch's outcome. Returns false if the write batch belongs to another actor instance or was given
@@ -117,6 +118,9 @@ internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActor
     public long? RearmBelow { get; init; }
 
     public bool IsNotice { get; init; }
+
+    /// <summary>True for a delivery whose folders a filter has chosen.</summary>
+    public bool IsFiled { get; init; }
 
     /// <summary>The reply to send after the commit.</summary>
     public object Reply { get; init; } = MailboxProtocol.Removed.Yes;

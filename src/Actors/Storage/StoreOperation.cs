@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Actors.Storage;
 
@@ -210,6 +211,10 @@ public abstract record StoreOperation
 
     /// <summary>Adds an entry to the audit log, together with an administrator's change to the queue.</summary>
     internal sealed record RecordAudit(AuditEntry Entry, DateTimeOffset Now) : StoreOperation;
+
+    /// <summary>Records what Sieve scripts have seen or answered, and deletes the mailbox's expired marks.</summary>
+    internal sealed record RecordSieveMarks(MailboxId Mailbox, ImmutableArray<DuplicateMark> Marks, DateTimeOffset Now)
+        : StoreOperation;
 
     /// <summary>Ends a domain's backoff, if it has one, because it accepts mail again.</summary>
     public sealed record ClearTrouble(string Domain) : StoreOperation;

@@ -18,7 +18,11 @@ public abstract record MailboxCommand
         uint Octets,
         uint WireOctets,
         MessageTraits Traits = MessageTraits.None,
-        MessageOrigin? Origin = null) : MailboxCommand;
+        MessageOrigin? Origin = null) : MailboxCommand
+    {
+        /// <summary>The copies for those mailboxes whose filters have chosen folders or flags.</summary>
+        internal IReadOnlyDictionary<MailboxId, ImmutableArray<FiledCopy>>? Filings { get; init; }
+    }
 
     /// <summary>
     /// Removes exactly these messages from INBOX (invariant I5). A message that is already gone counts as removed,

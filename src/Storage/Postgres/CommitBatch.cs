@@ -99,7 +99,7 @@ internal sealed class CommitBatch
                 StoreOperation.MarkSpooled marked => _spool.Mark(marked),
                 StoreOperation.CountSent sent => _spool.Count(sent),
                 StoreOperation.NoteTrouble or StoreOperation.ClearTrouble => Add(operations[index]),
-                StoreOperation.RecordAudit => Add(operations[index]),
+                StoreOperation.RecordAudit or StoreOperation.RecordSieveMarks => Add(operations[index]),
                 StoreOperation.SetFlags set => Add(set, set.Mailbox.Value),
                 StoreOperation.SetMoreKeywords set => Add(set, set.Mailbox.Value),
                 StoreOperation.InsertFolder insert => Add(insert, insert.Mailbox.Value),

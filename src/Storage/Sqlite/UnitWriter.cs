@@ -106,6 +106,7 @@ internal sealed class UnitWriter(
                 StoreOperation.MarkSpooled marked => _outbound.Mark(marked),
                 StoreOperation.NoteTrouble noted => _outbound.Note(noted.Trouble),
                 StoreOperation.ClearTrouble cleared => _outbound.Clear(cleared.Domain),
+                StoreOperation.RecordSieveMarks marks => Record(marks),
                 StoreOperation.CountSent sent => _outbound.Count(sent),
                 StoreOperation.RecordAudit audit => Record(audit),
                 _ => throw new UnreachableException(),
@@ -131,6 +132,16 @@ internal sealed class UnitWriter(
     {
         _ = SqliteSqlEngine.Completed(
             new SqliteQueries(database).RunAsync(AuditSql.Insert, AuditSql.Values(audit.Entry, audit.Now)));
+        return null;
+    }
+
+    private string? Record(StoreOperation.RecordSieveMarks marks)
+    {
+        foreach (var (sql, values) in SieveDeliveryStore.StatementsOf(marks))
+        {
+            _ = SqliteSqlEngine.Completed(new SqliteQueries(database).RunAsync(sql, values));
+        }
+
         return null;
     }
 

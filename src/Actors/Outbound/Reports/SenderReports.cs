@@ -104,18 +104,24 @@ public sealed class SenderReports(
     /// </summary>
     /// <param name="header">Header of the message that is answered.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    internal async ValueTask<ReportMail> AnswerAsync(
-        AutoReply reply, ReadOnlyMemory<byte> header, string sender, string address, DateTimeOffset now)
+    internal ValueTask<ReportMail> AnswerAsync(
+        AutoReply reply, ReadOnlyMemory<byte> header, string sender, string address, DateTimeOffset now) =>
+        ComposeAsync(
+            sender, address, now, body => AutomaticReply.Write(reply, header.Span, sender, address, body, now));
+
+    /// <summary>Like <see cref="AnswerAsync"/>, for any automatic message on behalf of a user.</summary>
+    internal async ValueTask<ReportMail> ComposeAsync(
+        string recipient, string address, DateTimeOffset now, Func<BodyId, WrittenMessage> write)
     {
         var tenant = await routes.TenantOfAsync(address, CancellationToken.None);
         if (await routes.IsSuspendedAsync(address, CancellationToken.None)
-            || await routes.AnywhereAsync(sender, tenant, CancellationToken.None) is not RecipientVerdict.Local to)
+            || await routes.AnywhereAsync(recipient, tenant, CancellationToken.None) is not RecipientVerdict.Local to)
         {
             return ReportMail.None;
         }
 
         var body = bodies.NextId();
-        var mail = AutomaticReply.Write(reply, header.Span, sender, address, body, now);
+        var mail = write(body);
 
         // If another tenant forwards the reply, omit the user, so that it is signed as this server's own mail.
         var user = to.Elsewhere.All(target => target.Queue.Tenant == tenant) ? address : null;

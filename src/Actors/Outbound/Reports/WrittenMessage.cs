@@ -57,9 +57,10 @@ public sealed record WrittenMessage(string Recipient, byte[] Octets, SmtpBodyKin
 
     /// <param name="body">The body id of the new message, which makes its Message-ID unique.</param>
     /// <param name="answered">The header of the message that is answered.</param>
+    /// <param name="finish">Changes the header before the message is written.</param>
     internal static WrittenMessage Write(
         MailboxAddress from, string recipient, string subject, MimeEntity content, HeaderList answered, BodyId body,
-        DateTimeOffset now)
+        DateTimeOffset now, Action<MimeMessage>? finish = null)
     {
         var isSmtpUtf8 = NeedsSmtpUtf8(from, recipient);
         using var message = new MimeMessage
@@ -75,6 +76,7 @@ public sealed record WrittenMessage(string Recipient, byte[] Octets, SmtpBodyKin
         Refer(message, answered, isSmtpUtf8);
         message.Headers.Insert(0, HeaderId.ReturnPath, "<>");
         message.Headers.Add(HeaderId.AutoSubmitted, "auto-replied");
+        finish?.Invoke(message);
 
         var format = new FormatOptions { NewLineFormat = NewLineFormat.Dos, International = isSmtpUtf8 };
         using var stream = new MemoryStream();

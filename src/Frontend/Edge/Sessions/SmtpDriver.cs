@@ -365,7 +365,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             _span?.SetTag("mailcluster.message.id", id).SetTag("mailcluster.message.octets", body.StoredOctets);
             EndSpan(verdict == AcceptVerdict.Committed ? null : verdict.ToString());
             body.Dispose();
-            Answer(new SmtpAnswer.Accepted(verdict, id));
+            Answer(new SmtpAnswer.Accepted(verdict, id) { Refusal = message.Refusal });
         });
     }
 

@@ -148,7 +148,10 @@ internal sealed class ActionCommands(SieveState state, SieveVariables variables,
             command.Arguments[1].IsMissing || command.Matcher!.Matches([field.Decoded], variables, captures: false))]));
     }
 
-    /// <summary>Loop detection depends on these fields, so edits of them are ignored (RFC 5293 §6).</summary>
+    /// <summary>
+    /// Loop detection and the seal of a forwarded message depend on these fields, so edits of them are ignored
+    /// (RFC 5293 §6).
+    /// </summary>
     private static bool IsProtected(string name) =>
-        RawText.Lower(name) is "received" or "auto-submitted" or "delivered-to";
+        RawText.Lower(name) is "received" or "auto-submitted" or "delivered-to" or "authentication-results";
 }

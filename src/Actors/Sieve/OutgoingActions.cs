@@ -1,0 +1,121 @@
+using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sieve;
+using MailCluster.Shared.Sieve.Running;
+using MimeKit;
+
+namespace MailCluster.Actors.Sieve;
+
+/// <summary>Plans the actions that generate mail: "vacation", "notify" and "reject". Junk causes none of them.</summary>
+/// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
+internal sealed class OutgoingActions(
+    SenderReports reports, RecipientRoutes routes, IAutoReplyStore replies, ISieveDeliveryStore store)
+{
+    public const string DefaultRejection = "The recipient's mail filter rejected the message";
+
+    private const string Junk = "the message is junk";
+    private const string Undeliverable = "its address accepts no mail, or the text is too long";
+
+    /// <summary>RFC 5230. The rules for who is answered are those of the out-of-office reply.</summary>
+    public async ValueTask AddAsync(FilterPlan plan, SieveAction.Vacation action)
+    {
+        var (sender, recipient) = (plan.Message.Sender, plan.Row.Envelope.Recipient);
+        var key = SieveState.Hash("vacation", action.Handle, sender.ToLowerInvariant());
+        var hindrance = AutomaticReply.HindranceOf(
+            plan.Message.Beginning.Span, sender, [recipient, plan.Mailbox.Address, .. action.Addresses]);
+        var why = plan.Message.IsJunk ? Junk
+            : hindrance != ReplyHindrance.None ? Describe(hindrance)
+            : await replies.FindAsync(plan.Mailbox.Id, CancellationToken.None) is { } own
+                && AutomaticReply.IsInForce(own, plan.Now) ? "the user's out-of-office reply is on"
+            : action.Interval > TimeSpan.Zero && await store.HasMarkAsync(plan.Mailbox.Id, key, plan.Now)
+                ? "the sender has had it"
+            : null;
+        if (why is not null)
+        {
+            plan.Report.Add(SieveEffect.Skipped, $"no vacation reply: {why}");
+            return;
+        }
+
+        var from = await FromAsync(plan, action.From, recipient);
+        var mail = await reports.ComposeAsync(
+            sender, plan.Mailbox.Address, plan.Now, body => GeneratedMail.Reply(plan, action, from, body));
+        if (Add(plan, mail, plan.Rows))
+        {
+            plan.Marks.Add(new(key, plan.Now + action.Interval));
+            plan.Report.Add(SieveEffect.Answered, "vacation reply sent");
+        }
+        else
+        {
+            plan.Report.Add(SieveEffect.Failed, $"no vacation reply to the sender: {Undeliverable}");
+        }
+    }
+
+    /// <summary>RFC 5436. Automatic mail causes no notification, so notifications cannot loop (§2.7).</summary>
+    public async ValueTask AddAsync(FilterPlan plan, SieveAction.Notify action)
+    {
+        var isAutomatic = plan.Message.Header.Fields.Any(static field => field.Is("Auto-Submitted")
+            && !field.Written.Split(';', '(', ' ')[0].Equals("no", StringComparison.OrdinalIgnoreCase));
+        if (plan.Message.IsJunk || isAutomatic)
+        {
+            plan.Report.Add(
+                SieveEffect.Skipped, $"no notification: {(isAutomatic ? Describe(ReplyHindrance.Automatic) : Junk)}");
+            return;
+        }
+
+        var from = await FromAsync(plan, action.From, plan.Mailbox.Address);
+        foreach (var to in action.Target.To.Concat(action.Target.Cc))
+        {
+            var mail = await reports.ComposeAsync(
+                to, plan.Mailbox.Address, plan.Now, body => GeneratedMail.Notification(plan, action, from, to, body));
+            var isSent = Add(plan, mail, plan.Rows);
+            plan.Report.Add(
+                isSent ? SieveEffect.Notified : SieveEffect.Failed,
+                isSent ? $"notified <{to}>" : $"<{to}> was not notified: {Undeliverable}");
+        }
+    }
+
+    /// <summary>RFC 5429, for a message that could not be refused in its SMTP session.</summary>
+    public async ValueTask AddAsync(FilterPlan plan, SieveAction.Reject action)
+    {
+        if (plan.Message.IsJunk)
+        {
+            plan.MustKeep = true;
+            plan.Report.Add(SieveEffect.Skipped, $"not bounced: {Junk}");
+            return;
+        }
+
+        var reason = ForeignText.OneLine(action.Reason.ReplaceLineEndings(" ")).Trim();
+        var reply = new RemoteReply(0, "5.7.1", reason.Length == 0 ? DefaultRejection : $"{DefaultRejection}: {reason}");
+        _ = Add(plan, await reports.DraftAsync(ReportedAction.Failed, [new(plan.Row, "", reply)]), plan.BounceRows);
+        plan.Report.Add(SieveEffect.Rejected, $"rejected: {reason}");
+    }
+
+    private static bool Add(FilterPlan plan, ReportMail mail, List<SpoolRow> rows)
+    {
+        plan.Bodies.AddRange(mail.Operations.Where(static operation => operation is not StoreOperation.InsertSpool));
+        rows.AddRange(mail.Rows);
+        return !mail.Rows.IsEmpty;
+    }
+
+    private static string Describe(ReplyHindrance hindrance) => hindrance switch
+    {
+        ReplyHindrance.NullSender => "the message is a bounce",
+        ReplyHindrance.NobodyReads => "the sender is an unattended address",
+        ReplyHindrance.OwnMessage => "the user is the sender",
+        ReplyHindrance.Automatic => "the message was sent automatically",
+        ReplyHindrance.List => "the message is list or bulk mail",
+        _ => "the header does not name the user as a recipient",
+    };
+
+    /// <summary>":from" counts only if the user may send from that address (RFC 5230 §4.3).</summary>
+    private async ValueTask<MailboxAddress> FromAsync(FilterPlan plan, string? requested, string fallback)
+    {
+        var user = new SaslIdentity(new(plan.Mailbox.Id.Value), plan.Mailbox.Tenant, plan.Mailbox.Address);
+        return requested is not null && MailboxAddress.TryParse(requested, out var from)
+            && await routes.IsOwnAsync(from.Address, user, CancellationToken.None) ? from
+            : fallback.Contains('@') && MailboxAddress.TryParse($"<{fallback}>", out var plain) ? plain
+            : new MailboxAddress(null, plan.Mailbox.Address);
+    }
+}

@@ -1,0 +1,126 @@
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sieve;
+using MailCluster.Shared.Sieve.Running;
+using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Actors.Sieve;
+
+/// <summary>
+/// Plans "redirect" (RFC 5228 §4.2). A copy for a remote address is a forwarded spool row, so it gets a rewritten
+/// sender and a Delivered-To field when it leaves. A redirect that is not carried out keeps the message.
+/// </summary>
+internal sealed class Redirects(
+    RecipientRoutes routes, MailboxQuotas quotas, ISpoolStore spool, ISieveDeliveryStore store, EditedBodies edited)
+{
+    /// <summary>How long a user's redirect of a message is remembered. It exceeds the lifetime of the spool.</summary>
+    private static readonly TimeSpan s_memory = TimeSpan.FromDays(7);
+
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask AddAsync(FilterPlan plan, SieveAction.Redirect action)
+    {
+        var mark = MarkOf(plan, action);
+        if (plan.Message.IsJunk || IsLoop(plan, action.Address)
+            || (mark is not null && await store.HasMarkAsync(plan.Mailbox.Id, mark.Key, plan.Now)))
+        {
+            Keep(plan, action, SieveEffect.Skipped, plan.Message.IsJunk ? "the message is junk" : "it would be a loop");
+            return;
+        }
+
+        var verdict = await routes.AnywhereAsync(action.Address, plan.Mailbox.Tenant, CancellationToken.None);
+        if (verdict is RecipientVerdict.Local { Elsewhere.IsEmpty: true } local)
+        {
+            verdict = await quotas.CheckAsync(local, plan.Row.Octets, CancellationToken.None);
+        }
+
+        if (verdict is not RecipientVerdict.Local to)
+        {
+            Keep(plan, action, SieveEffect.Failed, verdict switch
+            {
+                RecipientVerdict.Unavailable when plan.Row.Attempts < SpooledFilters.AttemptsMax =>
+                    throw new StoreUnavailableException("The target of a redirect could not be looked up."),
+                RecipientVerdict.OverQuota => "that mailbox is full",
+                _ => "that address accepts no mail",
+            });
+            return;
+        }
+
+        // The field is added here for every copy that does not leave under the user's own address.
+        var passesHere = !to.Mailboxes.IsEmpty || to.Elsewhere.Any(static target => target.ForwardedBy is not null);
+        var body = await edited.GetAsync(plan, action.Header, passesHere);
+        foreach (var mailbox in to.Mailboxes.Where(id => !plan.Rows.Exists(row => IsCopy(row) && row.Mailbox == id)))
+        {
+            plan.Rows.Add(RowOf(plan, body, mailbox, action.Address));
+        }
+
+        foreach (var target in to.Elsewhere.Where(
+            far => !plan.Rows.Exists(row => IsCopy(row) && row.Envelope.Recipient == far.Address)))
+        {
+            var own = target.ForwardedBy is null && passesHere ? await edited.GetAsync(plan, action.Header, false) : body;
+            plan.Rows.Add(RowOf(plan, own, default, target.Address) with
+            {
+                Remote = new RemoteCopy(target.Queue, ForwardedBy: target.ForwardedBy ?? plan.Mailbox.Address),
+            });
+        }
+
+        plan.Marks.AddRange(mark is null ? [] : [mark]);
+        plan.Report.Add(SieveEffect.Redirected, $"redirected to <{action.Address}>");
+    }
+
+    /// <summary>Tells a redirected copy from a reply or a notification, which have no original recipient.</summary>
+    private static bool IsCopy(SpoolRow row) => row.Envelope.Wishes.OriginalRecipient is not null;
+
+    private static void Keep(FilterPlan plan, SieveAction.Redirect action, SieveEffect effect, string why)
+    {
+        plan.MustKeep = true;
+        plan.Report.Add(effect, $"not redirected to <{action.Address}>: {why}");
+    }
+
+    /// <summary>Returns whether the user or the target has already passed this message on.</summary>
+    private static bool IsLoop(FilterPlan plan, string target)
+    {
+        string[] ends = [DomainName.FoldAddress(plan.Mailbox.Address), DomainName.FoldAddress(target)];
+        return ends[0] == ends[1] || plan.Message.Header.Fields.Any(field => field.Is("Delivered-To")
+            && ends.Contains(DomainName.FoldAddress(RawText.ToText(field.Written).Trim('<', '>'))));
+    }
+
+    /// <summary>
+    /// Users who redirect to each other could multiply a message along every path between them. Each of them therefore
+    /// passes on only the first copy that another user has redirected. Our Received field identifies the message.
+    /// </summary>
+    private static DuplicateMark? MarkOf(FilterPlan plan, SieveAction.Redirect action)
+    {
+        var fields = plan.Message.Header.Fields;
+        return fields is [_, var second, ..] && second.Is("Delivered-To")
+            ? new(
+                SieveState.Hash("redirect", action.Address, ValueOf("Received") ?? ValueOf("Message-ID")),
+                plan.Now + s_memory)
+            : null;
+
+        string? ValueOf(string name) => fields.FirstOrDefault(field => field.Is(name))?.Written;
+    }
+
+    private SpoolRow RowOf(FilterPlan plan, MailboxCommand.Deliver body, MailboxId mailbox, string recipient)
+    {
+        var envelope = plan.Row.Envelope;
+        var wishes = envelope.Wishes;
+
+        // The delivery to the user has been reported, and a bounce names the user, not the target (RFC 3464 §4.2).
+        envelope = envelope with
+        {
+            Recipient = recipient,
+            Wishes = wishes with
+            {
+                Notify = wishes.Notify == NotifyOn.Success ? NotifyOn.Never : wishes.Notify & ~NotifyOn.Success,
+                OriginalRecipient = wishes.OriginalRecipient ?? $"rfc822;{envelope.Recipient}",
+            },
+        };
+        return new(
+            spool.NextId(), mailbox, body.Body, body.Octets, body.WireOctets, envelope, plan.Now, 0,
+            DateTimeOffset.UnixEpoch, null, body.Traits);
+    }
+}

@@ -1,0 +1,151 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sieve;
+using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Tracing;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Actors.Sieve;
+
+/// <summary>How the delivery of one spool row ended.</summary>
+/// <param name="IsElsewhere">True if this node no longer owns the mailbox.</param>
+internal sealed record RowEnd(CommitOutcome Outcome, bool IsElsewhere = false, bool IsLate = false)
+{
+    /// <summary>True if another message for the same mailbox may still succeed.</summary>
+    public bool IsAboutMessage => Outcome == CommitOutcome.Refused && !IsElsewhere && !IsLate;
+
+    public TraceKind Kind { get; init; } = TraceKind.Delivered;
+
+    public string Reason { get; init; } = "";
+
+    /// <summary>The spool rows that the commit has added.</summary>
+    public ImmutableArray<SpoolRow> Added { get; init; } = [];
+}
+
+/// <summary>
+/// Delivers a spool row through the scripts of its mailbox. One write batch removes the row and carries out every
+/// action, so they happen exactly once, whichever node runs the scripts and however often (invariant I2).
+/// </summary>
+internal sealed class SpooledFilters(
+    ScriptRunner runner, FilterPlanner planner, ISieveContent content, IBodyStore bodies, MailboxRegion region,
+    ElsewhereRows elsewhere, SieveMetrics metrics, TimeProvider time, ILogger<SpooledFilters> log)
+{
+    /// <summary>After this many attempts, a redirect whose target cannot be resolved counts as failed.</summary>
+    public const int AttemptsMax = 5;
+
+    /// <inheritdoc cref="ScriptRunner.FindAsync"/>
+    public ValueTask<FilteredMailbox?> FindAsync(MailboxId mailbox) => runner.FindAsync(mailbox);
+
+    /// <summary>The caller delivers one row of a mailbox at a time, so each run sees the marks of the last.</summary>
+    /// <param name="patience">How long the mailbox may take to join the commit.</param>
+    public async ValueTask<RowEnd> DeliverAsync(
+        FilteredMailbox mailbox, SpoolRow row, MailboxCommand.Deliver command, ShardEpoch guard, TimeSpan patience)
+    {
+        FilterPlan? plan = null;
+        var end = new RowEnd(CommitOutcome.StoreFailed);
+        try
+        {
+            var message = await FilteredMessage.ReadAsync(command, row.Envelope.Sender, bodies, content);
+            plan = new(row, mailbox, message, time.GetUtcNow());
+            try
+            {
+                await planner.FillAsync(
+                    plan, (await runner.RunAsync(mailbox, message, row.Envelope.Recipient, RunEffort.Complete))!);
+            }
+            catch (Exception failure) when (failure is not StoreUnavailableException)
+            {
+                SieveLog.Crashed(log, row.Body.Value, failure);
+                plan.Staged.ForEach(static staged => staged.Discard());
+                plan = new(row, mailbox, message, plan.Now) { MustKeep = true };
+                plan.Report.Add(SieveEffect.Failed, "internal error, see the log");
+                await planner.FillAsync(plan, new SieveResult([], [], null, null));
+            }
+
+            return end = await CommitAsync(plan, guard, patience);
+        }
+        catch (StoreUnavailableException)
+        {
+            // The attempt is recorded if the store allows it, so that one unreadable message does not block the rest.
+            return new(CommitOutcome.Refused);
+        }
+        finally
+        {
+            if (end.Outcome != CommitOutcome.Committed)
+            {
+                plan?.Staged.ForEach(static staged => staged.Discard());
+            }
+        }
+    }
+
+    private async ValueTask<RowEnd> CommitAsync(FilterPlan plan, ShardEpoch guard, TimeSpan patience)
+    {
+        var rows = plan.Rows.ToImmutableArray();
+        var remote = rows.RemoveAll(static row => row.Remote is null);
+        ImmutableArray<StoreOperation> counts = elsewhere.Count(SentBy(plan), remote) is { } count ? [count] : [];
+        var (end, isRefusedByStore) = await CommitAsync(plan, rows, counts, guard, patience);
+        if (isRefusedByStore && !counts.IsEmpty)
+        {
+            rows = [.. rows.Where(static row => row.Remote is null), .. elsewhere.Hold(SentBy(plan), remote)];
+            plan.Report.Add(SieveEffect.Failed, "mail to remote addresses is held: a sending limit is reached");
+            (end, _) = await CommitAsync(plan, rows, [], guard, patience);
+        }
+
+        if (end.Outcome == CommitOutcome.Committed)
+        {
+            metrics.Count(plan.Report);
+        }
+
+        return end with { Kind = plan.Kind, Reason = plan.Report.Reason, Added = [.. rows, .. plan.BounceRows] };
+    }
+
+    /// <summary>Describes the mail of the scripts as the user's own, for the log of held mail.</summary>
+    private static AcceptedMessage SentBy(FilterPlan plan) => new(
+        plan.Row.Body, default, plan.Row.Octets, 0, plan.Row.WireOctets,
+        new SmtpTransaction(
+            "", "", new SmtpPath("", null), plan.Row.Envelope.Body, false,
+            new(new(plan.Mailbox.Id.Value), plan.Mailbox.Tenant, plan.Mailbox.Address), [], 0));
+
+    private async ValueTask<(RowEnd End, bool IsRefusedByStore)> CommitAsync(
+        FilterPlan plan, ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> counts, ShardEpoch guard,
+        TimeSpan patience)
+    {
+        var (mailbox, take) = (plan.Mailbox.Id, new StoreOperation.TakeSpooled(plan.Row.Id));
+        StoreOperation[] more =
+        [
+            .. counts, .. plan.Bodies,
+            .. rows.Concat(plan.BounceRows).Select(static row => new StoreOperation.InsertSpool(row)),
+            .. plan.Marks.Count == 0 ? []
+                : new[] { new StoreOperation.RecordSieveMarks(mailbox, [.. plan.Marks], plan.Now) },
+        ];
+        if (plan.Copies.Count == 0)
+        {
+            var unit = new CommitUnit(1, take);
+            if (guard.Epoch != 0)
+            {
+                unit.Guard(guard);
+            }
+
+            unit.Contribute(region.Committer, null, more);
+            var written = await unit.Completion;
+            return (new(written), written == CommitOutcome.Refused);
+        }
+
+        var filings = new Dictionary<MailboxId, ImmutableArray<FiledCopy>> { [mailbox] = [.. plan.Copies] };
+        var delivery = new Deliver(region, [mailbox], take, plan.Message.Stored with { Filings = filings }, more)
+        {
+            MayBeRefused = !counts.IsEmpty,
+        };
+        delivery.Begin();
+        var isLate = false;
+        using var deadline = time.CreateTimer(
+            _ => isLate = delivery.TryGiveUp(), null, patience, Timeout.InfiniteTimeSpan);
+        var outcome = await delivery.Unit.Completion;
+        return (
+            new(outcome, delivery.IsElsewhere, isLate), outcome == CommitOutcome.Refused && !delivery.Unit.IsRefused);
+    }
+}

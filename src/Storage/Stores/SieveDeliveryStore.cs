@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Sieve;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+internal sealed class SieveDeliveryStore : ISieveDeliveryStore, IDisposable
+{
+    /// <summary>The marks that a mailbox keeps. Beyond it, those that expire first are deleted.</summary>
+    public const long MarksMax = 10_000;
+
+    private const string Trim =
+        "DELETE FROM sieve_mark WHERE mailbox = $1 AND expires <= coalesce((SELECT m.expires FROM sieve_mark m "
+        + "WHERE m.mailbox = $1 AND m.expires > $2 ORDER BY m.expires DESC LIMIT 1 OFFSET $3), $2)";
+
+    private const string Mark =
+        "INSERT INTO sieve_mark (mailbox, hash, expires) SELECT id, $2, $3 FROM mailbox WHERE id = $1 "
+        + "ON CONFLICT (mailbox, hash) DO UPDATE SET expires = excluded.expires";
+
+    private readonly ISqlEngine _engine;
+
+    public SieveDeliveryStore(ISqlEngine engine)
+    {
+        _engine = engine;
+        engine.DirectoryChanged += OnChanged;
+    }
+
+    public event Action<SieveOwner?>? Changed;
+
+    /// <summary>Returns the statements that the commit path of either engine runs for the operation.</summary>
+    public static IEnumerable<(string Sql, object[] Values)> StatementsOf(StoreOperation operation) =>
+        operation is not StoreOperation.RecordSieveMarks record ? [] : record.Marks
+            .Select(mark => (Mark, new object[] { record.Mailbox.Value, mark.Key, mark.Expires.ToUnixTimeMilliseconds() }))
+            .Prepend((Trim, [record.Mailbox.Value, record.Now.ToUnixTimeMilliseconds(), MarksMax]));
+
+    public ValueTask<ImmutableArray<SieveOwner>> ListOwnersAsync() => _engine.ReadAsync(
+        static session => session.ListAsync(
+            "SELECT mailbox, tenant FROM sieve_script WHERE is_active = 1",
+            static row => row.Number(0) != 0 ? SieveOwner.Of(new MailboxId(row.Number(0)))
+                : row.Number(1) != 0 ? SieveOwner.Of(new TenantId(row.Number(1))) : SieveOwner.Host),
+        CancellationToken.None);
+
+    public ValueTask<StoredScript?> FindAsync(SieveOwner owner, string? name) => _engine.ReadAsync(
+        session => name is not null ? SieveScriptStore.GetAsync(session, owner, name) : session.FindAsync(
+            "SELECT name, content, modified FROM sieve_script WHERE mailbox = $1 AND tenant = $2 AND is_active = 1",
+            static row => new StoredScript(row.Text(0), true, row.Octets(1), row.Time(2)),
+            SieveScriptStore.Values(owner)),
+        CancellationToken.None);
+
+    public async ValueTask<bool> HasMarkAsync(MailboxId mailbox, string key, DateTimeOffset now) =>
+        await _engine.ReadAsync(
+            session => session.NumberAsync(
+                "SELECT expires FROM sieve_mark WHERE mailbox = $1 AND hash = $2", mailbox.Value, key),
+            CancellationToken.None).ConfigureAwait(false) > now.ToUnixTimeMilliseconds();
+
+    public void Dispose() => _engine.DirectoryChanged -= OnChanged;
+
+    private void OnChanged(string domain)
+    {
+        var owner = SieveNotice.Parse(domain);
+        if (owner is not null || domain.Length == 0)
+        {
+            Changed?.Invoke(owner);
+        }
+    }
+}
