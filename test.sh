@@ -26,7 +26,7 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 export DOTNET_TieredPGO=0 # the compiler exits too soon to gain from profiling itself
 
 projects=(Lint Tidy.Tests Shared.Tests Shared.Fuzz Actors.Tests ActorKit.Tests Simulation LoadTest.Tests Remote.Tests
-  Frontend.Tests Deployment)
+  Calendars.Tests Frontend.Tests Deployment)
 integration_groups=(crashes imports browsers console certificates directories filters sieve policy sending calendars
   objects tls load cluster failover upgrades packages)
 slow_groups=(seeds fuzz kubernetes "${integration_groups[@]}")

@@ -32,6 +32,9 @@ internal sealed class FreeBusy(TimeRange range)
         }
     }
 
+    /// <summary>The number of periods before they are joined.</summary>
+    public int Count => _periods.Count;
+
     public static string Format(TimeRange period) => $"{CalendarTime.Utc(period.Start)}/{CalendarTime.Utc(period.End)}";
 
     /// <param name="isOwner">Recognizes the owner's ATTENDEE line. A declined invitation takes no time.</param>

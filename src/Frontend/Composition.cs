@@ -9,6 +9,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
@@ -132,6 +133,7 @@ internal static class Composition
         services.AddSingleton(cluster?.Mail.Engine ?? ((SqliteMailStore)store).Engine);
         services.AddSingleton<IAutoReplyStore, AutoReplyStore>();
         services.AddSieve();
+        services.AddScheduling();
         services.AddSingleton(store.Quotas);
         services.AddSingleton(store.Tenants).AddSingleton(store.Trace);
         services.AddSingleton(store.Removed);
@@ -231,7 +233,7 @@ internal static class Composition
             provider.GetRequiredService<SpoolMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(),
             provider.GetRequiredService<ElsewhereRows>(), provider.GetRequiredService<SenderReports>(),
-            provider.GetRequiredService<SpooledFilters>()));
+            provider.GetRequiredService<SpooledFilters>(), provider.GetRequiredService<SpooledInvitations>()));
         services.AddSingleton(new DeliveryOptions()).AddSingleton<DeliveryMetrics>();
         services.AddSingleton(provider => new MessageAcceptor(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<Spool>(),

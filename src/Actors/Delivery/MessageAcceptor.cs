@@ -89,7 +89,8 @@ public sealed partial class MessageAcceptor
             return AcceptVerdict.Refused;
         }
 
-        isOurs &= filtered != FilterDecision.ToSpool;
+        // The spool applies a calendar part, on the node that owns the mailbox.
+        isOurs &= filtered != FilterDecision.ToSpool && (message.Traits & MessageTraits.Scheduling) == 0;
         command = filtered?.Filings is { } filings ? command with { Filings = filings } : command;
         if (isOurs && _direct.IsHome(mailboxes))
         {

@@ -3,6 +3,7 @@ using Akka.Actor;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
@@ -51,7 +52,8 @@ public sealed partial class Spool
     /// <summary>With <paramref name="filters"/>, rows pass through the Sieve scripts of their mailboxes.</summary>
     internal Spool(
         ActorSystem system, MailboxRegion region, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics,
-        ILoggerFactory log, MailTrace? trace, ElsewhereRows? elsewhere, SenderReports? reports, SpooledFilters? filters)
+        ILoggerFactory log, MailTrace? trace, ElsewhereRows? elsewhere, SenderReports? reports, SpooledFilters? filters,
+        SpooledInvitations? invitations = null)
     {
         _store = store;
         _elsewhere = elsewhere;
@@ -66,6 +68,7 @@ public sealed partial class Spool
         var courier = new SpoolSender(region, store, _tells, options, _time, metrics, trace, reports, Committed, _log)
         {
             Filters = filters,
+            Invitations = invitations,
         };
         _actor = system.ActorOf(
             SpoolActor.Props(courier, store, options, metrics, region.Homes, _time), "spool");
@@ -193,7 +196,7 @@ public sealed partial class Spool
     /// <summary>
     /// Creates one row per mailbox. If two recipients resolve to the same mailbox, the row names the first.
     /// </summary>
-    private ImmutableArray<SpoolRow> Rows(AcceptedMessage message, ImmutableArray<MailboxId> mailboxes)
+    internal ImmutableArray<SpoolRow> Rows(AcceptedMessage message, ImmutableArray<MailboxId> mailboxes)
     {
         var envelope = message.Envelope;
         var sender = TraceHeaders.AddressOf(envelope.From);

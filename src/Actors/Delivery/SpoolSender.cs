@@ -3,6 +3,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
@@ -38,6 +39,8 @@ internal sealed class SpoolSender(
     private static readonly RemoteReply Delivered = new(0, "2.0.0", "Delivered to the mailbox");
 
     public SpooledFilters? Filters { get; init; }
+
+    public SpooledInvitations? Invitations { get; init; }
 
     /// <param name="works">
     /// True if the mailbox has just accepted messages. Rows that are still in backoff are then delivered too.
@@ -114,8 +117,9 @@ internal sealed class SpoolSender(
     private async Task<SpoolProtocol.Visited> CarryAsync(
         MailboxId mailbox, ImmutableArray<SpoolRow> rows, TimeSpan patience, bool works, ShardEpoch guard)
     {
-        var failed = Filters is not null && await Filters.FindAsync(mailbox) is { } filtered
-            ? await FilterAsync(Filters, filtered, rows, guard) : await DeliverAsync(rows, patience);
+        var filtered = Filters is null ? null : await Filters.FindAsync(mailbox);
+        var failed = filtered is not null || (Invitations is not null && rows.Any(SpooledInvitations.Concerns))
+            ? await DeliverEachAsync(filtered, rows, guard) : await DeliverAsync(rows, patience);
         if (failed.Exists(static each => each.End.IsElsewhere))
         {
             return Elsewhere(mailbox);
@@ -175,16 +179,18 @@ internal sealed class SpoolSender(
         return failed.ConvertAll(each => (each.Row, each.End with { IsLate = isLate }));
     }
 
-    /// <summary>Delivers the rows through the mailbox's scripts, one by one, and returns those that failed.</summary>
-    private async ValueTask<List<(SpoolRow Row, RowEnd End)>> FilterAsync(
-        SpooledFilters filters, FilteredMailbox mailbox, ImmutableArray<SpoolRow> rows, ShardEpoch guard)
+    /// <summary>Delivers the rows one by one, through scripts and calendars, and returns those that failed.</summary>
+    private async ValueTask<List<(SpoolRow Row, RowEnd End)>> DeliverEachAsync(
+        FilteredMailbox? mailbox, ImmutableArray<SpoolRow> rows, ShardEpoch guard)
     {
         var failed = new List<(SpoolRow Row, RowEnd End)>();
         foreach (var row in rows)
         {
             // After a failure that does not depend on the message, the other rows would fail too.
-            var end = failed is [.., (_, { IsAboutMessage: false } last)]
-                ? last : await filters.DeliverAsync(mailbox, row, New(row), guard, options.VisitDeadline);
+            var end = failed is [.., (_, { IsAboutMessage: false } last)] ? last
+                : mailbox is null || SpooledInvitations.IsCalendarOnly(row)
+                    ? await Invitations!.DeliverAsync(row, New(row), guard, options.VisitDeadline)
+                    : await Filters!.DeliverAsync(mailbox, row, New(row), guard, options.VisitDeadline);
             if (end.Outcome == CommitOutcome.Committed)
             {
                 committed(end.Added);
@@ -203,7 +209,11 @@ internal sealed class SpoolSender(
     {
         tells.Ended(row.Mailbox, [row.Id]);
         metrics.Attempted(SpoolVerdict.Delivered);
-        trace?.Add(EventOf(row, kind, reason));
+        if (!SpooledInvitations.IsCalendarOnly(row))
+        {
+            trace?.Add(EventOf(row, kind, reason));
+        }
+
         return row.Envelope.Wishes.WantsSuccess && kind != TraceKind.Returned
             ? TellAsync(ReportedAction.Delivered, row, Delivered) : default;
     }
@@ -213,7 +223,8 @@ internal sealed class SpoolSender(
         row.Octets,
         row.WireOctets,
         // Nodes of the previous version recorded the binary trait only in the envelope.
-        row.Traits | (row.Envelope.Body == SmtpBodyKind.BinaryMime ? MessageTraits.Binary : MessageTraits.None));
+        (row.Traits & ~SpooledInvitations.Traits)
+            | (row.Envelope.Body == SmtpBodyKind.BinaryMime ? MessageTraits.Binary : MessageTraits.None));
 
     private async Task<SpoolProtocol.Visited> DeferAsync(
         MailboxId mailbox, ImmutableArray<SpoolRow> rows, string error, ShardEpoch guard)

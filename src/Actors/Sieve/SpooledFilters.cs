@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -33,7 +34,8 @@ internal sealed record RowEnd(CommitOutcome Outcome, bool IsElsewhere = false, b
 /// </summary>
 internal sealed class SpooledFilters(
     ScriptRunner runner, FilterPlanner planner, ISieveContent content, IBodyStore bodies, MailboxRegion region,
-    ElsewhereRows elsewhere, SieveMetrics metrics, TimeProvider time, ILogger<SpooledFilters> log)
+    ElsewhereRows elsewhere, SieveMetrics metrics, TimeProvider time, ILogger<SpooledFilters> log,
+    SpooledInvitations? invitations = null)
 {
     /// <summary>After this many attempts, a redirect whose target cannot be resolved counts as failed.</summary>
     public const int AttemptsMax = 5;
@@ -66,7 +68,9 @@ internal sealed class SpooledFilters(
                 await planner.FillAsync(plan, new SieveResult([], [], null, null));
             }
 
-            return end = await CommitAsync(plan, guard, patience);
+            var invitation = invitations is null ? null : await invitations.ApplyAsync(row, plan.Copies);
+            end = await CommitAsync(plan, guard, patience);
+            return invitations?.Report(end, invitation) ?? end;
         }
         catch (StoreUnavailableException)
         {

@@ -8,6 +8,9 @@ namespace MailCluster.Calendars;
 /// <summary>A time zone from the IANA database or from a VTIMEZONE.</summary>
 internal abstract class CalendarZone
 {
+    private static readonly Lazy<HashSet<string>> _databaseIds =
+        new(() => new(DateTimeZoneProviders.Tzdb.Ids, StringComparer.OrdinalIgnoreCase));
+
     public static CalendarZone Utc { get; } = new FixedZone(TimeSpan.Zero);
 
     /// <summary>
@@ -66,7 +69,7 @@ internal abstract class CalendarZone
     }
 
     private static DatabaseZone? FromDatabase(string id) =>
-        DateTimeZoneProviders.Tzdb.GetZoneOrNull(id) is { } zone ? new(zone) : null;
+        _databaseIds.Value.TryGetValue(id, out var name) ? new(DateTimeZoneProviders.Tzdb[name]) : null;
 
     private static DatabaseZone? FromWindowsName(string id) =>
         TZConvert.TryWindowsToIana(id, out var name) ? FromDatabase(name) : null;
@@ -76,9 +79,7 @@ internal abstract class CalendarZone
     {
         var parts = id.Split('/');
         return Enumerable.Range(1, Math.Min(parts.Length, 3)).Reverse()
-            .Select(count => TZConvert.TryGetIanaCanonicalName(string.Join('/', parts[^count..]), out var name)
-                ? FromDatabase(name)
-                : null)
+            .Select(count => FromDatabase(string.Join('/', parts[^count..])))
             .FirstOrDefault(zone => zone is not null);
     }
 

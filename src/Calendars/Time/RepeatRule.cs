@@ -268,6 +268,7 @@ internal sealed class RepeatRule
         var open = _days.Length + _monthDays.Length + _yearDays.Length == 0;
         var byWeekday = open && (_frequency == Frequency.Weekly || _weeks.Length > 0);
         var byMonthDay = open && !byWeekday && _frequency >= Frequency.Monthly;
+        var byMonth = IsYearly && (byMonthDay || (_monthDays.Length > 0 && _weeks.Length + _yearDays.Length == 0));
         return new()
         {
             Frequency = _frequency switch
@@ -284,7 +285,8 @@ internal sealed class RepeatRule
                 ? [new WeekDay(start.DayOfWeek)]
                 : [.. _days.Select(day => day.Ordinal == 0 ? new WeekDay(day.Day) : new WeekDay(day.Day, day.Ordinal))],
             ByMonthDay = byMonthDay ? [start.Day] : [.. _monthDays],
-            ByMonth = [.. byMonthDay && IsYearly ? Or(_months, start.Month) : _months],
+            ByMonth = [.. !byMonth || _months.Length > 0 || _days.Any(day => day.Ordinal != 0) ? _months
+                : _days.Length > 0 ? Enumerable.Range(1, 12) : [start.Month]],
             ByYearDay = [.. _yearDays],
             ByWeekNo = [.. _weeks],
             BySetPosition = [.. positions],

@@ -63,6 +63,8 @@ internal sealed class EdgeServices(
 
     public ISieveScripts SieveScripts => sieveScripts;
 
+    public bool AppliesInvitations => true;
+
     public MailboxQuotas Quotas => quotas;
 
     public Logins Logins => logins;

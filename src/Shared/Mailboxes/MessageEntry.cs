@@ -21,6 +21,15 @@ public enum MessageTraits
     /// when the folder carries that information.
     /// </summary>
     Junk = 4,
+
+    /// <summary>The spooled message has a text/calendar part. The flag is not kept after delivery.</summary>
+    Scheduling = 32,
+
+    /// <summary>With <see cref="Scheduling"/>: a login, or aligned SPF or DKIM, has proven the From address.</summary>
+    AuthorVerified = 64,
+
+    /// <summary>With <see cref="Scheduling"/>: the message updates a calendar and is not delivered as mail.</summary>
+    CalendarOnly = 128,
 }
 
 /// <summary>One message in a POP3 maildrop. It takes 32 bytes, so that large mailboxes need little memory.</summary>

@@ -39,6 +39,7 @@ public sealed class HeaderScanner
     private bool _isAfterBy;
     private bool _isByFound;
     private bool _isInReceived;
+    private CalendarPartScanner _calendar;
 
     private const long None = -1;
 
@@ -64,7 +65,7 @@ public sealed class HeaderScanner
         Done,
     }
 
-    /// <summary>Whether the header section has ended. Any further input is ignored.</summary>
+    /// <summary>Whether the header section has ended.</summary>
     public bool IsComplete => _place == Place.Done;
 
     /// <summary>
@@ -100,11 +101,15 @@ public sealed class HeaderScanner
     /// <summary>Whether the header contains bytes above 127 (RFC 6532), in any charset.</summary>
     public bool HasNonAscii => _firstNonAscii < End.OwnOctets;
 
+    /// <summary>Whether this header, or that of any part, has the type text/calendar.</summary>
+    internal bool HasCalendarPart => _calendar.IsFound;
+
     private HeaderEnd End => _place == Place.Done ? _end : EndHere();
 
     /// <param name="octets">The next bytes of the message, without dot-stuffing.</param>
     public void Add(ReadOnlySpan<byte> octets)
     {
+        _calendar.Add(octets);
         var before = _position;
         Scan(octets);
         if (_firstNonAscii == long.MaxValue)

@@ -34,8 +34,7 @@ internal static class LaterMigrations
     private const string UndoObjects =
         "";
 
-    private const string UndoScheduling =
-        "";
+    private const string UndoScheduling = "DROP INDEX alias_target_by_target; ";
 
     private const string UndoCalendars =
         "DROP TABLE collection; DROP TABLE collection_item; DROP TABLE collection_tombstone; "

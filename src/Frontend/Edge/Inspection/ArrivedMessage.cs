@@ -21,6 +21,9 @@ internal sealed record ArrivedMessage(
     /// <summary>Receives a replacement body. Once it is written to, <see cref="Octets"/> cannot be read.</summary>
     public required RewrittenBody NewBody { get; init; }
 
+    /// <summary>Set if the message has a calendar part.</summary>
+    public InvitationAuthor? Invitation { get; init; }
+
     /// <summary>Resolves an additional recipient as RCPT would.</summary>
     public required Func<SmtpPath, ValueTask<RecipientVerdict>> ResolveAsync { get; init; }
 

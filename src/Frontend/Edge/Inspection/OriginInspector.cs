@@ -29,6 +29,11 @@ internal sealed class OriginInspector(
             client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client, message.Envelope.Helo,
             TraceHeaders.AddressOf(message.Envelope.From), authservId);
         var report = await check.CheckAsync(facts, message.Octets, cancellationToken).ConfigureAwait(false);
+        if (message.Invitation is { } invitation)
+        {
+            await invitation.CheckAsync(message, report, cancellationToken).ConfigureAwait(false);
+        }
+
         var action = DmarcAction.None;
         if (report.Request != DmarcRequest.Nothing)
         {

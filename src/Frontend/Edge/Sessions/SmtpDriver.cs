@@ -37,6 +37,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     private readonly RefusalTrace _refusals = new(turns, session, services.Trace);
     private BodySpool? _body;
     private SubmissionFilter? _submission;
+    private InvitationAuthor? _invitation;
     private Task<ClientName>? _clientName;
     private Activity? _span;
 
@@ -296,6 +297,8 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         _submission = null;
         var inspectors = AuthorInspector.AppliesTo(Party(), transaction)
             ? binding.Inspectors.Insert(0, new AuthorInspector(services.Recipients)) : binding.Inspectors;
+        _invitation = body.Headers.HasCalendarPart && services.AppliesInvitations ? new(services.Recipients) : null;
+        inspectors = _invitation is null || transaction.User is null ? inspectors : inspectors.Add(_invitation);
         if (inspectors.IsEmpty)
         {
             Commit(body, transaction);
@@ -308,6 +311,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             NewBody = new RewrittenBody(body, transaction.OctetsMax),
             ResolveAsync = path => ResolveAsync(path, transaction.From, body.StoredOctets),
             Mechanism = session.Mechanism,
+            Invitation = _invitation,
             FindClientNameAsync = () => _clientName ??= services.ClientNames.FindAsync(turns.Connection.Remote.Address),
             IsFromStranger = IsFromStranger(transaction),
         };
@@ -341,8 +345,8 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     {
         var whole = services.Time.GetTimestamp();
         var message = new AcceptedMessage(
-            body.Body, body.Head, body.StoredOctets, body.Chunks, body.WireOctets, transaction, body.Traits,
-            EdgeText.Of(turns.Connection.Remote.Address))
+            body.Body, body.Head, body.StoredOctets, body.Chunks, body.WireOctets, transaction,
+            body.Traits | (_invitation?.Traits ?? MessageTraits.None), EdgeText.Of(turns.Connection.Remote.Address))
         {
             Span = _span?.Context ?? default,
         };

@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Collections;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Tracing;
+
+namespace MailCluster.Actors.Scheduling;
+
+/// <summary>
+/// Queues a calendar's messages as if its owner had submitted them, so they are limited, signed and bounced like the
+/// user's other mail. <see cref="CollectionMail.Flags"/> holds the <see cref="MessageTraits"/>.
+/// </summary>
+internal sealed class CollectionMailer(
+    CalendarUsers users, RecipientRoutes routes, IBodyStore bodies, Spool spool, ElsewhereRows elsewhere,
+    MailTrace trace, SchedulingMetrics metrics, TimeProvider time) : ICollectionMailer
+{
+    public async ValueTask<PreparedMail> PrepareAsync(
+        MailboxId mailbox, ImmutableArray<CollectionMail> mail, bool isOverLimit)
+    {
+        var user = await users.FindAsync(mailbox) ?? throw new StoreUnavailableException("The sender does not exist.");
+        var messages = new List<(AcceptedMessage Message, ImmutableArray<SpoolRow> Remote)>();
+        foreach (var each in mail)
+        {
+            if (await AcceptAsync(each, user) is { } message)
+            {
+                messages.Add((message, elsewhere.Of(message, time.GetUtcNow())));
+            }
+        }
+
+        var remoteCount = messages.Sum(static each => each.Remote.Length);
+        ImmutableArray<StoreOperation> counts = remoteCount > 0
+            && elsewhere.Count(messages[0].Message, [.. messages.SelectMany(static each => each.Remote)]) is { } count
+            ? [count] : [];
+        var isHeld = isOverLimit && !counts.IsEmpty;
+        var (operations, rows) = (new List<StoreOperation>(isHeld ? [] : counts), new List<SpoolRow>());
+        foreach (var (message, remote) in messages)
+        {
+            operations.Add(message.Content());
+            rows.AddRange(spool.Rows(message, message.Mailboxes()));
+            rows.AddRange(isHeld && !remote.IsEmpty ? elsewhere.Hold(message, remote) : remote);
+        }
+
+        return new([.. operations, .. rows.Select(static row => new StoreOperation.InsertSpool(row))], () =>
+        {
+            var mailed = rows.FindAll(static row => !SpooledInvitations.IsCalendarOnly(row));
+            metrics.Sent(mailed.Count - remoteCount, remoteCount);
+            Trace(messages.Select(static each => each.Message), mailed);
+            spool.Committed([.. rows]);
+        });
+    }
+
+    private void Trace(IEnumerable<AcceptedMessage> messages, List<SpoolRow> rows)
+    {
+        foreach (var message in messages.Where(static message => (message.Traits & MessageTraits.CalendarOnly) == 0))
+        {
+            trace.Add(new TraceEvent(
+                default, TraceKind.MessageId, message.Body, Reason: MessageIdText.FromMessage(message.Head.Span) ?? ""));
+        }
+
+        foreach (var row in rows)
+        {
+            trace.Add(SpoolSender.EventOf(row, TraceKind.Waiting, row.LastError ?? "queued by the sender's calendar"));
+        }
+    }
+
+    /// <summary>Returns null if none of the recipients exists any more.</summary>
+    private async ValueTask<AcceptedMessage?> AcceptAsync(CollectionMail mail, SaslIdentity user)
+    {
+        var traits = (MessageTraits)mail.Flags;
+        var recipients = ImmutableArray.CreateBuilder<SmtpRecipient>();
+        foreach (var address in mail.Recipients)
+        {
+            switch (await routes.AnywhereAsync(address, user.Tenant, CancellationToken.None))
+            {
+                case RecipientVerdict.Unavailable:
+                    throw new StoreUnavailableException("A recipient could not be resolved.");
+                case RecipientVerdict.Local when (traits & MessageTraits.CalendarOnly) != 0:
+                    if (await users.OwnerOfAsync(address) is { } owner)
+                    {
+                        recipients.Add(new(RecipientRoutes.PathOf(address)!, [owner]));
+                    }
+
+                    break;
+                case RecipientVerdict.Local to:
+                    recipients.Add(new(RecipientRoutes.PathOf(address)!, to.Mailboxes) { Elsewhere = to.Elsewhere });
+                    break;
+            }
+        }
+
+        var envelope = new SmtpTransaction(
+            "", "", RecipientRoutes.PathOf(mail.Sender)!, default, (traits & MessageTraits.Utf8Header) != 0, user,
+            recipients.ToImmutable(), 0);
+        return recipients.Count == 0
+            ? null
+            : new(bodies.NextId(), mail.Message, mail.Message.Length, 0, (uint)mail.Message.Length, envelope, traits);
+    }
+}

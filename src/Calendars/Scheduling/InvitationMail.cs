@@ -1,0 +1,121 @@
+using System.Globalization;
+using System.Text;
+using MimeKit;
+using MimeKit.Utils;
+
+namespace MailCluster.Calendars.Scheduling;
+
+/// <summary>Writes and reads the mail that carries an iTIP message (iMIP, RFC 6047).</summary>
+internal static class InvitationMail
+{
+    /// <summary>More recipients than this are not listed in the To field. The calendar part names them all.</summary>
+    private const int MaxListedRecipients = 50;
+
+    private const int MaxDescriptionLength = 10_000;
+
+    /// <summary>Returns whether an address can be used in SMTP without quoting (RFC 5321 §4.1.2, RFC 6531 §3.3).</summary>
+    public static bool IsMailable(string address) => address.Split('@') is [{ Length: <= 64 } local, var domain]
+        && address.Length <= 254
+        && local.Split('.').All(atom => atom.Length > 0
+            && atom.All(c => char.IsLetterOrDigit(c) || "!#$%&'*+-/=?^_`{|}~".Contains(c, StringComparison.Ordinal)))
+        && domain.Split('.').All(label => label is [not '-', ..] and [.., not '-'] and { Length: <= 63 }
+            && label.All(c => char.IsLetterOrDigit(c) || c == '-'))
+        && MailboxAddress.TryParse(address, out _);
+
+    /// <summary>Writes the mail in 7 bits, unless <paramref name="isUtf8"/> allows UTF-8 in its header.</summary>
+    public static byte[] Write(ItipMessage message, string from, List<string> to, bool isUtf8, DateTimeOffset now)
+    {
+        var calendar = new CalendarObject(message.Calendar);
+        var item = calendar.Components[0];
+        var title = OneLine(item.Text("SUMMARY") ?? "(no title)");
+        var subject = $"{Heading(message, item)}: {title}";
+        using var mail = new MimeMessage { Subject = subject, Date = now };
+        mail.MessageId = MimeUtils.GenerateMessageId(from[(from.LastIndexOf('@') + 1)..]);
+        mail.From.Add(new MailboxAddress(OneLine(message.Sender.Parameter("CN") ?? ""), from));
+        mail.To.AddRange(to.Count > MaxListedRecipients
+            ? [new GroupAddress("Attendees")]
+            : to.Select(InternetAddress (address) => new MailboxAddress("", address)));
+        if (message.Method != "REQUEST" || message.IsUpdate)
+        {
+            // Out-of-office replies answer a new invitation only (RFC 3834 §2).
+            mail.Headers.Add("Auto-Submitted", "auto-generated");
+        }
+
+        var part = new TextPart("calendar") { ContentTransferEncoding = ContentEncoding.Base64 };
+        part.SetText(Encoding.UTF8, WithCrLf(message.Calendar.ToString()));
+        part.ContentType.Parameters["method"] = message.Method;
+        part.ContentType.Name = "invite.ics";
+        mail.Body = new MultipartAlternative { new TextPart("plain") { Text = Describe(calendar, subject) }, part };
+        mail.Prepare(EncodingConstraint.SevenBit);
+        var format = FormatOptions.Default.Clone();
+        (format.NewLineFormat, format.International) = (NewLineFormat.Dos, isUtf8);
+        using var output = new MemoryStream();
+        mail.WriteTo(format, output);
+        return output.ToArray();
+    }
+
+    /// <summary>
+    /// Returns the only From address and the calendar part in UTF-8. Parts of attached messages are not read, because
+    /// a forwarded invitation is not from its organizer.
+    /// </summary>
+    public static (string? From, byte[]? Calendar) Read(byte[] data)
+    {
+        try
+        {
+            using var mail = MimeMessage.Load(new MemoryStream(data, writable: false), persistent: true);
+            var part = mail.BodyParts.OfType<TextPart>().Where(text => text.ContentType.IsMimeType("text", "calendar"))
+                .OrderBy(text => text.ContentType.Parameters["method"] is null).FirstOrDefault();
+            return (mail.From.Mailboxes.ToList() is [var author] ? author.Address.ToLowerInvariant() : null,
+                part?.Content is null ? null : Encoding.UTF8.GetBytes(part.Text));
+        }
+        catch (FormatException)
+        {
+            return default;
+        }
+    }
+
+    private static string WithCrLf(string text) => string.Concat(
+        text.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(line => line + "\r\n"));
+
+    private static string OneLine(string text) =>
+        string.Concat(text.EnumerateRunes().Take(200).Select(rune => Rune.IsControl(rune) ? new Rune(' ') : rune));
+
+    private static string Heading(ItipMessage message, Component item) => message.Method switch
+    {
+        "CANCEL" => "Cancelled",
+        "REQUEST" => message.IsUpdate ? "Updated invitation" : "Invitation",
+        _ => item.Line("ATTENDEE")!.Answer switch
+        {
+            "ACCEPTED" => "Accepted",
+            "DECLINED" => "Declined",
+            "TENTATIVE" => "Tentatively accepted",
+            _ => "Reply",
+        },
+    };
+
+    /// <summary>Describes the meeting for mail clients that do not show calendar parts (RFC 6047 §2.4).</summary>
+    private static string Describe(CalendarObject calendar, string subject)
+    {
+        var item = calendar.Components[0];
+        var text = new StringBuilder(subject).Append("\r\n\r\n");
+        if (Recurrence.StartOf(item) is { } start)
+        {
+            var zone = start.IsUtc ? " UTC" : start.ZoneId is { } name ? $" ({name})" : "";
+            var format = start.IsDate ? "dddd, d MMMM yyyy" : "dddd, d MMMM yyyy, HH:mm";
+            Add("When", start.Local.ToString(format, CultureInfo.InvariantCulture) + zone
+                + (Recurrence.Recurs(item) ? ", repeating" : ""));
+        }
+
+        Add("Where", item.Text("LOCATION"));
+        Add("Organizer", item.Line("ORGANIZER")?.MailAddress);
+        if (item.Text("DESCRIPTION") is { Length: > 0 and <= MaxDescriptionLength } description)
+        {
+            text.Append("\r\n").Append(description.ReplaceLineEndings("\r\n")).Append("\r\n");
+        }
+
+        return text.ToString();
+
+        void Add(string label, string? value) =>
+            _ = string.IsNullOrEmpty(value) ? null : text.Append(label).Append(": ").Append(OneLine(value)).Append("\r\n");
+    }
+}

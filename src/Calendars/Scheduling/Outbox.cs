@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using System.Text;
+using MailCluster.Actors.Collections;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Calendars.Scheduling;
+
+/// <summary>Collects the mail of one change to a calendar, and the SCHEDULE-STATUS of each recipient.</summary>
+internal sealed class Outbox(RecipientRoutes routes, MailboxQuotas quotas, SaslIdentity user, DateTimeOffset now)
+{
+    // RFC 6638 §3.2.9
+    private const string Sent = "1.1", Delivered = "1.2", UnknownUser = "3.7", NotDelivered = "5.1";
+
+    private readonly Dictionary<string, string> _status = [];
+
+    public ImmutableArray<CollectionMail> Mail { get; private set; } = [];
+
+    /// <param name="more">Traits in addition to those of all scheduling mail.</param>
+    public async ValueTask AddAsync(IEnumerable<ItipMessage> messages, MessageTraits more = MessageTraits.None)
+    {
+        foreach (var message in messages)
+        {
+            var from = ForSmtp(InvitationMail.IsMailable(message.Sender.Address) ? message.Sender.Address : user.Address);
+            var (recipients, size) = (new List<string>(), message.Calendar.Size);
+            foreach (var address in message.Recipients)
+            {
+                if ((_status[address] = await StatusOfAsync(address, size)) is Sent or Delivered)
+                {
+                    recipients.Add(ForSmtp(address));
+                }
+            }
+
+            // One address that needs SMTPUTF8 must not keep the invitation from servers without it.
+            foreach (var group in recipients.GroupBy(address => !Ascii.IsValid(address) || !Ascii.IsValid(from)))
+            {
+                var traits = more | MessageTraits.Scheduling | MessageTraits.AuthorVerified
+                    | (group.Key ? MessageTraits.Utf8Header : MessageTraits.None);
+                Mail = Mail.Add(
+                    new(from, [.. group], InvitationMail.Write(message, from, [.. group], group.Key, now), (int)traits));
+            }
+        }
+    }
+
+    public void RecordStatus(Meeting meeting)
+    {
+        foreach (var item in _status.Count > 0 ? meeting.Items.Values.ToList() : [])
+        {
+            item.Edit("ORGANIZER", WithStatus);
+            item.Edit("ATTENDEE", line => line.Address == meeting.Organizer?.Address ? line : WithStatus(line));
+        }
+
+        ContentLine WithStatus(ContentLine line) => line.IsServed && _status.TryGetValue(line.Address, out var status)
+            ? line.WithParameter(Participants.ScheduleStatus, status)
+            : line;
+    }
+
+    private static string ForSmtp(string address) =>
+        address.Split('@') is [var local, var domain] ? $"{local}@{DomainName.ToAscii(domain)}" : address;
+
+    /// <summary>Checks an address as RCPT would. Mail within the tenant counts as delivered once it is queued.</summary>
+    private async ValueTask<string> StatusOfAsync(string address, int size)
+    {
+        if (!InvitationMail.IsMailable(address))
+        {
+            return UnknownUser;
+        }
+
+        var verdict = await routes.AnywhereAsync(address, user.Tenant, CancellationToken.None);
+        if (verdict is RecipientVerdict.Unavailable)
+        {
+            throw new StoreUnavailableException("An attendee's address could not be resolved.");
+        }
+
+        if (verdict is not RecipientVerdict.Local local)
+        {
+            return UnknownUser;
+        }
+
+        return local.Mailboxes.IsEmpty ? Sent
+            : await quotas.CheckAsync(local, size, CancellationToken.None) is not RecipientVerdict.Local ? NotDelivered
+            : await routes.TenantOfAsync(address, CancellationToken.None) == user.Tenant ? Delivered
+            : Sent;
+    }
+}

@@ -1,0 +1,23 @@
+using System.Runtime.CompilerServices;
+using MailCluster.Actors.Collections;
+using MailCluster.Actors.Scheduling;
+using MailCluster.Calendars.Scheduling;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Registers the sending and receiving of invitations. Nothing here loads the calendar libraries.</summary>
+internal static class SchedulingServices
+{
+    public static void AddScheduling(this IServiceCollection services)
+    {
+        services.AddSingleton<SchedulingMetrics>().AddSingleton<SpooledInvitations>().AddSingleton<CalendarUsers>();
+        services.AddSingleton<IAliasLookup, AliasLookup>().AddSingleton<ICollectionMailer, CollectionMailer>();
+        services.AddSingleton(CreateReceiver);
+        services.AddSingleton<Func<IInvitationReceiver>>(provider => provider.GetRequiredService<IInvitationReceiver>);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static IInvitationReceiver CreateReceiver(IServiceProvider provider) =>
+        ActivatorUtilities.CreateInstance<InvitationReceiver>(provider);
+}

@@ -1,0 +1,236 @@
+using MailCluster.Actors.Scheduling;
+using MailCluster.Calendars.Scheduling;
+using Xunit;
+using static MailCluster.Calendars.Tests.Samples;
+
+namespace MailCluster.Calendars.Tests;
+
+/// <summary>Passes iTIP messages, as mail, between the calendars of an organizer and two attendees.</summary>
+[Trait("Requirement", "EX07-RFC-2446")]
+public sealed class SchedulingTests
+{
+    private const string Host = "host@example.com", First = "first@example.net", Second = "second@example.org";
+    private const string Organizer = $"ORGANIZER:mailto:{Host}";
+    private const string Both = $"{Organizer}|ATTENDEE:MAILTO:First@Example.net|ATTENDEE:mailto:{Second}";
+    private const string Weekly = "DTSTART;TZID=Customized Time Zone:20260105T100000|DURATION:PT1H|RRULE:FREQ=WEEKLY";
+
+    private static readonly DateTime _secondWeek = Time("20260112T09");
+
+    private readonly Dictionary<string, byte[]> _stored = [];
+    private DateTime _now = Time("20260101");
+
+    public SchedulingTests() => Assert.Equal(
+        ["REQUEST first Applied", "REQUEST second Applied"],
+        Send(Save(Host, Parse(CustomZone, Event($"{Weekly}|SUMMARY:Plan|{Both}|BEGIN:VALARM|END:VALARM")))));
+
+    [Fact]
+    public void An_answer_reaches_the_organizer_and_survives_a_new_title_but_not_a_new_time()
+    {
+        Assert.Empty(Of(First).Master!.Children);
+        Assert.Equal(["REPLY host Applied"], Send(Answer(First, "ACCEPTED")));
+        Assert.Empty(Edit(First, meeting => meeting.Master!.Add(new Component("VALARM"))));
+        Assert.Empty(Edit(Host, meeting => meeting.Master!.Set("TRANSP", "TRANSPARENT")));
+        Assert.Equal("ACCEPTED NEEDS-ACTION", Answers(Host));
+
+        Assert.Equal(2, Send(Edit(Host, meeting => meeting.Master!.Set("SUMMARY", "Budget"))).Count);
+        Assert.Equal(("Budget", "ACCEPTED NEEDS-ACTION"), (Of(First).Master!.Text("SUMMARY"), Answers(First)));
+
+        Send(Edit(Host, meeting => meeting.Master!.Set("DURATION", "PT2H")));
+        Assert.All([Host, First], user => Assert.Equal("NEEDS-ACTION NEEDS-ACTION", Answers(user)));
+        Assert.Equal(1, Of(First).Master!.Sequence);
+        Assert.Single(Of(First).Master!.Children);
+    }
+
+    [Fact]
+    public void Messages_that_arrive_out_of_order_change_nothing()
+    {
+        var (accepted, declined) = (Answer(First, "ACCEPTED"), Answer(First, "DECLINED"));
+        Assert.Equal(["REPLY host Applied", "REPLY host Outdated"], Send([.. declined, .. accepted]));
+        Assert.Equal("DECLINED NEEDS-ACTION", Answers(Host));
+
+        var late = Answer(Second, "ACCEPTED");
+        var renamed = Edit(Host, meeting => meeting.Master!.Set("SUMMARY", "Old"));
+        Send(Edit(Host, meeting => meeting.Master!.Set("SUMMARY", "New")));
+        Assert.Equal(["REQUEST first Outdated", "REQUEST second Outdated"], Send(renamed));
+        var moved = Edit(Host, meeting => meeting.Master!.Set("DURATION", "PT2H"));
+        Assert.Equal(["REPLY host Outdated"], Send(late));
+
+        Assert.Equal(["CANCEL first Applied", "CANCEL second Applied"], Send(Save(Host, null)));
+        Assert.Equal(["REQUEST first Outdated", "REQUEST second Outdated"], Send(moved));
+        Assert.True(Of(First).Master!.IsCancelled);
+        Assert.Empty(Save(First, null));
+    }
+
+    [Fact]
+    public void Only_the_participant_concerned_can_change_an_event()
+    {
+        var before = new Dictionary<string, byte[]>(_stored);
+
+        Assert.All(
+            [
+                Receive(Host, Second, "REPLY", $"{Organizer}|ATTENDEE;PARTSTAT=ACCEPTED:mailto:{First}"),
+                Receive(Host, "x@example.org", "REPLY", $"{Organizer}|ATTENDEE;PARTSTAT=ACCEPTED:mailto:x@example.org"),
+                Receive(First, Second, "REPLY", $"{Organizer}|ATTENDEE;PARTSTAT=ACCEPTED:mailto:{Second}"),
+                Receive(First, Second, "CANCEL", $"{Both}|SEQUENCE:9"),
+                Receive(First, Second, "REQUEST", $"{Weekly}|ORGANIZER:mailto:{Second}|ATTENDEE:mailto:{First}"),
+                Receive(First, Host, "CANCEL", $"{Organizer}|ATTENDEE:mailto:{Second}|SEQUENCE:9"),
+                Receive("x@example.org", Host, "REQUEST", $"{Weekly}|{Both}"),
+            ],
+            result => Assert.Equal(SchedulingResult.Unauthorized, result));
+        Assert.Equal(before, _stored);
+
+        var changed = Of(First);
+        changed.Master!.Set("DURATION", "PT3H");
+        Assert.True(AttendeeChange.IsForbidden(Of(First), changed));
+        Assert.False(AttendeeChange.IsForbidden(Of(First), Of(First)));
+    }
+
+    [Fact]
+    public void One_instance_can_be_declined_moved_and_cancelled()
+    {
+        var stale = Of(Host).Calendar;
+        Send(Edit(First, meeting => meeting.Master!.Add("EXDATE", "20260112T090000Z")));
+        Assert.Equal(["REPLY host Applied"], Send(Answer(Second, "ACCEPTED")));
+        Assert.Empty(Save(Host, stale, keepsAnswers: true));
+        Assert.Equal(("NEEDS-ACTION ACCEPTED", "DECLINED ACCEPTED"), (Answers(Host), Answers(Host, _secondWeek)));
+
+        Send(Edit(Host, meeting => meeting.Items[_secondWeek].Set(CalendarTime.Utc(Time("20260113T15")).ToLine("DTSTART"))));
+        Assert.Equal("0105T0900 0113T1500 0119T0900", Starts(Of(Second).Calendar, Range("20260101", "20260120")));
+        Assert.Equal(("NEEDS-ACTION ACCEPTED", "NEEDS-ACTION NEEDS-ACTION"), (Answers(Second), Answers(Second, _secondWeek)));
+
+        Assert.Equal(
+            ["CANCEL first Applied", "CANCEL second Applied"],
+            Send(Edit(Host, meeting => meeting.Master!.Add("EXDATE", "20260119T090000Z"))));
+        Assert.Equal([Time("20260119T09")], Of(Second).Items.Where(item => item.Value.IsCancelled).Select(item => item.Key));
+        Assert.Equal(
+            SchedulingResult.Unknown,
+            Receive(Host, First, "REPLY", $"RECURRENCE-ID:20260114T090000Z|{Organizer}|ATTENDEE:mailto:{First}"));
+    }
+
+    [Fact]
+    public void A_request_for_one_instance_keeps_the_rest_of_the_series()
+    {
+        Assert.Equal(
+            SchedulingResult.Applied,
+            Receive(First, Host, "REQUEST", $"RECURRENCE-ID:20260112T090000Z|DTSTART:20260113T150000Z|{Both}"));
+
+        Assert.Equal("0105T0900 0113T1500 0119T0900", Starts(Of(First).Calendar, Range("20260101", "20260120")));
+    }
+
+    [Fact]
+    public void An_attendee_learns_only_of_the_instances_that_include_them()
+    {
+        Send(Edit(Host, meeting => meeting.Put(_secondWeek, meeting.Derive(_secondWeek)!)
+            .Edit("ATTENDEE", line => line.Address == Second ? line.WithValue("mailto:guest@example.org") : line)));
+
+        Assert.Equal("0112T0900", Starts(Of("guest@example.org").Calendar, TimeRange.All));
+        Assert.True(Of(Second).Items[_secondWeek].IsCancelled);
+        Assert.Null(Of(Second).Items[_secondWeek].Attendee("guest@example.org"));
+        Assert.Contains(
+            "CANCEL second Applied",
+            Send(Edit(Host, meeting => meeting.Master!.RemoveLines(line => line.Address == Second))));
+        Assert.False(Of(First).Master!.IsCancelled);
+    }
+
+    [Fact]
+    public void Deleting_an_invitation_declines_it_and_the_schedule_agent_is_respected()
+    {
+        Assert.Equal(["REPLY host Applied"], Send(Save(First, null)));
+        Assert.Equal("DECLINED NEEDS-ACTION", Answers(Host));
+        Assert.Equal(["REQUEST first Applied"], Send(EditAttendee(First, Participants.ForceSend, "REQUEST")));
+        Assert.Equal(["CANCEL second Applied"], Send(EditAttendee(Second, "SCHEDULE-AGENT", "CLIENT")));
+
+        List<ItipMessage> EditAttendee(string address, string name, string value) => Edit(Host, meeting =>
+            meeting.Master!.Edit("ATTENDEE", line => line.Address == address ? line.WithParameter(name, value) : line));
+    }
+
+    [Fact]
+    [Trait("Requirement", "EX07-RFC-2447")]
+    public void The_mail_has_seven_bits_and_a_title_cannot_add_a_header_field()
+    {
+        var message = Edit(Host, meeting => meeting.Master!.Set("SUMMARY", "Gr\u00FCn\\nBcc: x@example.org")).Single();
+
+        var data = InvitationMail.Write(message, Host, [First], false, DateTimeOffset.UnixEpoch);
+
+        using var mail = MimeKit.MimeMessage.Load(new MemoryStream(data), TestContext.Current.CancellationToken);
+        Assert.True(System.Text.Ascii.IsValid(data));
+        Assert.Equal("Updated invitation: Gr\u00FCn Bcc: x@example.org", mail.Subject);
+        Assert.Empty(mail.Bcc);
+        Assert.Contains("Monday, 5 January 2026, 10:00", mail.TextBody, StringComparison.Ordinal);
+        Assert.Equal("REQUEST", mail.BodyParts.Last().ContentType.Parameters["method"]);
+        Assert.False(InvitationMail.IsMailable("a@example.org>\r\nRCPT TO:<b"));
+    }
+
+    [Theory]
+    [InlineData("Subject: a long header, which is longer than the scanner's tail\r\nContent-Type: text/calendar", true)]
+    [InlineData("--b\nCONTENT-TYPE:\r\n\tTEXT/CALENDAR; method=REPLY\r\n\r\nBEGIN:VCALENDAR and so on and on", true)]
+    [InlineData("Content-Type: text/plain\r\n\r\nThe type is text/calendar, see https://example.com/calendar", false)]
+    public void A_calendar_part_is_found_however_the_message_is_split(string message, bool isFound) =>
+        Assert.All(Enumerable.Range(1, message.Length), size =>
+        {
+            var scanner = default(Shared.Mime.CalendarPartScanner);
+            foreach (var piece in Bytes(message).Chunk(size))
+            {
+                scanner.Add(piece);
+            }
+
+            Assert.Equal(isFound, scanner.IsFound);
+        });
+
+    private static HashSet<string> Only(string address) => [address];
+
+    private Meeting Of(string user) => new(Parse(_stored[user]));
+
+    private string Answers(string user, DateTime id = default) =>
+        string.Join(' ', Of(user).Items[id].All("ATTENDEE").Select(line => line.Answer));
+
+    private List<ItipMessage> Answer(string user, string answer) => Edit(user, meeting =>
+        meeting.Master!.Edit("ATTENDEE", line => line.Address == user ? line.WithAnswer(answer) : line));
+
+    private List<ItipMessage> Edit(string user, Action<Meeting> edit)
+    {
+        var meeting = Of(user);
+        edit(meeting);
+        return Save(user, Parse(meeting.Calendar.Root.ToBytes()));
+    }
+
+    private List<ItipMessage> Save(string user, CalendarObject? calendar, bool keepsAnswers = false)
+    {
+        var (before, after) = (_stored.ContainsKey(user) ? Of(user) : null, calendar is null ? null : new Meeting(calendar));
+        var attendee = new AttendeeChange(Only(user), _now = _now.AddMinutes(1));
+        var messages = user == Host
+            ? new OrganizerChange(before, after, Only(user), _now).Apply(keepsAnswers)
+            : (after is null ? attendee.Delete(before!) : attendee.Apply(before, after, false)) is { } reply ? [reply] : [];
+        _stored.Remove(user);
+        if (calendar is not null)
+        {
+            _stored[user] = calendar.Root.ToBytes();
+        }
+
+        return messages;
+    }
+
+    private List<string> Send(List<ItipMessage> messages) =>
+    [
+        .. from message in messages
+           from to in message.Recipients
+           let mail = InvitationMail.Read(InvitationMail.Write(message, message.Sender.Address, [to], false, default))
+           select $"{message.Method} {to.Split('@')[0]} {Receive(to, mail.From!, mail.Calendar!)}",
+    ];
+
+    private SchedulingResult Receive(string user, string from, string method, string lines) =>
+        Receive(user, from, Calendar($"METHOD:{method}", CustomZone, Event($"DTSTAMP:20270101T000000Z|{lines}")));
+
+    private SchedulingResult Receive(string user, string from, byte[] data)
+    {
+        var message = new Meeting(Parse(data, isMessage: true));
+        var outcome = new IncomingChange(message, _stored.ContainsKey(user) ? Of(user) : null, Only(from), Only(user))
+            .Apply(message.Calendar.Root.Text("METHOD")!, message.Addresses.Contains(user));
+        if (outcome.Changed is { } changed)
+        {
+            _stored[user] = changed.Calendar.Root.ToBytes();
+        }
+
+        return outcome.Result;
+    }
+}
