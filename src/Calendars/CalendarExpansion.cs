@@ -22,7 +22,8 @@ internal static class CalendarExpansion
             foreach (var instance in calendar.Instances(item, range))
             {
                 instances.Add(instance);
-                if (instances.Count > CalendarLimits.MaxInstances || (size += itemSize) > CalendarLimits.MaxExpandedSize)
+                if (instances.Count > CalendarLimits.MaxInstances
+                    || (size += itemSize) > CalendarLimits.MaxExpandedSize)
                 {
                     throw new CalendarLimitException();
                 }

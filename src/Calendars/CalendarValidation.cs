@@ -90,8 +90,8 @@ internal static class CalendarValidation
             return $"{line.Name} has the invalid or unsupported value \"{Excerpt(line.Value)}\".";
         }
 
-        if (valid is null || line.Parameter("TZID") is not { } zone || CalendarTime.Parse(line.Value) is { ZoneId: null }
-            and ({ IsDate: true } or { IsUtc: true }) || !zones.Add(zone))
+        if (valid is null || line.Parameter("TZID") is not { } zone
+            || CalendarTime.Parse(line.Value) is { IsDate: true } or { IsUtc: true } || !zones.Add(zone))
         {
             return null;
         }
@@ -158,7 +158,7 @@ internal static class CalendarValidation
                 && rule.Between(start, start.Local, end, budget).Skip(CalendarLimits.MaxInstances).Any()))
             {
                 return new("max-instances",
-                    $"The rule has a COUNT above {CalendarLimits.MaxInstances}, or more instances than that in a year.");
+                    $"The rule has a COUNT above {CalendarLimits.MaxInstances}, or as many instances in a year.");
             }
 
             // A weekday falls on 29 February at least once in 40 years.

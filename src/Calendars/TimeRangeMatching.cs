@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace MailCluster.Calendars;
 
-/// <summary>The tests of CALDAV:time-range (RFC 4791 §9.9). Each can throw <see cref="CalendarLimitException"/>.</summary>
+/// <summary>
+/// The tests of CALDAV:time-range (RFC 4791 §9.9). Each can throw <see cref="CalendarLimitException"/>.
+/// </summary>
 internal static class TimeRangeMatching
 {
     public static bool Overlaps(this CalendarObject calendar, TimeRange range) =>

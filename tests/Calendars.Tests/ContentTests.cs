@@ -27,7 +27,8 @@ public sealed class ContentTests
 
         Assert.Equal(
             text.Replace("cn=", "CN=", StringComparison.Ordinal).Replace(
-                $"NEEDS-ACTION:mailto:j@example.com{end}", "ACCEPTED:mailto:j@example.com\r\n", StringComparison.Ordinal),
+                $"NEEDS-ACTION:mailto:j@example.com{end}", "ACCEPTED:mailto:j@example.com\r\n",
+                    StringComparison.Ordinal),
             calendar.Root.ToString());
     }
 
@@ -106,7 +107,8 @@ public sealed class ContentTests
         for (var run = 0; run < 1000; run++)
         {
             var text = string.Concat(random.GetItems(pieces, random.Next(120)));
-            var data = new Component("VCARD").Add(ContentLine.CreateText("NOTE", text).WithParameter("X", text)).ToBytes();
+            var data = new Component("VCARD").Add(ContentLine.CreateText("NOTE", text).WithParameter("X", text))
+                .ToBytes();
 
             var line = ContentReader.Parse(data).Single().Lines.Single();
             Assert.True(line.Text == text && line.Parameter("X") == text, $"MAILCLUSTER_SEED={Seed}: run {run}");

@@ -181,7 +181,8 @@ public sealed class RecurrenceTests
 
             var all = rule?.Between(start, start.Local, to.AddDays(400), new(long.MaxValue)) ?? [];
             Assert.True(
-                all.Where(time => time >= from && time <= to).SequenceEqual(rule?.Between(start, from, to, new()) ?? []),
+                all.Where(time => time >= from && time <= to)
+                    .SequenceEqual(rule?.Between(start, from, to, new()) ?? []),
                 $"MAILCLUSTER_SEED={Seed}: {text} from {start} in {from:s} to {to:s}");
         }
     }

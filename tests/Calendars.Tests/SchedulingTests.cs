@@ -94,14 +94,17 @@ public sealed class SchedulingTests
         Assert.Empty(Save(Host, stale, keepsAnswers: true));
         Assert.Equal(("NEEDS-ACTION ACCEPTED", "DECLINED ACCEPTED"), (Answers(Host), Answers(Host, _secondWeek)));
 
-        Send(Edit(Host, meeting => meeting.Items[_secondWeek].Set(CalendarTime.Utc(Time("20260113T15")).ToLine("DTSTART"))));
+        Send(Edit(Host, meeting =>
+            meeting.Items[_secondWeek].Set(CalendarTime.Utc(Time("20260113T15")).ToLine("DTSTART"))));
         Assert.Equal("0105T0900 0113T1500 0119T0900", Starts(Of(Second).Calendar, Range("20260101", "20260120")));
-        Assert.Equal(("NEEDS-ACTION ACCEPTED", "NEEDS-ACTION NEEDS-ACTION"), (Answers(Second), Answers(Second, _secondWeek)));
+        Assert.Equal(
+            ("NEEDS-ACTION ACCEPTED", "NEEDS-ACTION NEEDS-ACTION"), (Answers(Second), Answers(Second, _secondWeek)));
 
         Assert.Equal(
             ["CANCEL first Applied", "CANCEL second Applied"],
             Send(Edit(Host, meeting => meeting.Master!.Add("EXDATE", "20260119T090000Z"))));
-        Assert.Equal([Time("20260119T09")], Of(Second).Items.Where(item => item.Value.IsCancelled).Select(item => item.Key));
+        Assert.Equal(
+            [Time("20260119T09")], Of(Second).Items.Where(item => item.Value.IsCancelled).Select(item => item.Key));
         Assert.Equal(
             SchedulingResult.Unknown,
             Receive(Host, First, "REPLY", $"RECURRENCE-ID:20260114T090000Z|{Organizer}|ATTENDEE:mailto:{First}"));
@@ -196,11 +199,13 @@ public sealed class SchedulingTests
 
     private List<ItipMessage> Save(string user, CalendarObject? calendar, bool keepsAnswers = false)
     {
-        var (before, after) = (_stored.ContainsKey(user) ? Of(user) : null, calendar is null ? null : new Meeting(calendar));
+        var (before, after) =
+            (_stored.ContainsKey(user) ? Of(user) : null, calendar is null ? null : new Meeting(calendar));
         var attendee = new AttendeeChange(Only(user), _now = _now.AddMinutes(1));
         var messages = user == Host
             ? new OrganizerChange(before, after, Only(user), _now).Apply(keepsAnswers)
-            : (after is null ? attendee.Delete(before!) : attendee.Apply(before, after, false)) is { } reply ? [reply] : [];
+            : (after is null ? attendee.Delete(before!) : attendee.Apply(before, after, false)) is { } reply
+                ? [reply] : [];
         _stored.Remove(user);
         if (calendar is not null)
         {

@@ -59,8 +59,8 @@ internal sealed class CollectionMailer(
     {
         foreach (var message in messages.Where(static message => (message.Traits & MessageTraits.CalendarOnly) == 0))
         {
-            trace.Add(new TraceEvent(
-                default, TraceKind.MessageId, message.Body, Reason: MessageIdText.FromMessage(message.Head.Span) ?? ""));
+            var id = MessageIdText.FromMessage(message.Head.Span) ?? "";
+            trace.Add(new TraceEvent(default, TraceKind.MessageId, message.Body, Reason: id));
         }
 
         foreach (var row in rows)

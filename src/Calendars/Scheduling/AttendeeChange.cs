@@ -25,7 +25,8 @@ internal sealed class AttendeeChange(IReadOnlySet<string> own, DateTime now)
         {
             var stored = before?.Find(id);
             var forced = item.Line("ORGANIZER")?.HasParameter(ForceSend, "REPLY") == true;
-            var isUpdate = stored is not null && item.Sequence > stored.Sequence && Differs(after, item, before!, stored);
+            var isUpdate = stored is not null && item.Sequence > stored.Sequence
+                && Differs(after, item, before!, stored);
             KeepServerData(item, stored, keepsAnswers && !isUpdate);
             if (stored is not null && !isUpdate)
             {
@@ -86,7 +87,9 @@ internal sealed class AttendeeChange(IReadOnlySet<string> own, DateTime now)
         }
     }
 
-    /// <summary>The reply keeps the title and times, because Google ignores a reply with only the required parts.</summary>
+    /// <summary>
+    /// The reply keeps the title and times, because Google ignores a reply with only the required parts.
+    /// </summary>
     private ItipMessage? Reply(Meeting meeting, List<Component> answered)
     {
         if (answered.Count == 0 || meeting.Organizer is not { IsServed: true } organizer)

@@ -81,8 +81,8 @@ internal sealed class BusyTimes(ICollectionStore store, CalendarUsers users, Tim
             var zone = calendar.Properties.TryGetValue(CollectionProperty.TimeZone, out var text)
                 ? CalendarZone.FromCalendar(text)
                 : null;
-            var items = (await store.ListItemsAsync(calendar, filter, cancellationToken))
-                .RemoveAll(item => item.Index.Component is not ("VEVENT" or "VFREEBUSY") || item.Index.Uid == editedUid);
+            var items = (await store.ListItemsAsync(calendar, filter, cancellationToken)).RemoveAll(item =>
+                item.Index.Component is not ("VEVENT" or "VFREEBUSY") || item.Index.Uid == editedUid);
             budget.Spend(items.Length);
             await foreach (var item in store.ReadAsync(calendar, items, cancellationToken))
             {

@@ -102,7 +102,8 @@ internal sealed class CalendarScheduler(
             }
 
             var write = new CollectionWrite.Delete(calendar.Id, old.Name, ItemCondition.Unchanged(stored));
-            return new(await changes.ApplyAsync(calendar.Mailbox, new CollectionChange([write]) { Mail = outbox.Mail }));
+            var change = new CollectionChange([write]) { Mail = outbox.Mail };
+            return new(await changes.ApplyAsync(calendar.Mailbox, change));
         });
 
     /// <summary>Deletes a calendar. Its meetings that are not over yet are first cancelled or declined.</summary>
@@ -160,7 +161,9 @@ internal sealed class CalendarScheduler(
         };
     }
 
-    /// <summary>Repeats a write if a reply has changed the item in the meantime and the client's condition holds.</summary>
+    /// <summary>
+    /// Repeats a write if a reply has changed the item in the meantime and the client's condition holds.
+    /// </summary>
     private async ValueTask<ScheduledWrite> WriteAsync(
         Collection calendar, string name, ItemCondition condition, CollectionItem? stored,
         Func<CollectionItem?, ValueTask<ScheduledWrite>> write)
@@ -197,15 +200,15 @@ internal sealed class CalendarScheduler(
     private async ValueTask<string?> FindElsewhereAsync(Collection calendar, string uid)
     {
         var items = await store.FindByUidAsync(calendar.Mailbox, [uid], CancellationToken.None);
-        if (items.FirstOrDefault(item => item.ScheduleTag is not null && item.Collection != calendar.Id) is not { } other)
+        var other = items.FirstOrDefault(item => item.ScheduleTag is not null && item.Collection != calendar.Id);
+        if (other is null)
         {
             return null;
         }
 
         var collections = await store.ListAsync(calendar.Mailbox, CancellationToken.None);
-        return collections.FirstOrDefault(each => each.Id == other.Collection) is { Kind: CollectionKind.Calendar } found
-            ? $"{found.Name}/{other.Name}"
-            : null;
+        var found = collections.FirstOrDefault(each => each.Id == other.Collection);
+        return found is null ? null : $"{found.Name}/{other.Name}";
     }
 
     private enum Role

@@ -12,7 +12,9 @@ internal sealed record IncomingOutcome(SchedulingResult Result, string Reason) :
     public bool OnlyAnswers { get; init; }
 }
 
-/// <summary>Applies an iTIP message from a verified sender to the recipient's copy (RFC 6638 §4, RFC 5546 §3.2).</summary>
+/// <summary>
+/// Applies an iTIP message from a verified sender to the recipient's copy (RFC 6638 §4, RFC 5546 §3.2).
+/// </summary>
 /// <param name="stored">The recipient's object with the same UID. It is edited in place.</param>
 /// <param name="sender">The addresses that are proven to be the sender's.</param>
 /// <param name="own">The recipient's addresses.</param>
@@ -49,7 +51,9 @@ internal sealed class IncomingChange(
         };
     }
 
-    /// <summary>Takes only the other attendees' answers from a request of <see cref="OrganizerChange.Refresh"/>.</summary>
+    /// <summary>
+    /// Takes only the other attendees' answers from a request of <see cref="OrganizerChange.Refresh"/>.
+    /// </summary>
     public IncomingOutcome Refresh()
     {
         if (stored?.Organizer?.Address is not { } organizer || !sender.Contains(organizer))
@@ -148,7 +152,9 @@ internal sealed class IncomingChange(
             with { OnlyAnswers = onlyAnswers };
     }
 
-    /// <summary>Removes the overrides that a new version of the series lacks. Returns whether any was dropped.</summary>
+    /// <summary>
+    /// Removes the overrides that a new version of the series lacks. Returns whether any was dropped.
+    /// </summary>
     private bool DropOverrides(Meeting result, Dictionary<DateTime, Component> updates)
     {
         var dropped = false;
@@ -184,7 +190,9 @@ internal sealed class IncomingChange(
         }
     }
 
-    /// <summary>Copies a component of the message. Alarms and the recipient's answer never come from the sender.</summary>
+    /// <summary>
+    /// Copies a component of the message. Alarms and the recipient's answer never come from the sender.
+    /// </summary>
     private Component Personalized(Component received, Component? known)
     {
         var item = received.Clone();
@@ -218,7 +226,9 @@ internal sealed class IncomingChange(
         }
     }
 
-    /// <summary>The event stays in the calendar, marked as cancelled, so that the user sees what has happened.</summary>
+    /// <summary>
+    /// The event stays in the calendar, marked as cancelled, so that the user sees what has happened.
+    /// </summary>
     private IncomingOutcome Cancel(Meeting meeting, bool isInvited)
     {
         if (!isInvited && message.Items.Values.Any(item => !item.IsCancelled && item.Line("ATTENDEE") is not null))

@@ -13,7 +13,9 @@ internal static class InvitationMail
 
     private const int MaxDescriptionLength = 10_000;
 
-    /// <summary>Returns whether an address can be used in SMTP without quoting (RFC 5321 §4.1.2, RFC 6531 §3.3).</summary>
+    /// <summary>
+    /// Returns whether an address can be used in SMTP without quoting (RFC 5321 §4.1.2, RFC 6531 §3.3).
+    /// </summary>
     public static bool IsMailable(string address) => address.Split('@') is [{ Length: <= 64 } local, var domain]
         && address.Length <= 254
         && local.Split('.').All(atom => atom.Length > 0
@@ -115,7 +117,12 @@ internal static class InvitationMail
 
         return text.ToString();
 
-        void Add(string label, string? value) =>
-            _ = string.IsNullOrEmpty(value) ? null : text.Append(label).Append(": ").Append(OneLine(value)).Append("\r\n");
+        void Add(string label, string? value)
+        {
+            if (!string.IsNullOrEmpty(value))
+            {
+                text.Append(label).Append(": ").Append(OneLine(value)).Append("\r\n");
+            }
+        }
     }
 }

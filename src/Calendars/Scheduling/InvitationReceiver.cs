@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Collections;
@@ -74,7 +73,8 @@ internal sealed class InvitationReceiver(
         }
 
         // A local user may send from one of their addresses and be named by another.
-        var sender = await users.OwnerOfAsync(from) is { } author ? await users.OwnedAsync(author, message.Addresses) : [];
+        var sender = await users.OwnerOfAsync(from) is { } author
+            ? await users.OwnedAsync(author, message.Addresses) : [];
         sender.Add(from);
         var isInvited = method != "REPLY" && await IsInvitedAsync(row.Mailbox, message);
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
@@ -126,8 +126,8 @@ internal sealed class InvitationReceiver(
     }
 
     /// <summary>The name comes from the queue id, so a repeated delivery replaces the item.</summary>
-    private static CollectionWrite.Put InboxItem(SpoolRow row, byte[] data, CalendarObject message) => new(
-        Collection.InboxId, row.Body.Value.ToString("X", CultureInfo.InvariantCulture) + ".ics", data, message.ToIndex());
+    private static CollectionWrite.Put InboxItem(SpoolRow row, byte[] data, CalendarObject message) =>
+        new(Collection.InboxId, $"{row.Body.Value:X}.ics", data, message.ToIndex());
 
     private async ValueTask<bool> IsInvitedAsync(MailboxId mailbox, Meeting message)
     {
@@ -149,10 +149,11 @@ internal sealed class InvitationReceiver(
         var calendars = (await store.ListAsync(mailbox, CancellationToken.None))
             .Where(collection => collection.Kind == CollectionKind.Calendar).ToDictionary(collection => collection.Id);
         var found = (await store.FindByUidAsync(mailbox, [message.Uid], CancellationToken.None))
-            .Where(item => calendars.ContainsKey(item.Collection))
-            .MinBy(item => (item.ScheduleTag is null, item.Collection));
+            .Where(each => calendars.ContainsKey(each.Collection))
+            .MinBy(each => (each.ScheduleTag is null, each.Collection));
         var calendar = calendars[found?.Collection ?? Collection.DefaultCalendarId];
-        return (calendar, found is null ? null : await store.FindItemAsync(calendar, found.Name, CancellationToken.None));
+        var item = found is null ? null : await store.FindItemAsync(calendar, found.Name, CancellationToken.None);
+        return (calendar, item);
     }
 
     /// <summary>Thunderbird stores an accepted invitation as UID.ics, and fails if it has another name.</summary>
@@ -162,7 +163,9 @@ internal sealed class InvitationReceiver(
             ? $"{uid}.ics"
             : $"{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(uid)))}.ics";
 
-    /// <summary>Passes an answer on to the calendars of the tenant's other attendees. They get no mail for it.</summary>
+    /// <summary>
+    /// Passes an answer on to the calendars of the tenant's other attendees. They get no mail for it.
+    /// </summary>
     private async ValueTask<ImmutableArray<CollectionMail>> RefreshAsync(
         MailboxId mailbox, CalendarObject calendar, HashSet<string> own, HashSet<string> sender)
     {
@@ -175,7 +178,8 @@ internal sealed class InvitationReceiver(
         var colleagues = new List<string>();
         foreach (var address in meeting.Addresses.Except(own).Except(sender))
         {
-            if (colleagues.Count <= MaxRefreshedAttendees && await users.ColleagueAsync(address, user.Tenant) is not null)
+            if (colleagues.Count <= MaxRefreshedAttendees
+                && await users.ColleagueAsync(address, user.Tenant) is not null)
             {
                 colleagues.Add(address);
             }

@@ -81,7 +81,9 @@ internal sealed class Meeting
     /// <summary>Returns the original starts of the instances that the master's EXDATEs remove.</summary>
     public HashSet<DateTime> Excluded() => Master is null ? [] : Dates(Master, "EXDATE");
 
-    /// <summary>Whether a component has other times than the earlier one, or more instances (RFC 6638 §3.2.8).</summary>
+    /// <summary>
+    /// Whether a component has other times than the earlier one, or more instances (RFC 6638 §3.2.8).
+    /// </summary>
     public bool Reschedules(Component item, Meeting earlier, Component before) =>
         Times(item) != earlier.Times(before) || !Shortens(item.Text("RRULE"), before.Text("RRULE"))
         || !Dates(item, "RDATE").IsSubsetOf(earlier.Dates(before, "RDATE"))
@@ -155,8 +157,8 @@ internal sealed class Meeting
             && (then?.Count is null || now?.Count <= then.Count || now?.Until is not null)
             && (then?.Until is null || now?.Until?.Local <= then.Until.Value.Local);
 
-        static IEnumerable<string> Pattern(string rule) => Parts(rule).Where(part =>
-            !part.StartsWith("UNTIL=", StringComparison.Ordinal) && !part.StartsWith("COUNT=", StringComparison.Ordinal));
+        static IEnumerable<string> Pattern(string rule) =>
+            Parts(rule).Where(part => part.Split('=')[0] is not ("UNTIL" or "COUNT"));
     }
 
     private string Times(Component item) =>

@@ -54,7 +54,9 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
         ];
     }
 
-    /// <summary>Adds the overrides that replies to single instances have created since the client read the event.</summary>
+    /// <summary>
+    /// Adds the overrides that replies to single instances have created since the client read the event.
+    /// </summary>
     private static void RestoreAnsweredInstances(Meeting before, Meeting after)
     {
         foreach (var id in before.Items.Keys.Where(id => !after.Items.ContainsKey(id) && before.FollowsSeries(id)))
@@ -85,7 +87,8 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
 
             var old = known.GetValueOrDefault(line.Address);
             var answer = moved ? NeedsAction : keepsAnswers && old is not null ? old.Answer : line.Answer;
-            if (line.HasParameter(ForceSend, "REQUEST") || (answer == NeedsAction && old is { Answer: not NeedsAction }))
+            if (line.HasParameter(ForceSend, "REQUEST")
+                || (answer == NeedsAction && old is { Answer: not NeedsAction }))
             {
                 _forced.Add(line.Address);
             }

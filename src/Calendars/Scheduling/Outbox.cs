@@ -26,7 +26,8 @@ internal sealed class Outbox(RecipientRoutes routes, MailboxQuotas quotas, SaslI
     {
         foreach (var message in messages)
         {
-            var from = ForSmtp(InvitationMail.IsMailable(message.Sender.Address) ? message.Sender.Address : user.Address);
+            var from = ForSmtp(
+                InvitationMail.IsMailable(message.Sender.Address) ? message.Sender.Address : user.Address);
             var (recipients, size) = (new List<string>(), message.Calendar.Size);
             foreach (var address in message.Recipients)
             {
@@ -41,8 +42,8 @@ internal sealed class Outbox(RecipientRoutes routes, MailboxQuotas quotas, SaslI
             {
                 var traits = more | MessageTraits.Scheduling | MessageTraits.AuthorVerified
                     | (group.Key ? MessageTraits.Utf8Header : MessageTraits.None);
-                Mail = Mail.Add(
-                    new(from, [.. group], InvitationMail.Write(message, from, [.. group], group.Key, now), (int)traits));
+                var mail = InvitationMail.Write(message, from, [.. group], group.Key, now);
+                Mail = Mail.Add(new(from, [.. group], mail, (int)traits));
             }
         }
     }
@@ -63,7 +64,9 @@ internal sealed class Outbox(RecipientRoutes routes, MailboxQuotas quotas, SaslI
     private static string ForSmtp(string address) =>
         address.Split('@') is [var local, var domain] ? $"{local}@{DomainName.ToAscii(domain)}" : address;
 
-    /// <summary>Checks an address as RCPT would. Mail within the tenant counts as delivered once it is queued.</summary>
+    /// <summary>
+    /// Checks an address as RCPT would. Mail within the tenant counts as delivered once it is queued.
+    /// </summary>
     private async ValueTask<string> StatusOfAsync(string address, int size)
     {
         if (!InvitationMail.IsMailable(address))

@@ -35,7 +35,8 @@ internal static class Participants
         public string Answer => line.Parameter("PARTSTAT")?.ToUpperInvariant() ?? NeedsAction;
 
         /// <summary>Whether the server sends the messages to this participant (RFC 6638 §7.1).</summary>
-        public bool IsServed => line.Parameter("SCHEDULE-AGENT") is null || line.HasParameter("SCHEDULE-AGENT", "SERVER");
+        public bool IsServed =>
+            line.Parameter("SCHEDULE-AGENT") is null || line.HasParameter("SCHEDULE-AGENT", "SERVER");
 
         public DateTime? ReceivedStamp => CalendarTime.Parse(line.Parameter(Received))?.Local;
 

@@ -83,7 +83,9 @@ internal abstract class CalendarZone
             .FirstOrDefault(zone => zone is not null);
     }
 
-    /// <summary>Reads Outlook's names such as "(UTC+01:00) Amsterdam, Berlin", and offsets such as "GMT+0200".</summary>
+    /// <summary>
+    /// Reads Outlook's names such as "(UTC+01:00) Amsterdam, Berlin", and offsets such as "GMT+0200".
+    /// </summary>
     private static CalendarZone? FromDisplayName(string id)
     {
         var parts = id.TrimStart('(').Split(')', 2, StringSplitOptions.TrimEntries);

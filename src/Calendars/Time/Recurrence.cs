@@ -82,8 +82,9 @@ internal sealed class Recurrence
         }
 
         var excluded = Rules(master, "EXRULE", start, from, to).ToHashSet();
-        var times = Dates(master, "RDATE").Append((start, null))
-            .Concat(Rules(master, "RRULE", start, from, to).Select(time => (start with { Local = time }, (string?)null)));
+        var ruled = Rules(master, "RRULE", start, from, to)
+            .Select(time => (start with { Local = time }, (string?)null));
+        var times = Dates(master, "RDATE").Append((start, null)).Concat(ruled);
         foreach (var (written, period) in times)
         {
             var time = InSeries(written, start);
