@@ -150,6 +150,7 @@ internal static class Composition
         AddEdge(services, options);
         services.AddWebListeners();
         services.AddConsole();
+        services.AddDav(options.Dav);
         services.AddAcme(options);
         services.AddDiscovery(options);
         services.AddHostedService<DkimRotation>();

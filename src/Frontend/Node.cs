@@ -67,6 +67,7 @@ internal sealed class Node(
         _ = (app.Services.GetRequiredService<EdgeServices>(), app.Services.GetRequiredService<RetentionSweep>(),
             app.Services.GetRequiredService<CertificateWatch>(), app.Services.GetRequiredService<MilterMetrics>(),
             app.Services.GetRequiredService<OutboundMail>(), app.Services.GetRequiredService<IRemoteTransport>(),
+            app.Services.GetRequiredService<DavMetrics>(),
             app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
         _ = app.Services.GetRequiredService<AcmeMetrics>();
         _ = app.Services.GetRequiredService<Admin.DirectoryMetrics>();

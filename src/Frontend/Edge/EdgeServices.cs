@@ -63,7 +63,7 @@ internal sealed class EdgeServices(
 
     public ISieveScripts SieveScripts => sieveScripts;
 
-    public bool AppliesInvitations => true;
+    public bool AppliesInvitations => options.Dav.Enabled;
 
     public MailboxQuotas Quotas => quotas;
 

@@ -59,9 +59,10 @@ public sealed record LogonOptions(
                 + "as any user of the domains in it. Clients may send DOMAIN\\user or the mail address. If null, the "
                 + "file in NTLM_USER_FILE is used; without either, NTLM is not offered."),
             reader.OptionalText("KerberosKeytabFile",
-                "The keytab with the keys of smtp/HOST, pop/HOST and imap/HOST, where HOST is the name that clients "
-                + "connect to. Tickets for any key in the file are accepted, so it should contain no other keys. If "
-                + "null, the file in KRB5_KTNAME is used; without either, GSSAPI is not offered."),
+                "The keytab with the keys of smtp/HOST, pop/HOST, imap/HOST and HTTP/HOST, where HOST is the name that "
+                + "clients connect to. Tickets for any key in the file are accepted, so it should contain no other "
+                + "keys. If null, the file in KRB5_KTNAME is used; without either, GSSAPI and Negotiate are not "
+                + "offered."),
             reader.Sections("Realms", "[]",
                 "Maps realms to mail domains. A realm that is not listed maps only to the mail domain with the same "
                 + "name, in lower case.",

@@ -52,6 +52,8 @@ public sealed record MailClusterOptions
 
     internal ConsoleOptions Console { get; init; } = new();
 
+    internal DavOptions Dav { get; init; } = new();
+
     public required LogOptions Log { get; init; }
 
     public required TelemetryOptions Telemetry { get; init; }
@@ -154,6 +156,7 @@ public sealed record MailClusterOptions
             Web = reader.Section("Web",
                 "The public web listeners for the console, the admin API and client discovery.", WebOptions.Read),
             Console = reader.Section("Console", "The web console's name, logo and sessions.", ConsoleOptions.Read),
+            Dav = reader.Section("Dav", "Calendars and contacts over CalDAV and CardDAV.", DavOptions.Read),
             Log = reader.Section("Log", "The log, which is written to standard output.", LogOptions.Read),
             Telemetry = reader.Section(
                 "Telemetry",

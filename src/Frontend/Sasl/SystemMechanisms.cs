@@ -74,11 +74,23 @@ internal static class SystemMechanisms
             found.Add(FindGssapi(Tell(KeytabVariable, options.Accounts.KerberosKeytabFile)));
         }
 
+        if (options.Dav.Enabled && !options.Web.Bindings.IsEmpty)
+        {
+            _ = Tell(KeytabVariable, options.Accounts.KerberosKeytabFile);
+        }
+
         return [.. found.Select(entry => entry with { Protocols = entry.Protocols.RemoveAll(HasNoListener) })];
 
         bool HasNoListener(string protocol) =>
             protocol == "imap" ? options.Imap.Bindings.IsEmpty : protocol == "sieve" && options.Sieve.Bindings.IsEmpty;
     }
+
+    /// <summary>
+    /// Tests Negotiate for HTTP (RFC 4559 §4.1), after <see cref="Find"/> has run. Returns null without a keytab.
+    /// </summary>
+    public static SystemMechanism? FindNegotiate(MailClusterOptions options) =>
+        (options.Accounts.KerberosKeytabFile ?? Tell(KeytabVariable, null)) is { } keytab
+            ? FindKerberos("Negotiate", keytab, [("dav", "HTTP")], "HTTP/HOST", "") : null;
 
     /// <summary>
     /// Points the library at a copy of the user file that <see cref="Find"/> checked, with mail addresses added.
@@ -125,13 +137,14 @@ internal static class SystemMechanisms
         };
     }
 
-    private static SystemMechanism FindGssapi(string? keytab)
-    {
-        if (keytab is null)
-        {
-            return NotConfigured(SaslMechanisms.Gssapi, "keytab", "KerberosKeytabFile", KeytabVariable);
-        }
+    private static SystemMechanism FindGssapi(string? keytab) => keytab is null
+        ? NotConfigured(SaslMechanisms.Gssapi, "keytab", "KerberosKeytabFile", KeytabVariable)
+        : FindKerberos(SaslMechanisms.Gssapi, keytab, Services, "smtp/HOST, pop/HOST or imap/HOST", OnlyThem);
 
+    private static SystemMechanism FindKerberos(
+        string mechanism, string keytab, ImmutableArray<(string Protocol, string Service)> services, string keys,
+        string caveat)
+    {
         ImmutableArray<string> principals;
         try
         {
@@ -139,25 +152,25 @@ internal static class SystemMechanisms
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {
-            return Fault(SaslMechanisms.Gssapi, $"the keytab cannot be read: {e.Message}");
+            return Fault(mechanism, $"the keytab cannot be read: {e.Message}");
         }
 
         ImmutableArray<string> ours =
         [
-            .. Services.Where(entry => principals.Any(name => IsOf(entry.Service, name)))
+            .. services.Where(entry => principals.Any(name => IsOf(entry.Service, name)))
                 .Select(entry => entry.Protocol).Distinct(),
         ];
         if (ours.IsEmpty)
         {
-            return Fault(SaslMechanisms.Gssapi, $"the keytab {keytab} has no key of smtp/HOST, pop/HOST or imap/HOST");
+            return Fault(mechanism, $"the keytab {keytab} has no key of {keys}");
         }
 
         return Try(SaslPackage.Kerberos, AnyRequest) switch
         {
-            null => Fault(SaslMechanisms.Gssapi, $"{GssLibrary} is missing (Debian: libgssapi-krb5-2)"),
+            null => Fault(mechanism, $"{GssLibrary} is missing (Debian: libgssapi-krb5-2)"),
             NegotiateAuthenticationStatusCode.UnknownCredentials or NegotiateAuthenticationStatusCode.Unsupported =>
-                Fault(SaslMechanisms.Gssapi, $"the GSS library cannot use any key in {keytab}"),
-            _ => new(SaslMechanisms.Gssapi, ours, $"keys of {string.Join(", ", principals)}{OnlyThem}"),
+                Fault(mechanism, $"the GSS library cannot use any key in {keytab}"),
+            _ => new(mechanism, ours, $"keys of {string.Join(", ", principals)}{caveat}"),
         };
     }
 

@@ -1,0 +1,124 @@
+using MailCluster.Actors.Collections;
+using MailCluster.Actors.Storage;
+using MailCluster.Dav.Http;
+using MailCluster.Shared;
+using MailCluster.Shared.Sasl;
+
+namespace MailCluster.Dav;
+
+/// <summary>One authenticated request. It finds collections and items only in the user's own mailbox.</summary>
+internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity user, DavServices services)
+{
+    public const int Infinity = int.MaxValue;
+
+    public HttpContext Http => http;
+
+    public HttpResponse Response => http.Response;
+
+    public CancellationToken Aborted => http.RequestAborted;
+
+    public DavPath Path => path;
+
+    public SaslIdentity User => user;
+
+    public MailboxId Mailbox => user.Account.Mailbox;
+
+    public DavServices Services => services;
+
+    public ICollectionStore Store => services.Store;
+
+    public string PrincipalHref => field ??= DavPath.PrincipalOf(user.Address).Href;
+
+    /// <summary>Null without a Depth header, and -1 if it is malformed.</summary>
+    public int? Depth => Header("Depth")?.ToUpperInvariant() switch
+    {
+        null => null,
+        "0" => 0,
+        "1" => 1,
+        "INFINITY" => Infinity,
+        _ => -1,
+    };
+
+    public string? Header(string name) => http.Request.Headers[name] is { Count: > 0 } value ? value.ToString() : null;
+
+    /// <summary>True if the path lies in another user's home, whether or not that user exists.</summary>
+    public async ValueTask<bool> IsForeignAsync(DavPath target) =>
+        target.Place is Place.Home or Place.Collection or Place.Item && target.Owner != user.Address
+        && (await services.Directory.FindLoginAsync(target.Owner, Aborted))?.Id != user.Account;
+
+    /// <summary>Returns null if nothing is there, or if the user may not see it.</summary>
+    /// <param name="withData">Whether an item is read with its data.</param>
+    public async ValueTask<Resource?> FindAsync(DavPath target, bool withData = false)
+    {
+        if (target.Place == Place.Nowhere || await IsForeignAsync(target))
+        {
+            return null;
+        }
+
+        switch (target.Place)
+        {
+            case Place.Principal:
+                return await services.Directory.FindLoginAsync(target.Owner, Aborted) is { Suspended: false } account
+                    && account.Tenant == user.Tenant
+                    ? new(target, ResourceKinds.Principal) { Address = account.Address } : null;
+            case Place.Collection when target is { IsContacts: false, Collection: Collection.OutboxName }:
+                return new(target, ResourceKinds.Outbox);
+            case Place.Home or Place.Collection:
+                var kind = target.Place == Place.Home ? CollectionKind.Home
+                    : target.IsContacts ? CollectionKind.AddressBook
+                    : target.Collection == Collection.InboxName ? CollectionKind.Inbox : CollectionKind.Calendar;
+                return await Store.FindAsync(Mailbox, kind, target.Collection, Aborted) is { } collection
+                    ? Resource.Of(target, collection) : null;
+            case Place.Item:
+                return await FindAsync(target.Parent) is { } parent
+                    ? await FindInAsync(parent, target.Item, withData) : null;
+            default:
+                return new(target, ResourceKinds.Plain);
+        }
+    }
+
+    public async ValueTask<Resource?> FindInAsync(Resource parent, string name, bool withData) =>
+        (parent.Collection is not { } collection ? null
+            : withData ? await Store.FindItemAsync(collection, name, Aborted)
+            : (await Store.FindItemsAsync(collection, [name], Aborted)).FirstOrDefault()) is { } item
+            ? parent.With(item) : null;
+
+    /// <summary>Lists the members without their data. Of all users, only the caller is listed.</summary>
+    public async ValueTask<IEnumerable<Resource>> ListAsync(Resource parent)
+    {
+        switch (parent.Path.Place)
+        {
+            case Place.Root:
+                DavPath[] groups = [DavPath.Principals, new(Place.Homes), new(Place.Homes, IsContacts: true)];
+                return groups.Select(static group => new Resource(group, ResourceKinds.Plain));
+            case Place.Principals or Place.Homes:
+                var own = parent.Path.Place == Place.Principals ? DavPath.PrincipalOf(user.Address)
+                    : DavPath.HomeOf(user.Address, parent.Path.IsContacts);
+                return await FindAsync(own) is { } found ? [found] : [];
+            case Place.Home:
+                // Clients offer the first calendar as the default, so the inbox and the outbox come last.
+                var collections = (await Store.ListAsync(Mailbox, Aborted))
+                    .Where(each => each.Kind != CollectionKind.Home
+                        && (each.Kind == CollectionKind.AddressBook) == parent.Path.IsContacts)
+                    .OrderBy(static each => each.Kind)
+                    .Select(each => Resource.Of(parent.Path.ToCollection(each.Name), each));
+                return parent.Path.IsContacts ? collections
+                    : collections.Append(new(parent.Path.ToCollection(Collection.OutboxName), ResourceKinds.Outbox));
+            case Place.Collection when parent.Collection is { } collection:
+                return (await Store.ListItemsAsync(collection, default, Aborted)).Select(parent.With);
+            default:
+                return [];
+        }
+    }
+
+    /// <summary>Commits the writes, and returns the answer for the client if they are refused.</summary>
+    public async ValueTask<DavError?> WriteAsync(DavPath target, params CollectionWrite[] writes) =>
+        WriteErrors.Of(await services.Changes.ApplyAsync(Mailbox, writes), target);
+
+    /// <summary>Ends a request that succeeded without a body.</summary>
+    public DavError? Done(int status)
+    {
+        Response.StatusCode = status;
+        return null;
+    }
+}

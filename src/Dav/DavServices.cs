@@ -1,0 +1,16 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Collections;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Scheduling;
+using MailCluster.Actors.Storage;
+using MailCluster.Calendars.Scheduling;
+using MailCluster.Frontend.Admin;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Dav;
+
+/// <summary>The node's services that requests use.</summary>
+internal sealed record DavServices(
+    ICollectionStore Store, CollectionChanges Changes, AccountDirectory Directory, DirectorySearch Search,
+    MailboxQuotas Quotas, IResourceShortage Shortage, CalendarScheduler Scheduler, CalendarUsers Users,
+    BusyTimes BusyTimes, TimeProvider Time);

@@ -1,0 +1,205 @@
+using System.Net;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Unicode;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Limits;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
+using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Tracing;
+using Microsoft.AspNetCore.Connections.Features;
+
+namespace MailCluster.Dav.Http;
+
+/// <summary>
+/// Authenticates requests by Basic (RFC 7617) or Negotiate (RFC 4559), under the password rules and the limits on
+/// failed logins of the mail protocols (decision 10).
+/// </summary>
+internal sealed class DavLogins(
+    DavSettings settings, PasswordVerifier verifier, AccountDirectory directory, AccountOptions accounts,
+    SourceLimits limits, AppPasswordUses uses, LoginRecorder recent, MailTrace trace, TimeProvider time)
+{
+    private const string Basic = "Basic";
+    private const string Negotiate = "Negotiate";
+
+    /// <summary>How long a connection's login saves the password check, which may be an LDAP bind.</summary>
+    private static readonly TimeSpan LoginLifetime = TimeSpan.FromMinutes(1);
+
+    private static readonly DavError Unauthorized = new(
+        StatusCodes.Status401Unauthorized,
+        "Log in with your mail address and password. With a second factor, use an app password.");
+
+    private static readonly DavError TooMany = new(
+        StatusCodes.Status429TooManyRequests, "Too many logins have failed. Wait a few minutes, and then try again.");
+
+    private static readonly DavError NeedsTls = DavError.Forbidden(
+        "Calendars and contacts need HTTPS. Behind a proxy, the administrator must set ForwardedHeadersFrom.");
+
+    public async ValueTask<(SaslIdentity? User, DavError? Error)> AuthenticateAsync(HttpContext http)
+    {
+        if (!http.Request.IsHttps && !settings.AllowsPlainHttp)
+        {
+            return (null, NeedsTls);
+        }
+
+        var header = http.Request.Headers.Authorization.ToString();
+        if (await ResumeAsync(http, header) is { } known)
+        {
+            return (known, null);
+        }
+
+        var (user, error) = TokenOf(header, Basic) is { } credentials ? await BasicAsync(http, header, credentials)
+            : settings.AcceptTicket is not null && TokenOf(header, Negotiate) is { } ticket
+                ? await NegotiateAsync(http, ticket)
+            : (null, Unauthorized);
+        if (error == Unauthorized)
+        {
+            const string Challenge = "Basic realm=\"Calendars and contacts\", charset=\"UTF-8\"";
+            http.Response.Headers.WWWAuthenticate = settings.AcceptTicket is null ? new(Challenge)
+                : new([Negotiate, Challenge]);
+        }
+
+        return (user, error);
+    }
+
+    private static byte[]? TokenOf(string header, string scheme)
+    {
+        if (!header.StartsWith(scheme + " ", StringComparison.OrdinalIgnoreCase))
+        {
+            return null;
+        }
+
+        var token = new byte[header.Length];
+        return Convert.TryFromBase64Chars(header.AsSpan(scheme.Length), token, out var length) && length > 0
+            ? token[..length] : null;
+    }
+
+    private static IPAddress ClientOf(HttpContext http) => http.Connection.RemoteIpAddress ?? IPAddress.None;
+
+    private static SourceKey SourceOf(HttpContext http) => SourceKey.Of(ClientOf(http).GetAddressBytes());
+
+    private static IDictionary<object, object?>? ItemsOf(HttpContext http) =>
+        http.Features.Get<IConnectionItemsFeature>()?.Items;
+
+    /// <summary>
+    /// Returns the user if the request repeats its connection's login. The address matters, because a proxy's clients
+    /// share connections. A suspension or a changed password ends the login at once.
+    /// </summary>
+    private async ValueTask<SaslIdentity?> ResumeAsync(HttpContext http, string header) =>
+        ItemsOf(http)?.TryGetValue(typeof(Login), out var item) == true && item is Login last
+        && time.GetElapsedTime(last.Timestamp) < LoginLifetime && last.Client.Equals(ClientOf(http))
+        && CryptographicOperations.FixedTimeEquals(
+            MemoryMarshal.AsBytes(header.AsSpan()), MemoryMarshal.AsBytes(last.Header.AsSpan()))
+        && await directory.FindLoginAsync(last.User.Address, http.RequestAborted) is { Suspended: false } now
+        && (now.Id, now.Tenant, now.CredentialVersion, now.NeedsAppPassword)
+            == (last.User.Account, last.User.Tenant, last.Account.CredentialVersion, last.Account.NeedsAppPassword)
+        && (last.User.AppPassword is not { } number || now.AppPasswords.Any(device => device.Number == number))
+            ? last.User : null;
+
+    private async ValueTask<(SaslIdentity?, DavError?)> BasicAsync(HttpContext http, string header, byte[] credentials)
+    {
+        // Older clients ignore the charset parameter and send ISO-8859-1 (RFC 7617 Appendix B.2).
+        var text = (Utf8.IsValid(credentials) ? Encoding.UTF8 : Encoding.Latin1).GetString(credentials);
+        if (text.Split(':', 2) is not [{ Length: > 0 } name, { Length: > 0 } password] || text.Contains('\0'))
+        {
+            settings.CountLogin(Basic, "malformed");
+            return (null, Unauthorized);
+        }
+
+        var verdict = await JudgeAsync(http, name);
+        if (verdict.IsRefused)
+        {
+            return (null, TooMany);
+        }
+
+        // The check is not cancelled, so that a client that disconnects is counted too.
+        var answer = await verifier.CheckAsync(new("", name, password), CancellationToken.None);
+        if (answer is SaslAnswer.PasswordAccepted { Identity: var user }
+            && await directory.FindLoginAsync(user.Address, CancellationToken.None) is { } account)
+        {
+            ItemsOf(http)?[typeof(Login)] = new Login(header, ClientOf(http), user, account, time.GetTimestamp());
+        }
+
+        return await ConcludeAsync(http, Basic, name, verdict, answer);
+    }
+
+    /// <summary>Kerberos needs a single token, so no security context outlives its request.</summary>
+    private async ValueTask<(SaslIdentity?, DavError?)> NegotiateAsync(HttpContext http, byte[] ticket)
+    {
+        var verdict = await JudgeAsync(http, null);
+        if (verdict.IsRefused)
+        {
+            return (null, TooMany);
+        }
+
+        var answer = await settings.AcceptTicket!(ticket);
+        if (answer is not SaslAnswer.ContextEstablished established
+            || PrincipalName.ParseKerberos(established.Name)?.Ask(accounts.Realms) is not { } find)
+        {
+            return await ConcludeAsync(http, Negotiate, null, verdict, answer);
+        }
+
+        if (!established.Token.IsEmpty)
+        {
+            // The client may ask for mutual authentication (RFC 4559 §5).
+            http.Response.Headers.WWWAuthenticate = $"{Negotiate} {Convert.ToBase64String(established.Token.Span)}";
+        }
+
+        answer = await verifier.FindAccountAsync(find, CancellationToken.None);
+        return await ConcludeAsync(http, Negotiate, find.Address, verdict, answer);
+    }
+
+    /// <summary>Waits for any delay that earlier failures have caused.</summary>
+    private async ValueTask<LogonVerdict> JudgeAsync(HttpContext http, string? name)
+    {
+        LogonName? key = name is null ? null : LogonName.Of(name);
+        var verdict = await limits.Logons.JudgeAsync(key, SourceOf(http));
+        if (verdict.Delay > TimeSpan.Zero)
+        {
+            // Parallel attempts may reach the limit during the delay.
+            await Task.Delay(verdict.Delay, time, http.RequestAborted);
+            verdict = verdict.IsRefused ? verdict : await limits.Logons.JudgeAsync(key, SourceOf(http));
+        }
+
+        if (verdict.IsRefused)
+        {
+            Trace(http, name, "too many logins have failed before");
+        }
+
+        return verdict;
+    }
+
+    private async ValueTask<(SaslIdentity?, DavError?)> ConcludeAsync(
+        HttpContext http, string scheme, string? name, LogonVerdict verdict, SaslAnswer answer)
+    {
+        if (answer is SaslAnswer.Unavailable)
+        {
+            settings.CountLogin(scheme, "unavailable");
+            return (null, DavError.Unavailable);
+        }
+
+        if (((answer as SaslAnswer.PasswordAccepted)?.Identity ?? (answer as SaslAnswer.Account)?.Identity) is { } user)
+        {
+            settings.CountLogin(scheme, "accepted");
+            limits.Logons.Succeeded(LogonName.Of(name!), SourceOf(http));
+            uses.Note(user);
+            recent.Add(user.Account, "dav", ClientOf(http));
+            return (user, null);
+        }
+
+        settings.CountLogin(scheme, "refused");
+        limits.Logons.Failed(name is null ? null : LogonName.Of(name), SourceOf(http), verdict.IsKnown);
+        Trace(http, name, name is null ? "the Kerberos ticket was refused"
+            : await verifier.ExplainAsync(name, CancellationToken.None));
+        return (null, Unauthorized);
+    }
+
+    private void Trace(HttpContext http, string? name, string reason) => trace.Add(new TraceEvent(
+        default, TraceKind.LoginFailed, Source: ClientOf(http).ToString(), User: name ?? "", Reason: $"dav: {reason}"));
+
+    private sealed record Login(
+        string Header, IPAddress Client, SaslIdentity User, AccountRecord Account, long Timestamp);
+}

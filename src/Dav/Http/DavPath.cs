@@ -1,0 +1,98 @@
+namespace MailCluster.Dav.Http;
+
+internal enum Place
+{
+    /// <summary>"/", where a client that knows only the host name asks for its principal.</summary>
+    Host,
+    Root,
+    Principals,
+    Principal,
+
+    /// <summary>The parent of all calendar homes, or of all address book homes.</summary>
+    Homes,
+    Home,
+    Collection,
+    Item,
+
+    /// <summary>A path where nothing can exist.</summary>
+    Nowhere,
+}
+
+/// <summary>A decoded path below /dav/. A trailing slash makes no difference.</summary>
+/// <param name="IsContacts">True below /dav/addressbooks/.</param>
+/// <param name="Owner">The user's address, as the client spelled it.</param>
+internal sealed record DavPath(
+    Place Place, bool IsContacts = false, string Owner = "", string Collection = "", string Item = "")
+{
+    public const string Prefix = "/dav/";
+
+    public static readonly DavPath Root = new(Place.Root);
+    public static readonly DavPath Principals = new(Place.Principals);
+    private static readonly DavPath Nowhere = new(Place.Nowhere);
+
+    public string Href => Place switch
+    {
+        Place.Host => "/",
+        Place.Principals => $"{Prefix}principals/",
+        Place.Principal => $"{Prefix}principals/{Escape(Owner)}/",
+        Place.Homes => $"{Prefix}{Homes}/",
+        Place.Home => $"{Prefix}{Homes}/{Escape(Owner)}/",
+        Place.Collection => $"{Prefix}{Homes}/{Escape(Owner)}/{Escape(Collection)}/",
+        Place.Item => $"{Prefix}{Homes}/{Escape(Owner)}/{Escape(Collection)}/{Escape(Item)}",
+        _ => Prefix,
+    };
+
+    private string Homes => IsContacts ? "addressbooks" : "calendars";
+
+    public static DavPath PrincipalOf(string owner) => new(Place.Principal, Owner: owner);
+
+    public static DavPath HomeOf(string owner, bool isContacts) => new(Place.Home, isContacts, owner);
+
+    /// <summary>
+    /// Parses an absolute path or URL. The host is ignored, because a proxy may have changed it.
+    /// </summary>
+    public static DavPath Parse(string href)
+    {
+        var path = href.Split('?', '#')[0];
+        if (!path.StartsWith('/') && path.IndexOf("://", StringComparison.Ordinal) is > 0 and var scheme)
+        {
+            path = path.IndexOf('/', scheme + 3) is > 0 and var start ? path[start..] : "/";
+        }
+
+        var parts = Array.ConvertAll(path.Split('/', StringSplitOptions.RemoveEmptyEntries), Uri.UnescapeDataString);
+        if (parts is not [var first, .. var rest] || !first.Equals("dav", StringComparison.OrdinalIgnoreCase)
+            || Array.Exists(rest, static part => part is "." or ".." || part.Any(char.IsControl)))
+        {
+            return parts is [] ? new(Place.Host) : Nowhere;
+        }
+
+        var isContacts = rest is ["addressbooks", ..];
+        return rest switch
+        {
+            [] => Root,
+            ["principals"] => Principals,
+            ["principals", var owner] => PrincipalOf(owner),
+            [not ("calendars" or "addressbooks"), ..] => Nowhere,
+            [_] => new(Place.Homes, isContacts),
+            [_, var owner] => HomeOf(owner, isContacts),
+            [_, var owner, var collection] => new(Place.Collection, isContacts, owner, collection),
+            [_, var owner, var collection, var item] => new(Place.Item, isContacts, owner, collection, item),
+            _ => Nowhere,
+        };
+    }
+
+    /// <summary>Parses an href in a request to this path, which may be relative (RFC 4918 §8.3).</summary>
+    public DavPath Resolve(string href) => Parse(
+        href.StartsWith('/') || href.Contains("://", StringComparison.Ordinal) ? href
+        : Href[..(Href.LastIndexOf('/') + 1)] + href);
+
+    public DavPath Parent => Place == Place.Item ? ToCollection(Collection) : HomeOf(Owner, IsContacts);
+
+    public DavPath ToCollection(string name) => new(Place.Collection, IsContacts, Owner, name);
+
+    public DavPath ToItem(string name) => new(Place.Item, IsContacts, Owner, Collection, name);
+
+    /// <summary>"@" stays as it is, because clients compare hrefs with the URLs that they built themselves.</summary>
+    private static string Escape(string name) =>
+        Uri.EscapeDataString(name).Replace("%40", "@", StringComparison.Ordinal);
+}

@@ -1,0 +1,142 @@
+using System.Globalization;
+using MailCluster.Actors.Collections;
+using MailCluster.Calendars.Scheduling;
+using MailCluster.Dav.Http;
+using MailCluster.Dav.Xml;
+
+namespace MailCluster.Dav.Methods;
+
+/// <summary>GET, HEAD, PUT and DELETE.</summary>
+internal static class ItemMethods
+{
+    public static async ValueTask<DavError?> GetAsync(DavRequest request, Resource target)
+    {
+        var response = request.Response;
+        response.Headers.ETag = target.ETag;
+        if (target.Item is not { } item)
+        {
+            await Results.Text("Enter this URL in a CalDAV or CardDAV client.\n").ExecuteAsync(request.Http);
+            return null;
+        }
+
+        response.ContentType = target.ContentType;
+        response.ContentLength = item.Octets;
+        response.Headers.LastModified = item.Modified.ToString("R", CultureInfo.InvariantCulture);
+        AddScheduleTag(response, item.ScheduleTag);
+        await response.Body.WriteAsync(item.Data, request.Aborted);
+        return null;
+    }
+
+    public static async ValueTask<DavError?> PutAsync(DavRequest request)
+    {
+        var path = request.Path;
+        var (parent, error) = await FindParentAsync(request, path);
+        if ((error ?? CheckHeaders(request)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (await RequestBody.ReadAsync(request.Http, CollectionLimits.ItemOctetsMax) is not { } data)
+        {
+            return WriteErrors.TooLarge(path);
+        }
+
+        // The commit checks that a new item is absent, so the usual way to create one needs no read.
+        var old = request.Header("If-None-Match") == "*" ? null
+            : await request.FindInAsync(parent!, path.Item, withData: false);
+        if (await Conditions.CheckAsync(request, old) is { } unmet)
+        {
+            return unmet;
+        }
+
+        var content = ItemContent.Read(parent!, data);
+        if (content.Error is not null)
+        {
+            return content.Error;
+        }
+
+        var put = new CollectionWrite.Put(parent!.Collection!.Id, path.Item, data, content.Index!)
+        {
+            Condition = Conditions.For(request, old?.Item),
+        };
+        var write = content.Calendar is { } calendar
+            ? await request.Services.Scheduler.PutAsync(request.User, parent.Collection, put, calendar, old?.Item)
+            : new ScheduledWrite(await request.Services.Changes.ApplyAsync(request.Mailbox, put));
+        if (WriteErrors.Of(write, path) is { } failure)
+        {
+            return failure;
+        }
+
+        // Without an ETag, the client fetches what scheduling has changed (RFC 4791 §5.3.4).
+        var written = write.Result.Written[0];
+        request.Response.Headers.ETag = write.IsModified ? null : Resource.Tag(written.Version);
+        AddScheduleTag(request.Response, written.ScheduleTag);
+        return request.Done(written.IsNew ? StatusCodes.Status201Created : StatusCodes.Status204NoContent);
+    }
+
+    public static async ValueTask<DavError?> DeleteAsync(DavRequest request, Resource target)
+    {
+        if (!target.Is(ResourceKinds.Items | ResourceKinds.WithItems))
+        {
+            return DavError.Forbidden("Only calendars, address books and their items can be deleted.");
+        }
+
+        var reply = request.Header("Schedule-Reply")?.ToUpperInvariant();
+        if (reply is not (null or "T" or "F"))
+        {
+            return DavError.BadRequest("The Schedule-Reply header must be T or F.");
+        }
+
+        var (collection, scheduler) = (target.Collection!, request.Services.Scheduler);
+        var condition = Conditions.For(request, target.Item);
+        var error = (target.Item, collection.Kind) switch
+        {
+            ({ } item, CollectionKind.Calendar) => WriteErrors.Of(
+                await scheduler.DeleteAsync(request.User, collection, item, condition, reply != "F"), target.Path),
+            ({ } item, _) => await request.WriteAsync(
+                target.Path, new CollectionWrite.Delete(collection.Id, item.Name, condition)),
+            (null, CollectionKind.Calendar) => WriteErrors.Of(
+                await scheduler.DropAsync(request.User, collection, reply != "F"), target.Path),
+            _ => await request.WriteAsync(target.Path, new CollectionWrite.Drop(collection.Id)),
+        };
+        return error ?? request.Done(StatusCodes.Status204NoContent);
+    }
+
+    /// <summary>Finds the calendar or address book in which a client may store an item at this path.</summary>
+    public static async ValueTask<(Resource? Parent, DavError? Error)> FindParentAsync(DavRequest request, DavPath path)
+    {
+        var parent = path.Place == Place.Item ? await request.FindAsync(path.Parent) : null;
+        var error = parent?.Is(ResourceKinds.Calendar | ResourceKinds.Book) == true
+            ? request.Services.Shortage.Why is null ? null : DavError.Unavailable
+            : parent is null && path.Place is Place.Item or Place.Nowhere ? DavError.NoParent
+            : parent is null && path == request.Path && await request.FindAsync(path) is not null ? DavError.NotAllowed
+            : DavError.Forbidden("Items can be stored only in a calendar or an address book.");
+        return (parent, error);
+    }
+
+    private static DavError? CheckHeaders(DavRequest request)
+    {
+        if (request.Header("Content-Range") is not null)
+        {
+            // RFC 9110 §14.5.
+            return DavError.BadRequest("An item can only be replaced as a whole.");
+        }
+
+        return (request.Path.IsContacts, RequestBody.MediaType(request.Http)) switch
+        {
+            (_, null or "" or "application/octet-stream") or (false, "text/calendar") => null,
+            (true, "text/vcard" or "text/x-vcard" or "text/directory") => null,
+            (true, _) => DavError.Forbidden(
+                Name.CardDav("supported-address-data"), "The Content-Type must be text/vcard."),
+            _ => DavError.Forbidden(Name.CalDav("supported-calendar-data"), "The Content-Type must be text/calendar."),
+        };
+    }
+
+    private static void AddScheduleTag(HttpResponse response, long? tag)
+    {
+        if (tag is { } value)
+        {
+            response.Headers["Schedule-Tag"] = Resource.Tag(value);
+        }
+    }
+}

@@ -1,0 +1,133 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Collections;
+using MailCluster.Calendars;
+using MailCluster.Dav.Reports;
+using MailCluster.Dav.Xml;
+
+namespace MailCluster.Dav.Properties;
+
+/// <summary>
+/// The set and remove instructions of PROPPATCH, MKCALENDAR or MKCOL. They apply in order, and all or none (RFC 4918
+/// §9.2).
+/// </summary>
+internal sealed class PropertyUpdate
+{
+    private static readonly Verdict Accepted = new(StatusCodes.Status200OK);
+    private static readonly Verdict Invalid = new(StatusCodes.Status409Conflict);
+    private static readonly Verdict Protected = new(
+        StatusCodes.Status403Forbidden, Name.Dav("cannot-modify-protected-property"));
+
+    private static readonly string[] UnsupportedLive = ["creationdate", "lockdiscovery", "supportedlock"];
+
+    private readonly Resource _target;
+    private readonly bool _isNew;
+    private readonly Dictionary<Name, Verdict> _verdicts = [];
+    private readonly Dictionary<string, string?> _changes = [];
+
+    /// <param name="isNew">True if the request creates the collection, which may then also get its type.</param>
+    public PropertyUpdate(Resource target, Element? body, bool isNew)
+    {
+        (_target, _isNew) = (target, isNew);
+        foreach (var instruction in body?.Children ?? [])
+        {
+            var isSet = instruction.Name == Name.Dav("set");
+            var isKnown = isSet || instruction.Name == Name.Dav("remove");
+            foreach (var list in isKnown ? instruction.All(Name.Dav("prop")) : [])
+            {
+                var language = list.Attribute(Element.Language) ?? instruction.Attribute(Element.Language)
+                    ?? body!.Attribute(Element.Language);
+                foreach (var property in list.Children)
+                {
+                    var inherits = language is not null && property.Attribute(Element.Language) is null;
+                    var value = inherits ? property.With(Element.Language, language!) : property;
+                    Apply(property.Name, isSet ? value : null);
+                }
+            }
+        }
+
+        if (Result.Where(entry => target.Item is null || entry.Key.Contains('{', StringComparison.Ordinal))
+            .Sum(static entry => entry.Key.Length + entry.Value.Length) > CollectionLimits.PropertiesLengthMax)
+        {
+            foreach (var name in _verdicts.Where(static entry => entry.Value == Accepted).ToList())
+            {
+                _verdicts[name.Key] = new(StatusCodes.Status507InsufficientStorage);
+            }
+        }
+    }
+
+    public bool IsEmpty => _verdicts.Count == 0;
+
+    public bool IsAccepted => _verdicts.Values.All(static verdict => verdict == Accepted);
+
+    /// <summary>The first precondition that failed.</summary>
+    public Name? Condition => _verdicts.Values.Select(static verdict => verdict.Condition)
+        .FirstOrDefault(static condition => condition is not null);
+
+    public ImmutableDictionary<string, string?> Changes => _changes.ToImmutableDictionary();
+
+    /// <summary>All stored properties after the update.</summary>
+    public ImmutableDictionary<string, string> Result => DeadProperties.StoredOf(_target).RemoveRange(_changes.Keys)
+        .AddRange(_changes.Where(static entry => entry.Value is not null)!);
+
+    public IEnumerable<Element> PropStats()
+    {
+        var fine = IsAccepted ? Accepted : new(StatusCodes.Status424FailedDependency);
+        return _verdicts.GroupBy(entry => entry.Value == Accepted ? fine : entry.Value).Select(static group =>
+            XmlResponse.PropStat(
+                group.Select(static entry => new Element(entry.Key)), group.Key.Status,
+                group.Key.Condition is { } condition ? new(condition) : null));
+    }
+
+    private void Apply(Name name, Element? value)
+    {
+        var verdict = Judge(name, value);
+        _verdicts[name] = _verdicts.GetValueOrDefault(name, Accepted) is var earlier && earlier != Accepted
+            ? earlier : verdict;
+        if (verdict == Accepted && name != LiveProperties.ResourceType)
+        {
+            foreach (var (key, text) in DeadProperties.EntriesOf(_target, name, value))
+            {
+                _changes[key] = text;
+            }
+        }
+    }
+
+    private Verdict Judge(Name name, Element? value)
+    {
+        if (name == LiveProperties.ResourceType && _isNew)
+        {
+            var type = _target.Path.IsContacts ? Name.CardDav("addressbook") : Name.CalDav("calendar");
+            var given = value?.Children.Select(static child => child.Name).ToHashSet() ?? [];
+            return given.SetEquals([Name.Dav("collection"), type])
+                ? Accepted : new(StatusCodes.Status403Forbidden, Name.Dav("valid-resourcetype"));
+        }
+
+        if (name == DeadProperties.Components && _isNew && _target.Kind == ResourceKinds.Calendar)
+        {
+            return value is not null && DeadProperties.ComponentsIn(value).ToList() is { Count: > 0 } components
+                && components.All(static one => one == "VTIMEZONE" || LiveProperties.AllComponents.Contains(one))
+                ? Accepted : new(StatusCodes.Status403Forbidden, Name.CalDav("supported-calendar-component"));
+        }
+
+        if (name == DeadProperties.Transparency && _target.Kind == ResourceKinds.Calendar)
+        {
+            return value is null || value.Children.ToList() is [{ Name.Local: "opaque" or "transparent" }]
+                ? Accepted : Invalid;
+        }
+
+        if (name.Key == CollectionProperty.TimeZone && value is not null
+            && CalendarZone.FromCalendar(value.Text) is null)
+        {
+            return new(StatusCodes.Status403Forbidden, Name.CalDav("valid-calendar-data"));
+        }
+
+        return name != LiveProperties.DisplayName && (LiveProperties.ByName.ContainsKey(name)
+            || name == DataRequest.CalendarData || name == DataRequest.AddressData
+            || (name.Space == Name.DavSpace && UnsupportedLive.Contains(name.Local))) ? Protected
+            : _target.Is(ResourceKinds.Plain | ResourceKinds.Principal | ResourceKinds.Outbox)
+                ? new(StatusCodes.Status403Forbidden)
+            : Accepted;
+    }
+
+    private readonly record struct Verdict(int Status, Name? Condition = null);
+}

@@ -1,0 +1,37 @@
+using MailCluster.Dav.Http;
+using MailCluster.Dav.Xml;
+
+namespace MailCluster.Dav.Reports;
+
+/// <summary>
+/// Adds up the time that one request spends on evaluating items, without the time for the store and the client. A long
+/// request regularly gives its thread to others.
+/// </summary>
+internal sealed class WorkClock(DavRequest request)
+{
+    public static readonly DavError TooMuch = new(
+        StatusCodes.Status507InsufficientStorage, "The request takes too long. Ask for a shorter time range.",
+        new Element(Name.Dav("number-of-matches-within-limits")));
+
+    /// <summary>A search through 100,000 ordinary events takes a few seconds.</summary>
+    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(20);
+
+    private static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(10);
+
+    private TimeSpan _spent;
+    private TimeSpan _nextPause = Slice;
+
+    public bool IsUsedUp => _spent > Longest;
+
+    public long Start() => request.Services.Time.GetTimestamp();
+
+    public async ValueTask StopAsync(long start)
+    {
+        if ((_spent += request.Services.Time.GetElapsedTime(start)) > _nextPause)
+        {
+            _nextPause = _spent + Slice;
+            request.Aborted.ThrowIfCancellationRequested();
+            await Task.Yield();
+        }
+    }
+}
