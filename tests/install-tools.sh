@@ -48,7 +48,7 @@ needs() {
       echo "${basics[@]}" sieve-connect:sieve-connect; needs browsers
       echo /usr/share/roundcube/plugins/managesieve/managesieve.php:roundcube-plugins
       echo /usr/share/php/Net/Sieve.php:php-net-sieve ;;
-    policy) echo "${basics[@]}" ;;
+    policy) echo "${basics[@]}" smtp-source:postfix ;;
     calendars) echo "${basics[@]}" ;;
     sending) echo "${basics[@]}" ;;
     objects) echo "${basics[@]}" ;;

@@ -148,6 +148,7 @@ internal static class Composition
         AddQuotas(services, options.Quota);
         AddTrace(services, options.Trace);
         AddEdge(services, options);
+        services.AddIncomingPolicy(options.Smtp);
         services.AddWebListeners();
         services.AddConsole();
         services.AddDav(options.Dav);
@@ -234,7 +235,10 @@ internal static class Composition
             provider.GetRequiredService<SpoolMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(),
             provider.GetRequiredService<ElsewhereRows>(), provider.GetRequiredService<SenderReports>(),
-            provider.GetRequiredService<SpooledFilters>(), provider.GetRequiredService<SpooledInvitations>()));
+            provider.GetRequiredService<SpooledFilters>(), provider.GetRequiredService<SpooledInvitations>())
+        {
+            Quarantine = provider.GetRequiredService<Actors.Policy.QuarantineSize>(),
+        });
         services.AddSingleton(new DeliveryOptions()).AddSingleton<DeliveryMetrics>();
         services.AddSingleton(provider => new MessageAcceptor(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<Spool>(),

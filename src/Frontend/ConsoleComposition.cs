@@ -16,8 +16,9 @@ internal static class ConsoleComposition
         services.AddSingleton(static provider =>
         {
             var spool = provider.GetRequiredService<ISpoolStore>();
+            var quarantine = provider.GetRequiredService<Actors.Policy.QuarantineSize>();
             return new ActivityRecorder(
-                provider.GetRequiredService<IActivityStore>(), () => spool.Count,
+                provider.GetRequiredService<IActivityStore>(), () => quarantine.Queued(spool.Count),
                 provider.GetRequiredService<MailTraceOptions>(), provider.GetRequiredService<TimeProvider>());
         });
         services.AddSingleton(WebArea.At("console", Urls.Root, Build));

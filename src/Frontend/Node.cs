@@ -69,6 +69,7 @@ internal sealed class Node(
             app.Services.GetRequiredService<OutboundMail>(), app.Services.GetRequiredService<IRemoteTransport>(),
             app.Services.GetRequiredService<DavMetrics>(),
             app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
+        _ = app.Services.GetRequiredService<Actors.Policy.PolicyMetrics>();
         _ = app.Services.GetRequiredService<AcmeMetrics>();
         _ = app.Services.GetRequiredService<Admin.DirectoryMetrics>();
         if (cluster is null)

@@ -17,6 +17,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Remote;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Policy;
+using MailCluster.Remote.Relay;
 using MailCluster.Remote.Routing;
 using MailCluster.Remote.Signing;
 using MailCluster.Remote.Smtp;
@@ -77,7 +78,9 @@ internal static class RemoteMail
         services.AddSingleton<IStsSource>(static provider => provider.GetRequiredService<StsHttpSource>())
             .AddSingleton(static provider => provider.GetRequiredService<IMailStore>().StsPolicies)
             .AddSingleton<StsPolicies>();
-        services.AddSingleton<IRouteFinder>(provider => new RouteFinder(
+        services.AddSingleton<IRouteFinder>(static provider => provider.GetRequiredService<RelayRoutes>())
+            .AddSingleton<RelayRoutes>();
+        services.AddSingleton(provider => new RouteFinder(
             provider.GetRequiredService<RouteOptions>(), provider.GetRequiredService<IDnsLookup>(),
             mail.UsesMtaSts ? provider.GetRequiredService<StsPolicies>() : null,
             provider.GetRequiredService<DnsMetrics>(), Random.Shared));

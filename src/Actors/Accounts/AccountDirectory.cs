@@ -84,6 +84,10 @@ public sealed class AccountDirectory : IDisposable
     public async ValueTask<TenantId?> FindTenantAsync(string domain, CancellationToken cancellationToken) =>
         (await FindDomainAsync(DomainName.Fold(domain), cancellationToken))?.Tenant;
 
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal ValueTask<DomainRecord?> FindHostedAsync(string domain, CancellationToken cancellationToken) =>
+        FindDomainAsync(DomainName.Fold(domain), cancellationToken);
+
     /// <summary>
     /// Finds the account for a login name. The name must be a full address; a bare local part works only if exactly one
     /// domain is hosted, because it is unambiguous then. Aliases and tagged addresses cannot log in. A suspended user
@@ -212,7 +216,7 @@ public sealed class AccountDirectory : IDisposable
         expansion.Follow(origin, first.Alias!, 0, first.ActiveMailbox);
         while (expansion.TryNext(out var target))
         {
-            if (await FindDomainAsync(target.Name.Domain, cancellationToken) is null)
+            if (await FindDomainAsync(target.Name.Domain, cancellationToken) is not { } domain)
             {
                 if (_options.ForwardsElsewhere)
                 {
@@ -235,6 +239,10 @@ public sealed class AccountDirectory : IDisposable
             else if (entry.Alias is not null && !target.IsItself)
             {
                 expansion.Follow(target.Name, entry.Alias, target.Depth, entry.ActiveMailbox ?? target.Owner);
+            }
+            else if (entry.IsAbsent && domain.Relay is not null)
+            {
+                expansion.AddElsewhere(target with { IsForRelayDomain = true });
             }
             else if (!expansion.Add(entry.Account))
             {
@@ -277,7 +285,7 @@ public sealed class AccountDirectory : IDisposable
         [
             .. targets.Select(to => new RemoteTarget(
                 to.Address, new QueueKey(DomainName.ToAscii(to.Address[(to.Address.LastIndexOf('@') + 1)..]), tenant),
-                forwardedBy, to.Owner)),
+                forwardedBy, to.Owner) { IsForRelayDomain = to.IsForRelayDomain }),
         ];
     }
 

@@ -102,5 +102,8 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
     /// <param name="Owner">
     /// The mailbox of the last user whose forwarding led to this target, or null if there is none.
     /// </param>
-    public readonly record struct Target(AddressName Name, string Address, int Depth, bool IsItself, MailboxId? Owner);
+    public readonly record struct Target(AddressName Name, string Address, int Depth, bool IsItself, MailboxId? Owner)
+    {
+        public bool IsForRelayDomain { get; init; }
+    }
 }

@@ -33,6 +33,9 @@ public sealed record AcceptedMessage(
     /// <summary>The reply of the recipient's Sieve script, if the verdict is Refused.</summary>
     internal SmtpReply? Refusal { get; set; }
 
+    /// <summary>Spool rows for copies that are not in the envelope. They are committed with the message.</summary>
+    internal ImmutableArray<SpoolRow> ExtraRows { get; init; } = [];
+
     /// <summary>Returns the operation that stores the body, once for all mailboxes.</summary>
     public StoreOperation.InsertBody Content() => new(Body, Head, Octets, Chunks);
 

@@ -57,7 +57,8 @@ public sealed class ElsewhereRows(
                 isJunk ? "held: it is junk" : null,
                 message.Traits)
             {
-                Remote = new RemoteCopy(target.Queue, marks, target.ForwardedBy),
+                Remote = new RemoteCopy(
+                    target.Queue, target.IsRelayed ? marks | SpoolMarks.Relayed : marks, target.ForwardedBy),
             });
         }
 

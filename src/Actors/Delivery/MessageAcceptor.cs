@@ -80,7 +80,7 @@ public sealed partial class MessageAcceptor
         var (verdict, isSpooled) = (AcceptVerdict.Unavailable, false);
 
         // If any recipient is remote, one write batch spools the copies for all recipients.
-        var isOurs = !message.GoesElsewhere;
+        var isOurs = !message.GoesElsewhere && message.ExtraRows.IsEmpty;
         var filtered = isOurs && Filters?.MayFilter(mailboxes) == true
             ? await Filters.DecideAsync(message, command, mailboxes) : null;
         if (filtered?.Refusal is { } refusal)

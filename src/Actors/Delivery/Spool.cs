@@ -63,7 +63,7 @@ public sealed partial class Spool
         _trace = trace;
         _log = log.CreateLogger("MailCluster.Delivery");
         _waits = new AcknowledgementWaits(options.WaitersMax, _time);
-        metrics.Observe(() => store.Count, () => _waits.Count, _time);
+        metrics.Observe(() => Quarantine?.Queued(store.Count) ?? store.Count, () => _waits.Count, _time);
         _tells = new SpoolNotifications(region.Relay, _waits, options, metrics, WakeHere);
         var courier = new SpoolSender(region, store, _tells, options, _time, metrics, trace, reports, Committed, _log)
         {
@@ -73,6 +73,9 @@ public sealed partial class Spool
         _actor = system.ActorOf(
             SpoolActor.Props(courier, store, options, metrics, region.Homes, _time), "spool");
     }
+
+    /// <summary>The rows that the metrics do not count as queued.</summary>
+    internal Policy.QuarantineSize? Quarantine { get; init; }
 
     /// <summary>Triggers delivery to these mailboxes after an administrator has made their rows due.</summary>
     public void Wake(ImmutableArray<MailboxId> mailboxes) => _tells.Wake(mailboxes);
@@ -134,6 +137,10 @@ public sealed partial class Spool
         return AcceptVerdict.Committed;
     }
 
+    /// <summary>Creates the rows of all copies of a message, for <see cref="AcceptedMessage.ExtraRows"/>.</summary>
+    internal ImmutableArray<SpoolRow> RowsOf(AcceptedMessage message) =>
+        [.. Rows(message, message.Mailboxes()), .. _elsewhere?.Of(message, _time.GetUtcNow()) ?? []];
+
     /// <summary>
     /// Queues mail that the server generated itself. Returns false if it was not written, which is harmless.
     /// </summary>
@@ -177,7 +184,8 @@ public sealed partial class Spool
         AcceptedMessage message, ImmutableArray<SpoolRow> rows, StoreOperation.CountSent? count)
     {
         var unit = new CommitUnit(1, message.Content());
-        StoreOperation[] inserts = [.. rows.Select(static row => new StoreOperation.InsertSpool(row))];
+        StoreOperation[] inserts =
+            [.. rows.Concat(message.ExtraRows).Select(static row => new StoreOperation.InsertSpool(row))];
         unit.Contribute(_committer, null, count is null ? inserts : [count, .. inserts]);
         return unit.Completion;
     }

@@ -220,7 +220,10 @@ internal sealed class OutboundDispatcher(
                 row.Envelope.Recipient, row.Envelope.Wishes.Notify, row.Envelope.Wishes.OriginalRecipient)),
             first.Body, first.Octets, envelope.Body, envelope.SmtpUtf8,
             (first.Remote!.Marks & SpoolMarks.RequiresTls) != 0, envelope.Wishes.Return, envelope.Wishes.EnvelopeId,
-            first.Traits, first.Remote!.ForwardedBy, envelope.AuthenticatedUser);
+            first.Traits, first.Remote!.ForwardedBy, envelope.AuthenticatedUser)
+        {
+            IsRelayed = (first.Remote.Marks & SpoolMarks.Relayed) != 0,
+        };
     }
 
     private async Task<SendEnd> SettleAsync(ImmutableArray<SpoolRow> rows, TransferEnd.Answered answered)

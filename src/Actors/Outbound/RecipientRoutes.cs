@@ -28,16 +28,24 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
         var verdict = await directory.ResolveAsync(path.LocalPart, path.Domain, cancellationToken);
         if (verdict is RecipientVerdict.Unknown && SenderRewriting.IsRewritten(path.LocalPart))
         {
-            return AsForwarded(await FirstSenderAsync(path, cancellationToken), TraceHeaders.AddressOf(path));
+            verdict = AsForwarded(await FirstSenderAsync(path, cancellationToken), TraceHeaders.AddressOf(path));
         }
 
-        if (verdict is not RecipientVerdict.NotLocal || (party.User is null && !party.IsTrusted))
+        var relay = verdict is RecipientVerdict.Unknown ? await FindRelayDomainAsync(path, cancellationToken) : null;
+        var mayRelay = party.User is not null || party.IsTrusted;
+        if (relay is not null && !mayRelay)
+        {
+            return ToRelayHost(path, relay.Tenant, isRelayed: true);
+        }
+
+        if (relay is null && (verdict is not RecipientVerdict.NotLocal || !mayRelay))
         {
             return verdict;
         }
 
         return party.User is { } user && !party.IsTrusted && !await IsOwnAsync(from, user, cancellationToken)
             ? ForeignSender
+            : relay is not null ? ToRelayHost(path, party.User?.Tenant ?? default, isRelayed: false)
             : Elsewhere(TraceHeaders.AddressOf(path), path.Domain!, party.User?.Tenant ?? default);
     }
 
@@ -56,6 +64,8 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
             RecipientVerdict.NotLocal => Elsewhere(address, path.Domain!, tenant),
             RecipientVerdict.Unknown when SenderRewriting.IsRewritten(path.LocalPart) =>
                 await FirstSenderAsync(path, cancellationToken),
+            RecipientVerdict.Unknown when await FindRelayDomainAsync(path, cancellationToken) is not null =>
+                ToRelayHost(path, tenant, isRelayed: false),
             var verdict => verdict,
         };
     }
@@ -117,6 +127,22 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
                 Elsewhere = [.. local.Elsewhere.Select(to => to with { ForwardedBy = to.ForwardedBy ?? address })],
             }
             : verdict;
+
+    /// <summary>Returns the address's domain if its unknown recipients go on to a relay host.</summary>
+    private async ValueTask<DomainRecord?> FindRelayDomainAsync(SmtpPath path, CancellationToken cancellationToken) =>
+        path is { LocalPart.Length: > 0, Domain: { } name }
+        && await directory.FindHostedAsync(name, cancellationToken) is { Relay: not null } domain ? domain : null;
+
+    private static RecipientVerdict.Local ToRelayHost(SmtpPath path, TenantId tenant, bool isRelayed) => new([])
+    {
+        Elsewhere =
+        [
+            new RemoteTarget(TraceHeaders.AddressOf(path), new QueueKey(DomainName.ToAscii(path.Domain!), tenant))
+            {
+                IsForRelayDomain = true, IsRelayed = isRelayed,
+            },
+        ],
+    };
 
     private static RecipientVerdict.Local Elsewhere(string address, string domain, TenantId tenant) => new([])
     {

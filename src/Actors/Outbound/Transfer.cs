@@ -32,7 +32,11 @@ public sealed record Transfer(
     string? EnvelopeId,
     MessageTraits Traits,
     string? ForwardedBy = null,
-    string? SubmittedBy = null);
+    string? SubmittedBy = null)
+{
+    /// <inheritdoc cref="Storage.SpoolMarks.Relayed"/>
+    internal bool IsRelayed { get; init; }
+}
 
 /// <param name="Address">The address as written in SMTP.</param>
 /// <param name="OriginalRecipient">The decoded ORCPT= value, or null if it was not given.</param>

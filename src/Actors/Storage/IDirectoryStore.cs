@@ -9,6 +9,9 @@ public sealed record TenantRecord(TenantId Id, string Name);
 public sealed record DomainRecord(DomainId Id, TenantId Tenant, string Name)
 {
     internal bool IsTenantSuspended { get; init; }
+
+    /// <summary>The stored form of the domain's <see cref="Policy.RelayTarget"/>, or null if it has none.</summary>
+    internal string? Relay { get; init; }
 }
 
 /// <param name="Keys">

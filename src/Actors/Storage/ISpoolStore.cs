@@ -57,7 +57,7 @@ public interface ISpoolStore
     ValueTask<ImmutableArray<SpoolRow>> ListDueAsync(
         MailboxId mailbox, DateTimeOffset until, int limit, CancellationToken cancellationToken);
 
-    /// <summary>Returns a page of matching rows in id order.</summary>
+    /// <summary>Returns a page of matching rows in id order. Quarantined rows are omitted.</summary>
     ValueTask<ImmutableArray<SpoolRow>> ListAsync(
         SpoolFilter filter, SpoolId after, int limit, CancellationToken cancellationToken);
 

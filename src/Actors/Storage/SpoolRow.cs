@@ -38,6 +38,12 @@ public enum SpoolMarks
     /// Delivery has failed permanently, and the copy only waits for its bounce. Its last error gives the reason.
     /// </summary>
     Failed = 16,
+
+    /// <summary>The copy is in a tenant's quarantine. It is never due, and is not listed in the queue.</summary>
+    Quarantined = 32,
+
+    /// <summary>The copy is another server's mail for a relay domain, which is passed on without a signature.</summary>
+    Relayed = 64,
 }
 
 /// <summary>The outbound queue and the state of a copy for a remote recipient.</summary>
@@ -48,6 +54,8 @@ public enum SpoolMarks
 public sealed record RemoteCopy(QueueKey Queue, SpoolMarks Marks = SpoolMarks.None, string? ForwardedBy = null)
 {
     public bool HasFailed => (Marks & SpoolMarks.Failed) != 0;
+
+    internal bool IsQuarantined => (Marks & SpoolMarks.Quarantined) != 0;
 
     public bool IsHeld => (Marks & (SpoolMarks.HeldByLimit | SpoolMarks.HeldByOperator)) != 0;
 }

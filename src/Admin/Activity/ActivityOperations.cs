@@ -11,7 +11,8 @@ namespace MailCluster.Frontend.Admin;
 /// </summary>
 internal sealed class ActivityOperations(
     CallerDirectory lookup, IActivityStore store, ActivityRecorder recorder, LoginRecorder logins, ISpoolStore spool,
-    TimeProvider time)
+    TimeProvider time,
+    Actors.Policy.QuarantineSize quarantine)
 {
     private const int TopCount = 15;
 
@@ -33,9 +34,10 @@ internal sealed class ActivityOperations(
         var first = ActivityRecorder.HourOf(time.GetUtcNow()).AddHours(1 - count);
         var rows = await store.ListAsync(first, cancellationToken);
         var views = Hours(rows.ToLookup(static row => row.Hour), first, count);
-        views[^1] = views[^1] with { Queue = Math.Max(views[^1].Queue, spool.Count) };
+        var queued = quarantine.Queued(spool.Count);
+        views[^1] = views[^1] with { Queue = Math.Max(views[^1].Queue, queued) };
         return new ActivityView(
-            views, spool.Count, Top(rows, static row => row.Reasons), Top(rows, static row => row.Connections),
+            views, queued, Top(rows, static row => row.Reasons), Top(rows, static row => row.Connections),
             Top(rows, static row => row.Refusals));
     }
 

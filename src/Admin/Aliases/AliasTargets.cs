@@ -59,6 +59,8 @@ internal sealed class AliasTargets(CallerDirectory lookup, AccountDirectory acco
             localPart == AliasRecord.CatchAll ? AddressName.Postmaster : localPart, domain, cancellationToken);
         return verdict switch
         {
+            RecipientVerdict.Unknown when await accounts.FindHostedAsync(domain, cancellationToken) is { Relay: { } } =>
+                null,
             RecipientVerdict.Unknown => $"{target} has no mailbox",
             RecipientVerdict.NotLocal when !outbound.IsOn =>
                 $"{target} is at another server, and outbound delivery is off (Outbound.Enabled)",

@@ -169,6 +169,7 @@ internal sealed class QueueOperations(
         where T : class =>
         caller.Require(permission) is { } denied ? denied
         : long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            && await spool.FindAsync(new SpoolId(number), cancellationToken) is { } row ? await action(row)
+            && await spool.FindAsync(new SpoolId(number), cancellationToken)
+                is { Remote: not { IsQuarantined: true } } row ? await action(row)
         : Refusal.NotFound("queued message", id);
 }

@@ -10,6 +10,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Policy;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Observability;
@@ -47,6 +48,7 @@ internal sealed class EdgeServices(
     TextIndexer indexer,
     ClientNames clientNames,
     NodeStatus status,
+    IncomingPolicy policy,
     ISieveScripts sieveScripts,
     ClusterNode? cluster = null)
 {
@@ -58,6 +60,8 @@ internal sealed class EdgeServices(
     public RecipientRoutes Recipients => recipients;
 
     public ClientNames ClientNames => clientNames;
+
+    public IncomingPolicy Policy => policy;
 
     public NodeStatus Status => status;
 

@@ -1,10 +1,18 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Policy;
+using MailCluster.Remote.Lists;
 
 namespace MailCluster.Frontend.Options;
 
 public sealed record SmtpOptions(ImmutableArray<SmtpBindingOptions> Bindings)
 {
     public SenderCheckOptions SenderChecks { get; init; } = new();
+
+    internal DnsListOptions DnsLists { get; init; } = new();
+
+    internal GreylistOptions Greylisting { get; init; } = new();
+
+    internal HeldJunkOptions HeldJunk { get; init; } = new();
 
     internal static SmtpOptions Read(OptionReader reader) => new(reader.Sections(
         "Bindings",
@@ -23,5 +31,14 @@ public sealed record SmtpOptions(ImmutableArray<SmtpBindingOptions> Bindings)
             "SenderChecks",
                 "The settings for SPF, DKIM, ARC and DMARC, shared by all listeners that enable "
                 + "SenderChecks.", SenderCheckOptions.Read),
+        DnsLists = reader.Section(
+            "DnsLists", "The DNS block lists and allow lists (RFC 5782) for unauthenticated clients. None is built in.",
+            JunkControlOptions.ReadDnsLists),
+        Greylisting = reader.Section(
+            "Greylisting", "Greylisting (RFC 6647) of unauthenticated clients. Use the same settings on all nodes.",
+            JunkControlOptions.ReadGreylisting),
+        HeldJunk = reader.Section(
+            "HeldJunk", "The limits of junk in the queue and in the tenants' quarantines.",
+            JunkControlOptions.ReadHeldJunk),
     };
 }

@@ -55,7 +55,9 @@ public sealed class OutgoingMail : IOutgoingMail
         }
 
         var isBinary = transfer.Kind == SmtpBodyKind.BinaryMime || (transfer.Traits & MessageTraits.Binary) != 0;
-        var source = new MessageSource(
+
+        // Forwarded mail without a tenant is not signed. Anybody can send to a relay domain, with any From address.
+        var source = transfer.IsRelayed ? new MessageSource(default, transfer.Sender, true, null) : new MessageSource(
             transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null, transfer.SubmittedBy);
         var form = new Form(transfer.Body, transfer.Octets, source, !abilities.TakesEightBit, isBinary);
         IOctets stored = new StoredOctets(_bodies, transfer.Body, transfer.Octets);

@@ -35,6 +35,9 @@ public abstract record RecipientVerdict
 
     /// <summary>The store is unavailable (451 4.3.0).</summary>
     public sealed record Unavailable : RecipientVerdict;
+
+    /// <summary>A policy refuses the recipient with its own 4yz or 5yz reply.</summary>
+    internal sealed record Refused(SmtpReply Reply) : RecipientVerdict;
 }
 
 /// <summary>The reason why a message body could not be stored.</summary>

@@ -65,6 +65,9 @@ public sealed class SmtpSession
     /// </summary>
     public SmtpPath? Sender => _context.NamedSender ?? ((State & SmtpStates.Transaction) != 0 ? _context.From : null);
 
+    /// <summary>The name from the last EHLO or HELO.</summary>
+    internal string Helo => _context.Helo;
+
     /// <summary>
     /// The recipient in the last command, even if it was rejected; null unless that was RCPT with a valid path.
     /// </summary>

@@ -18,7 +18,14 @@ public enum SmtpBodyKind
 /// The local alias that forwards to the address; null if the client named it directly.
 /// </param>
 /// <param name="Owner">The mailbox of the user whose mail is forwarded; null if there is no such user.</param>
-public sealed record RemoteTarget(string Address, QueueKey Queue, string? ForwardedBy = null, MailboxId? Owner = null);
+public sealed record RemoteTarget(string Address, QueueKey Queue, string? ForwardedBy = null, MailboxId? Owner = null)
+{
+    /// <summary>The address is in a hosted domain whose unknown recipients go on to a relay host.</summary>
+    internal bool IsForRelayDomain { get; init; }
+
+    /// <summary>The copy comes from a client that may not relay, and is only passed on to a relay host.</summary>
+    internal bool IsRelayed { get; init; }
+}
 
 /// <summary>An accepted recipient, with the mailboxes and remote addresses to which it resolves.</summary>
 public sealed record SmtpRecipient(SmtpPath Path, ImmutableArray<MailboxId> Mailboxes)

@@ -60,7 +60,7 @@ internal sealed class PostgresSpoolStore(ReadPool pool, PostgresIds ids, SpoolCo
                     + "AND ($4 IS NULL OR right(lower(recipient COLLATE \"C\"), length($4) + 1) "
                     + "= '@' || lower($4 COLLATE \"C\") OR right(lower(recipient COLLATE \"C\"), length($7) + 1) "
                     + "= '@' || lower($7 COLLATE \"C\")) AND ($8 IS NULL OR authenticated_user = $8) "
-                    + "AND ($9 = 0 OR (marks & 12) <> 0) ORDER BY id LIMIT $5",
+                    + "AND ($9 = 0 OR (marks & 12) <> 0) AND (marks & 32) = 0 ORDER BY id LIMIT $5",
                 Read, stop, page.After.Value, Sql.Null(page.Filter.Mailbox?.Value, NpgsqlDbType.Bigint),
                 Sql.Null(page.Filter.Recipient, NpgsqlDbType.Text), Sql.Null(page.Filter.Domain, NpgsqlDbType.Text),
                 page.Limit, Sql.Null(page.Filter.OtherRecipient, NpgsqlDbType.Text),

@@ -40,7 +40,7 @@ internal sealed class SqliteSpoolStore(Readers readers, LeasedIds ids, Writer wr
                     + "AND (?4 IS NULL OR lower(substr(recipient, -length(?4) - 1)) = '@' || lower(?4) "
                     + "OR lower(substr(recipient, -length(?7) - 1)) = '@' || lower(?7)) "
                     + "AND (?8 IS NULL OR authenticated_user = ?8) AND (?9 = 0 OR (marks & 12) <> 0) "
-                    + "ORDER BY id LIMIT ?5");
+                    + "AND (marks & 32) = 0 ORDER BY id LIMIT ?5");
                 rows.Bind(1, after.Value);
                 rows.Bind(2, filter.Mailbox?.Value);
                 rows.Bind(3, filter.Recipient);

@@ -93,6 +93,7 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time)
             }
         }
 
+        _ = await session.RunAsync(QuarantineStore.ExpireOfMailbox, account).ConfigureAwait(false);
         _ = await session.RunAsync("DELETE FROM account WHERE id = $1", account).ConfigureAwait(false);
         return false;
     }

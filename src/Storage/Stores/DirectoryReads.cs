@@ -10,7 +10,8 @@ namespace MailCluster.Storage.Stores;
 internal static class DirectoryReads
 {
     private const string Domains =
-        "SELECT id, tenant, name, (SELECT CAST(t.is_suspended AS bigint) FROM tenant t WHERE t.id = domain.tenant) FROM domain ";
+        "SELECT id, tenant, name, (SELECT CAST(t.is_suspended AS bigint) FROM tenant t WHERE t.id = domain.tenant), "
+        + "(SELECT s.value FROM domain_setting s WHERE s.domain = domain.id AND s.name = 'relay') FROM domain ";
 
     // An account counts as suspended while its tenant is.
     private const string Accounts =
@@ -105,6 +106,7 @@ internal static class DirectoryReads
         new(new DomainId(row.Number(0)), new TenantId(row.Number(1)), row.Text(2))
         {
             IsTenantSuspended = !row.IsNull(3) && row.Number(3) != 0,
+            Relay = row.IsNull(4) ? null : row.Text(4),
         };
 
     private static AccountRecord Account(ISqlRow row)

@@ -73,6 +73,21 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
             session => SetAsync(session, domain, MtaStsMode, mode),
             static changed => changed > 0 ? s_notice : default, cancellationToken);
 
+    /// <param name="relay">The value of <see cref="DomainRecord.Relay"/>.</param>
+    public Task SetRelayAsync(DomainRecord domain, string? relay, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            session => SetAsync(session, domain.Id, "relay", relay),
+            changed => changed > 0 ? new ChangeNotice(domain.Name) : default, cancellationToken);
+
+    /// <summary>Counts the queued copies that wait for the domain's relay hosts.</summary>
+    public async ValueTask<long> CountRelayedAsync(DomainRecord domain, CancellationToken cancellationToken)
+    {
+        var name = DomainName.ToAscii(domain.Name);
+        return await engine.ReadAsync(
+            session => session.NumberAsync(OutboundSql.CountWaiting, (long)QueueKey.ShardOf(name), name),
+            cancellationToken).ConfigureAwait(false) ?? 0;
+    }
+
     private static ValueTask<int> SetAsync(ISqlSession session, DomainId domain, string name, string? value) =>
         value is null
             ? session.RunAsync("DELETE FROM domain_setting WHERE domain = $1 AND name = $2", domain.Value, name)

@@ -39,6 +39,9 @@ internal static class OutboundSql
         + " AND shard = $1 AND destination = $2 AND tenant = $3 AND next_attempt <= $4 "
         + "ORDER BY next_attempt, id LIMIT $5";
 
+    public const string CountWaiting =
+        "SELECT count(*) FROM spool WHERE " + Active + " AND shard = $1 AND destination = $2";
+
     /// <summary>Like ListDue, but without new rows, which are stored as due at time 0.</summary>
     public const string ListDueRetries =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE " + Active

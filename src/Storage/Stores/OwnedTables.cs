@@ -52,6 +52,7 @@ internal static class OwnedTables
         new("more_keyword", "id"),
         new("auto_replied", "sender"),
         new("auto_reply", "mailbox"),
+        new("user_sender", "pattern"),
         new("sieve_script", "name"),
         new("sieve_mark", "hash"),
         new("sent_recipients", "hour", Owner: "account"),
@@ -80,7 +81,10 @@ internal static class OwnedTables
 
     /// <summary>These rows are deleted with the tenant that their column "tenant" names.</summary>
     public static readonly IReadOnlyList<string> OfTenant =
-        ["administrator", "api_token", "domain_claim", "tenant_directory", "sieve_script"];
+    [
+        "administrator", "api_token", "domain_claim", "tenant_directory", "sieve_script", "tenant_sender",
+        "tenant_quarantine",
+    ];
 
     /// <summary>Tables that have a mailbox or domain column, but whose rows are not deleted with their owner.</summary>
     public static readonly IReadOnlyList<string> Independent =
@@ -90,6 +94,9 @@ internal static class OwnedTables
 
         // Queued mail is delivered or bounced by the spool.
         "spool",
+
+        // An entry is deleted with its spool row when it expires. Erasing its user makes it expire.
+        "quarantine",
 
         // Past traffic still counts in the totals of its tenant.
         "traffic",

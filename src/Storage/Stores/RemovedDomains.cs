@@ -55,6 +55,7 @@ internal static class RemovedDomains
         }
 
         _ = await session.RunAsync(RestoreLimits, removed, domain.Id.Value).ConfigureAwait(false);
+        _ = await session.RunAsync(QuarantineStore.MoveToDomain, removed, domain.Id.Value).ConfigureAwait(false);
         _ = await session.RunAsync(RetireKeys, HiddenName(removed, name), name).ConfigureAwait(false);
         foreach (var table in OwnedTables.OfDomain)
         {
@@ -85,6 +86,7 @@ internal static class RemovedDomains
                 .ConfigureAwait(false);
         }
 
+        _ = await session.RunAsync(QuarantineStore.ExpireOfDomain, removed).ConfigureAwait(false);
         _ = await session.RunAsync("DELETE FROM removed_domain WHERE id = $1", removed).ConfigureAwait(false);
         return true;
     }

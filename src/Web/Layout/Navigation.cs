@@ -19,6 +19,7 @@ internal static class Navigation
         new("Service", "Overview", "home", "/overview", ReadsHost),
         new("Service", "Cluster", "server", "/cluster", ReadsHost),
         new("Service", "Queue", "queue", "/queue", ReadsHost),
+        new("Service", "Junk control", "shield", "/junk-control", ReadsHost),
         new("Service", "Top sources", "pulse", "/sources", ReadsHost),
         new("Service", "Restore", "restore", "/restores", ReadsHost),
 
@@ -29,6 +30,7 @@ internal static class Navigation
         new("Manage", "Users", "users", "/users", ReadsTenant, "/user"),
         new("Manage", "Aliases", "alias", "/aliases", ReadsTenant, "/alias"),
         new("Manage", "Certificates", "certificate", "/certificates", ReadsTenant, "/certificate"),
+        new("Manage", "Quarantine", "warning", "/quarantine", caller => caller.May(Permission.ReadAccess)),
         new("Manage", "Message trace", "search", "/trace", ReadsTenant),
         new("Manage", "Usage", "chart", "/usage", ReadsTenant),
 
@@ -39,6 +41,7 @@ internal static class Navigation
         new("Mailbox", "Overview", "mail", "/user", IsUser),
         new("Mailbox", "Forwarding", "forward", "/user/forwarding", IsUser),
         new("Mailbox", "Out of office", "calendar", "/user/reply", IsUser),
+        new("Mailbox", "Senders", "shield", "/user/senders", IsUser),
         new("Mailbox", "Client settings", "settings", "/user/clients", IsUser),
         new("Mailbox", "Export", "download", "/user/export", IsUser),
 
@@ -58,6 +61,7 @@ internal static class Navigation
         new("App passwords", "/app-passwords", Permission.ReadMailbox),
         new("Forwarding", "/forwarding", Permission.ReadMailbox),
         new("Out of office", "/reply", Permission.ReadMailbox),
+        new("Senders", "/senders", Permission.ReadMailbox),
         new("Removed mail", "/removed", Permission.ReadMailbox),
         new("Logins", "/logins", Permission.ReadMailbox),
         new("Client settings", "/clients", Permission.ReadMailbox),
@@ -71,6 +75,7 @@ internal static class Navigation
         new("DNS records", "", Permission.ReadTenant),
         new("DKIM keys", "/keys", Permission.ReadTenant),
         new("MTA-STS", "/mta-sts", Permission.ReadTenant),
+        new("Relay", "/relay", Permission.ReadTenant),
         new("Settings", "/settings", Permission.ReadTenant),
         new("Removed users", "/removed", Permission.ReadTenant),
         new("Rename or move", "/rename", Permission.ChangeHost),
@@ -81,6 +86,8 @@ internal static class Navigation
         new("Overview", "", Permission.ReadTenant),
         new("Limits", "/limits", Permission.ChangeHost),
         new("Security", "/security", Permission.ReadTenant),
+        new("Senders", "/senders", Permission.ReadTenant),
+        new("Quarantine", "/quarantine", Permission.ReadTenant),
         new("Directory", "/directory", Permission.ReadTenant),
         new("Export", "/export", Permission.ChangeTenant),
         new("Rename", "/rename", Permission.ChangeHost),

@@ -23,7 +23,8 @@ internal static class LaterMigrations
         "";
 
     private const string UndoIncomingPolicy =
-        "";
+        "DROP TABLE greylist; DROP TABLE tenant_sender; DROP TABLE user_sender; DROP TABLE tenant_quarantine; "
+        + "DROP TABLE quarantine; ";
 
     private const string UndoSieve =
         "DROP TABLE sieve_script; DROP TABLE sieve_mark; ";

@@ -185,6 +185,7 @@ internal static class RoleTable
         .. s_directory,
         .. s_users,
         .. s_host,
+        .. PolicyRoles.Rows,
         .. ManagementRoles.Rows,
         .. s_access,
         .. Directories.DirectoryRoles.Rows,

@@ -172,6 +172,12 @@ public sealed partial class RoleTableTests(RoleTableTests.Api api) : IClassFixtu
             var world = new World(name, ann.Tenant, ann.Id);
             foreach (var step in before)
             {
+                if (step == PolicyRoles.Quarantine)
+                {
+                    world.Responses = await PolicyRoles.QuarantineAsync(_node.Node.Services, ann);
+                    continue;
+                }
+
                 var byTenant = step.StartsWith("tenant ", StringComparison.Ordinal);
                 var parts = step[(byTenant ? "tenant ".Length : 0)..].Split(' ', 3);
                 var (status, body) = await SendAsync(

@@ -15,7 +15,8 @@ internal sealed class PostfixHost : IDisposable
     private readonly string _log;
     private readonly Process _master;
 
-    public PostfixHost(IPEndPoint at, string domain)
+    /// <param name="mailboxes">The lookup table of recipients. By default, every address exists.</param>
+    public PostfixHost(IPEndPoint at, string domain, string mailboxes = "static:box/")
     {
         Tool.RequireRoot();
         Tool.Require("postfix");
@@ -47,7 +48,7 @@ internal sealed class PostfixHost : IDisposable
             relay_transport = error:nothing leaves this host
             virtual_mailbox_domains = {domain}
             virtual_mailbox_base = {mail}
-            virtual_mailbox_maps = static:box/
+            virtual_mailbox_maps = {mailboxes}
             virtual_uid_maps = static:{IdOf("-u")}
             virtual_gid_maps = static:{IdOf("-g")}
             """ + "\n");

@@ -36,6 +36,7 @@ internal static partial class PageTable
     [
         .. LoginPages,
         .. DkimPages,
+        .. PolicyPages,
         .. ServicePages,
         .. DirectoryPages,
         .. UserPages,

@@ -33,6 +33,9 @@ internal sealed record ArrivedMessage(
     /// <summary>True if the client is neither authenticated nor listed in RelayFrom.</summary>
     public bool IsFromStranger { get; init; }
 
+    /// <summary>Shared by all inspectors of the message.</summary>
+    public MessageFindings Findings { get; } = new();
+
     /// <summary>The SASL mechanism that the user logged in with, such as PLAIN; null without a login.</summary>
     public string? Mechanism { get; init; }
 }

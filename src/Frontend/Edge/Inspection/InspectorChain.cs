@@ -53,6 +53,7 @@ internal static class InspectorChain
                             return new(null, AcceptVerdict.Refused, HeaderOutOfReach);
                         }
 
+                        message.Findings.JunkReason ??= pass.IsJunk ? "a filter marked it as junk" : null;
                         message = message with { Envelope = envelope, Octets = body.Octets(services.Bodies) };
                         break;
                 }

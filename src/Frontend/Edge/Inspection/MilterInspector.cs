@@ -47,6 +47,7 @@ internal sealed class MilterInspector(
         var shown = Shown(message) with { ClientName = await message.FindClientNameAsync().ConfigureAwait(false) };
         var since = time.GetTimestamp();
         var verdict = await client.AskAsync(shown, cancellationToken).ConfigureAwait(false);
+        message.Findings.IsDangerous |= verdict is MilterVerdict.Pass { IsQuarantined: true };
         if (verdict is MilterVerdict.Pass marked && _junkFields.Any(junk => junk.IsSetBy(marked)))
         {
             verdict = marked with { IsQuarantined = true };

@@ -43,6 +43,9 @@ internal sealed class OriginInspector(
             metrics.Acted(action);
         }
 
+        message.Findings.Origin = report;
+        message.Findings.JunkReason =
+            action == DmarcAction.Junk ? $"it fails the DMARC policy of {report.AuthorDomain}" : null;
         return action == DmarcAction.Refuse ? Refusal(report.AuthorDomain) : new InspectionVerdict.Pass
         {
             Fields = [FieldOf(report)],

@@ -9,6 +9,7 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Inspection;
+using MailCluster.Frontend.Edge.Policy;
 using MailCluster.Frontend.Options;
 using MailCluster.Messages;
 using MailCluster.Remote.Dns;
@@ -40,6 +41,9 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     private InvitationAuthor? _invitation;
     private Task<ClientName>? _clientName;
     private Activity? _span;
+
+    /// <summary>Null until the incoming policy concerns a recipient of this connection.</summary>
+    private IncomingClient? _client;
 
     public int LineOctetsMax => session.LineOctetsMax;
 
@@ -243,8 +247,18 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     {
         try
         {
-            return new SmtpAnswer.Recipient(
-                await ResolveAsync(asked.Path, asked.From, asked.DeclaredOctets).ConfigureAwait(false));
+            var verdict = await ResolveAsync(asked.Path, asked.From, asked.DeclaredOctets).ConfigureAwait(false);
+            var isStranger = session.User is null && !binding.MayRelay(turns.Connection.Remote.Address);
+            if (verdict is RecipientVerdict.Local local
+                && await services.Policy.ConcernsAsync(asked.Path, local, isStranger).ConfigureAwait(false))
+            {
+                _client ??= new(turns.Connection.Remote.Address);
+                verdict = await services.Policy.Recipients
+                    .CheckAsync(new(_client, session.Helo, asked.From, asked.Path, local, isStranger))
+                    .ConfigureAwait(false);
+            }
+
+            return new SmtpAnswer.Recipient(verdict);
         }
         catch (StoreUnavailableException e)
         {
@@ -299,6 +313,12 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             ? binding.Inspectors.Insert(0, new AuthorInspector(services.Recipients)) : binding.Inspectors;
         _invitation = body.Headers.HasCalendarPart && services.AppliesInvitations ? new(services.Recipients) : null;
         inspectors = _invitation is null || transaction.User is null ? inspectors : inspectors.Add(_invitation);
+        if (_client is not null)
+        {
+            inspectors = inspectors.Add(
+                new PolicyInspector(services.Policy.Sorter, _client, body.Headers.LocalReceivedFields));
+        }
+
         if (inspectors.IsEmpty)
         {
             Commit(body, transaction);
@@ -317,14 +337,14 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         };
         turns.AskForCommit(
             _ => InspectorChain.InspectAsync(inspectors, services, body, arrived),
-            outcome => Inspected(body, outcome));
+            outcome => Inspected(body, outcome, arrived.Findings.Sorted));
     }
 
-    private void Inspected(BodySpool body, InspectionOutcome outcome)
+    private void Inspected(BodySpool body, InspectionOutcome outcome, SortedMessage? sorted)
     {
         if (outcome.Envelope is { } envelope)
         {
-            Commit(body, envelope);
+            Commit(body, envelope, sorted);
             return;
         }
 
@@ -341,7 +361,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         Answer(new SmtpAnswer.Accepted(outcome.Verdict, QueueId(body.Body)) { Refusal = outcome.Refusal });
     }
 
-    private void Commit(BodySpool body, SmtpTransaction transaction)
+    private void Commit(BodySpool body, SmtpTransaction transaction, SortedMessage? sorted = null)
     {
         var whole = services.Time.GetTimestamp();
         var message = new AcceptedMessage(
@@ -351,7 +371,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             Span = _span?.Context ?? default,
         };
         _span?.AddEvent(new("received"));
-        turns.AskForCommit(hurry => AcceptAsync(message, hurry), verdict =>
+        turns.AskForCommit(hurry => AcceptAsync(message, sorted, hurry), verdict =>
         {
             services.Overload.NoteCommit(services.Time.GetElapsedTime(whole));
             services.Metrics.MessageReceived(verdict == AcceptVerdict.Committed, body.StoredOctets);
@@ -372,6 +392,10 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             Answer(new SmtpAnswer.Accepted(verdict, id) { Refusal = message.Refusal });
         });
     }
+
+    private ValueTask<AcceptVerdict> AcceptAsync(
+        AcceptedMessage message, SortedMessage? sorted, CancellationToken hurry) => sorted is null
+        ? AcceptAsync(message, hurry) : services.Policy.Delivery.AcceptAsync(message, sorted, AcceptAsync, hurry);
 
     private async ValueTask<AcceptVerdict> AcceptAsync(AcceptedMessage message, CancellationToken hurry)
     {

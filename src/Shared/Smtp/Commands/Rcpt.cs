@@ -86,6 +86,9 @@ internal static class Rcpt
             case RecipientVerdict.Unavailable:
                 context.Refuse(SmtpReplies.StoreUnavailable);
                 break;
+            case RecipientVerdict.Refused refused:
+                context.RefuseUncounted(new SmtpEffect.Reply(refused.Reply));
+                break;
             default:
                 throw new UnreachableException();
         }

@@ -1,0 +1,36 @@
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>The routes of <see cref="QuarantineOperations"/>.</summary>
+internal static class QuarantineEndpoints
+{
+    public static void Map(RouteGroupBuilder admin)
+    {
+        var api = admin.Tagged(JunkControlEndpoints.Tag);
+        api.MapGet("/tenants/{name}/quarantine",
+                (string name, Caller caller, QuarantineOperations quarantine, CancellationToken cancel) =>
+                    quarantine.GetSettingsAsync(caller, name, cancel).OkAsync())
+            .Describe("getQuarantineSettings", "Shows whether a tenant's junk is quarantined", 404);
+        api.MapPut("/tenants/{name}/quarantine",
+                (string name, QuarantineSettings settings, Caller caller, QuarantineOperations quarantine,
+                    CancellationToken cancel) => quarantine.SetSettingsAsync(caller, name, settings, cancel).OkAsync())
+            .Describe("setQuarantineSettings", "Turns a tenant's quarantine on or off", 404)
+            .WithDescription("Messages that are already in the quarantine keep their expiry time.");
+        api.MapGet("/quarantine",
+                ([AsParameters] QuarantineRequest request, [AsParameters] PageRequest page, Caller caller,
+                    QuarantineOperations quarantine, CancellationToken cancel) =>
+                    quarantine.SearchAsync(caller, request, page, cancel).OkAsync())
+            .Describe("searchQuarantine", "Lists quarantined messages, newest first", 404);
+        api.MapGet("/quarantine/{id}",
+                (string id, Caller caller, QuarantineOperations quarantine, CancellationToken cancel) =>
+                    quarantine.ShowAsync(caller, id, cancel).OkAsync())
+            .Describe("getQuarantined", "Shows a quarantined message with its header", 404);
+        api.MapPost("/quarantine/{id}/release",
+                (string id, Caller caller, QuarantineOperations quarantine, CancellationToken cancel) =>
+                    quarantine.ReleaseAsync(caller, id, cancel).NoContentAsync())
+            .Describe("releaseQuarantined", "Delivers a quarantined message to its recipient", 404);
+        api.MapDelete("/quarantine/{id}",
+                (string id, Caller caller, QuarantineOperations quarantine, CancellationToken cancel) =>
+                    quarantine.RemoveAsync(caller, id, cancel).NoContentAsync())
+            .Describe("removeQuarantined", "Deletes a quarantined message without a bounce", 404);
+    }
+}

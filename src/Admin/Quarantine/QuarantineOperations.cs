@@ -1,0 +1,153 @@
+using System.Globalization;
+using System.Text;
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.Signing;
+using MailCluster.Shared;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>
+/// Manages the tenants' quarantines. Entries show subjects and headers, so only administrators can read them, and the
+/// help desk cannot.
+/// </summary>
+internal sealed class QuarantineOperations(
+    CallerDirectory lookup, QuarantineStore store, QuarantineRows rows, IBodyStore bodies, TimeProvider time)
+{
+    private const int WordsMax = 10;
+    private const int SearchLengthMax = 500;
+    private const int HeaderOctetsMax = 32 * 1024;
+    private const string Kind = "quarantined message";
+
+    private static readonly TimeSpan s_keepFor = TimeSpan.FromDays(30);
+    private static readonly TimeSpan s_keepForMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_keepForMax = TimeSpan.FromDays(90);
+
+    public async Task<Outcome<QuarantineSettings>> GetSettingsAsync(
+        Caller caller, string name, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadTenant) is { } denied ? denied
+        : await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant
+            ? Refusal.NotFound("tenant", name)
+        : View(await store.FindKeepForAsync(tenant.Id, cancellationToken));
+
+    public async Task<Outcome<QuarantineSettings>> SetSettingsAsync(
+        Caller caller, string name, QuarantineSettings settings, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var keepFor = s_keepFor;
+        if (settings.KeepFor is { } text
+            && (!Quantity.TryParseDuration(text, out keepFor) || keepFor < s_keepForMin || keepFor > s_keepForMax))
+        {
+            return Refusal.Invalid("The time to keep messages", "Use a time such as 12h or 30d, up to 90d.");
+        }
+
+        if (await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant)
+        {
+            return Refusal.NotFound("tenant", name);
+        }
+
+        var old = await store.FindKeepForAsync(tenant.Id, cancellationToken);
+        TimeSpan? now = !settings.Enabled ? null : settings.KeepFor is null ? old ?? keepFor : keepFor;
+        using var audit = caller.Audit("quarantine.set", tenant.Id, tenant.Name)
+            .Set("keepFor", View(old).KeepFor, View(now).KeepFor);
+        await store.SetKeepForAsync(tenant.Id, now, cancellationToken);
+        return View(now);
+    }
+
+    public async Task<Outcome<Page<QuarantinedView>>> SearchAsync(
+        Caller caller, QuarantineRequest request, PageRequest page, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(Permission.ReadAccess) ?? page.Fault) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var words = (request.Q ?? "").Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        if (words.Length > WordsMax || request.Q?.Length > SearchLengthMax)
+        {
+            return Refusal.Invalid("The search", $"Use at most {WordsMax} words and {SearchLengthMax} characters.");
+        }
+
+        var before = (Received: long.MaxValue, Id: 0L);
+        if (page.After is { } after && !(after.Split('-') is [var received, var id]
+            && TryNumber(received, out before.Received) && TryNumber(id, out before.Id)))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        var scope = await lookup.FindScopeAsync(caller, request.Tenant, cancellationToken);
+        return scope.IsRefused ? scope.Refusal : page.Of(
+            await store.SearchAsync(
+                new(scope.Value.Id, words, before, page.RowsToRead), time.GetUtcNow(), cancellationToken),
+            View,
+            static entry => string.Create(
+                CultureInfo.InvariantCulture, $"{entry.Row.Queued.ToUnixTimeMilliseconds()}-{entry.Row.Id.Value}"));
+    }
+
+    public async Task<Outcome<QuarantinedView>> ShowAsync(Caller caller, string id, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadAccess) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await FindAsync(caller, id, cancellationToken) is not { } entry)
+        {
+            return Refusal.NotFound(Kind, id);
+        }
+
+        var octets = new byte[Math.Min(entry.Row.Octets, HeaderOctetsMax)];
+        var count = await bodies.ReadAsync(entry.Row.Body, 0, octets, cancellationToken);
+        var header = Encoding.UTF8.GetString(octets, 0, MessageHeader.Read(octets.AsMemory(0, count), true)!.BodyAt);
+        return View(entry) with
+        {
+            Header = string.Concat(header.Where(static c => c != '\r')
+                .Select(static c => char.IsControl(c) && c is not ('\n' or '\t') ? '\uFFFD' : c)).TrimEnd(),
+        };
+    }
+
+    /// <summary>Delivers the message as if it were not junk.</summary>
+    public Task<Refusal?> ReleaseAsync(Caller caller, string id, CancellationToken cancellationToken) =>
+        ChangeAsync(caller, id, "quarantine.release", rows.ReleaseAsync, cancellationToken);
+
+    public Task<Refusal?> RemoveAsync(Caller caller, string id, CancellationToken cancellationToken) =>
+        ChangeAsync(caller, id, "quarantine.remove", rows.RemoveAsync, cancellationToken);
+
+    private static bool TryNumber(string text, out long number) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
+
+    private static QuarantineSettings View(TimeSpan? keepFor) =>
+        keepFor is { } time ? new(true, KeepForText.Write(time)) : new(false);
+
+    private static QuarantinedView View(QuarantineEntry entry) => new(
+        entry.Row.Id.Value.ToString(CultureInfo.InvariantCulture),
+        entry.Row.Body.Value.ToString("X", CultureInfo.InvariantCulture), entry.Row.Queued, entry.Expires,
+        entry.Row.Envelope.Sender, entry.Author, entry.Mailbox ?? entry.Row.Envelope.Recipient, entry.Subject,
+        entry.Reason, entry.Row.Octets);
+
+    private async Task<QuarantineEntry?> FindAsync(Caller caller, string id, CancellationToken cancellationToken) =>
+        TryNumber(id, out var number)
+        && await store.FindAsync(new SpoolId(number), time.GetUtcNow(), cancellationToken) is { } entry
+        && caller.Manages(entry.Tenant) ? entry : null;
+
+    private async Task<Refusal?> ChangeAsync(
+        Caller caller, string id, string action, Func<QuarantineEntry, AuditEntry, Task<bool>> change,
+        CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        return await FindAsync(caller, id, cancellationToken) is { } entry && await change(
+            entry,
+            new AuditEntry(caller.Actor, action, entry.Tenant, View(entry).Recipient, null)
+                .Set("message", null, View(entry).Message).Set("sender", null, entry.Row.Envelope.Sender))
+            ? null : Refusal.NotFound(Kind, id);
+    }
+}

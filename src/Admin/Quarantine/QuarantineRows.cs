@@ -1,0 +1,170 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Policy;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Tracing;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>
+/// Moves message copies into and out of the quarantine. A copy leaves in the commit that deletes its spool row, so it
+/// is released at most once, whichever nodes try.
+/// </summary>
+internal sealed class QuarantineRows(
+    QuarantineStore store, ISpoolStore spool, Spool delivery, ICommitter committer, HeldJunkOptions options,
+    QuarantineSize size, PolicyMetrics metrics, MailTrace trace, TimeProvider time)
+{
+    /// <summary>The queue of a copy for a mailbox. It keeps the row out of the scans for local deliveries.</summary>
+    private const string NoDestination = "quarantine";
+
+    private ConcurrentDictionary<TenantId, long> _entries = new();
+
+    /// <summary>Returns the form in which a junk row is stored in the quarantine.</summary>
+    public static SpoolRow Parked(SpoolRow row, TenantId tenant) => row with
+    {
+        NextAttempt = null,
+        LastError = "quarantined",
+        Remote = row.Remote is { } remote
+            ? remote with { Marks = (remote.Marks & ~SpoolMarks.HeldByOperator) | SpoolMarks.Quarantined }
+            : new RemoteCopy(new QueueKey(NoDestination, tenant), SpoolMarks.Quarantined),
+    };
+
+    /// <summary>Returns how long the tenant's junk is kept, or null if it has no quarantine or that is full.</summary>
+    public async ValueTask<TimeSpan?> FindRoomAsync(TenantId tenant, CancellationToken cancellationToken)
+    {
+        var keepFor = await store.FindKeepForAsync(tenant, cancellationToken);
+        if (keepFor is null || _entries.GetValueOrDefault(tenant) < options.QuarantinedPerTenantMax)
+        {
+            return keepFor;
+        }
+
+        metrics.Quarantine("full");
+        return null;
+    }
+
+    /// <summary>Writes the entries, runs the commit that adds their spool rows, and records the result.</summary>
+    public async Task AddAsync(IReadOnlyList<QuarantineEntry> entries, string source, Func<Task<bool>> commit)
+    {
+        await store.AddAsync(entries, CancellationToken.None);
+        if (!await commit())
+        {
+            // The outcome of a failed commit can be unknown, so the entries stay until they expire.
+            return;
+        }
+
+        foreach (var entry in entries)
+        {
+            Count(entry.Tenant, 1);
+            trace.Add(
+                SpoolSender.EventOf(entry.Row, TraceKind.Waiting, $"quarantined: {entry.Reason}") with
+                {
+                    Source = source,
+                });
+        }
+
+        metrics.Quarantine("added", entries.Count);
+    }
+
+    /// <returns>False if the copy has already left the quarantine.</returns>
+    public async Task<bool> ReleaseAsync(QuarantineEntry entry, AuditEntry audit)
+    {
+        var (row, remote) = (entry.Row, entry.Row.Remote!);
+        var released = row with
+        {
+            Id = spool.NextId(),
+            Queued = time.GetUtcNow(),
+            NextAttempt = DateTimeOffset.UnixEpoch,
+            LastError = null,
+            Traits = row.Traits & ~MessageTraits.Junk,
+            Remote = row.Mailbox == default ? remote with { Marks = remote.Marks & ~SpoolMarks.Quarantined } : null,
+        };
+        if (!await TakeAsync([row], new StoreOperation.InsertSpool(released), Record(audit)))
+        {
+            return false;
+        }
+
+        trace.Add(SpoolSender.EventOf(row, TraceKind.Waiting, "released from the quarantine"));
+        delivery.Committed([released]);
+        await LeftAsync(entry, "released");
+        return true;
+    }
+
+    /// <inheritdoc cref="ReleaseAsync"/>
+    public async Task<bool> RemoveAsync(QuarantineEntry entry, AuditEntry audit)
+    {
+        if (!await TakeAsync([entry.Row], Record(audit)))
+        {
+            return false;
+        }
+
+        trace.Add(SpoolSender.EventOf(entry.Row, TraceKind.Removed, "deleted from the quarantine"));
+        await LeftAsync(entry, "removed");
+        return true;
+    }
+
+    /// <summary>Deletes junk without a bounce, because its sender is usually forged.</summary>
+    /// <returns>False if one of the rows is gone. Nothing is deleted then.</returns>
+    public async Task<bool> ExpireAsync(ImmutableArray<SpoolRow> rows, string reason)
+    {
+        if (!await TakeAsync(rows))
+        {
+            return false;
+        }
+
+        foreach (var row in rows)
+        {
+            trace.Add(SpoolSender.EventOf(row, TraceKind.Removed, reason));
+        }
+
+        return true;
+    }
+
+    /// <summary>Reads the counts again, which other nodes change too.</summary>
+    public async Task RecountAsync(CancellationToken cancellationToken)
+    {
+        var counts = await store.CountAsync(cancellationToken);
+        _entries = new(counts.Select(static count => KeyValuePair.Create(count.Tenant, count.Entries)));
+        size.Rows = counts.Sum(static count => count.Entries);
+    }
+
+    private StoreOperation.RecordAudit Record(AuditEntry audit) => new(audit, time.GetUtcNow());
+
+    private void Count(TenantId tenant, int change)
+    {
+        _entries.AddOrUpdate(tenant, change, (_, count) => count + change);
+        size.Add(change);
+    }
+
+    private async Task LeftAsync(QuarantineEntry entry, string how)
+    {
+        metrics.Quarantine(how);
+        Count(entry.Tenant, -1);
+        try
+        {
+            await store.DeleteAsync([entry.Row], CancellationToken.None);
+        }
+        catch (StoreUnavailableException)
+        {
+            // The entry is no longer shown, and is deleted when it expires.
+        }
+    }
+
+    /// <exception cref="StoreUnavailableException">The change could not be committed.</exception>
+    private async Task<bool> TakeAsync(ImmutableArray<SpoolRow> rows, params StoreOperation[] others)
+    {
+        var unit = new CommitUnit(1);
+        unit.Contribute(
+            committer, null, [.. others, .. rows.Select(static row => new StoreOperation.TakeSpooled(row.Id))]);
+        return await unit.Completion switch
+        {
+            CommitOutcome.Committed => true,
+            CommitOutcome.Refused => false,
+            var outcome => throw new StoreUnavailableException($"The store is not accepting writes: {outcome}."),
+        };
+    }
+}

@@ -1,0 +1,188 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Policy;
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.Relay;
+using MailCluster.Shared;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
+using static System.FormattableString;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Manages the relay hosts that receive the mail for a domain's unknown recipients.</summary>
+internal sealed class RelayOperations(
+    CallerDirectory lookup, IDirectoryStore directory, DomainSettingStore settings, RelayRoutes routes,
+    RecipientProbe probe, OutboundMail outbound, OutboundOptions options)
+{
+    private const int HostsMax = 5;
+
+    public async Task<Outcome<RelayView>> GetAsync(Caller caller, string name, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadTenant) is { } denied ? denied
+        : await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain
+            ? Refusal.NotFound("domain", name)
+        : await ViewAsync(domain, cancellationToken);
+
+    public async Task<Outcome<RelayView>> SetAsync(
+        Caller caller, string name, RelayRequest request, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
+        {
+            return Refusal.NotFound("domain", name);
+        }
+
+        var read = await ReadAsync(request, caller.IsHost, cancellationToken);
+        if (read.IsRefused)
+        {
+            return read.Refusal;
+        }
+
+        var (old, target) = (TargetOf(domain), read.Value);
+        using (caller.Audit("domain.relay", domain).Set("hosts", HostsText(old), HostsText(target))
+            .Set("tls", old is null ? null : NameOf(old.Tls), NameOf(target.Tls)))
+        {
+            await settings.SetRelayAsync(domain, target.Stored, cancellationToken);
+        }
+
+        // Mail that the old hosts did not take need not wait for the end of its backoff.
+        outbound.Retry(QueueOf(domain));
+        return await ViewAsync(domain with { Relay = target.Stored }, cancellationToken);
+    }
+
+    /// <param name="isForced">Removes the hosts even if mail is waiting for them.</param>
+    public async Task<Refusal?> RemoveAsync(
+        Caller caller, string name, bool isForced, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
+        {
+            return Refusal.NotFound("domain", name);
+        }
+
+        if (!isForced && domain.Relay is not null
+            && await settings.CountRelayedAsync(domain, cancellationToken) is > 0 and var queued)
+        {
+            return Refusal.Conflict(
+                "Mail is waiting for the relay host",
+                Invariant($"Queued messages for the relay host of {domain.Name}: {queued}. Without it they would ")
+                + "follow the domain's MX records, and bounce if those name this server. Wait until they are "
+                + "delivered, name another host, or force the removal.");
+        }
+
+        using var audit = caller.Audit("domain.relay", domain).Set("hosts", HostsText(TargetOf(domain)), null);
+        await settings.SetRelayAsync(domain, null, cancellationToken);
+        return null;
+    }
+
+    /// <summary>Asks the relay hosts about a recipient, without the cache.</summary>
+    public async Task<Outcome<RelayTestView>> TestAsync(
+        Caller caller, string name, RelayTestRequest request, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
+        {
+            return Refusal.NotFound("domain", name);
+        }
+
+        var queue = QueueOf(domain);
+        var parts = (request.Recipient?.Trim() ?? "postmaster").Split('@', 2);
+        if ((parts is [_, var other] && DomainName.ToAscii(other) != queue.Domain
+            ? $"Use an address in {domain.Name}." : MailAddressText.LocalPartFault(parts[0])) is { } fault)
+        {
+            return Refusal.Invalid("The recipient", fault);
+        }
+
+        if (domain.Relay is null)
+        {
+            return Refusal.Conflict("The domain has no relay host", $"Set a relay host for {domain.Name} first.");
+        }
+
+        var address = $"{parts[0]}@{queue.Domain}";
+        var answer = await probe.AskAsync(queue, address);
+        var acceptsAll = answer.Result == ProbeResult.Exists
+            && (await probe.AskAsync(queue, $"no-such-user-{Guid.NewGuid():N}@{queue.Domain}")).Result
+                == ProbeResult.Exists;
+        return new RelayTestView(address, answer.Result.ToString().ToLowerInvariant(), answer.Detail, acceptsAll);
+    }
+
+    private static QueueKey QueueOf(DomainRecord domain) => new(DomainName.ToAscii(domain.Name), domain.Tenant);
+
+    private static RelayTarget? TargetOf(DomainRecord domain) =>
+        domain.Relay is { } stored ? RelayTarget.FromStored(stored) : null;
+
+    private static string? HostsText(RelayTarget? target) => target is null ? null : string.Join(", ", target.Hosts);
+
+    private static string NameOf(RelayTls tls) => tls.ToString().ToLowerInvariant();
+
+    private async Task<Outcome<RelayTarget>> ReadAsync(
+        RelayRequest request, bool isNamedByHost, CancellationToken cancellationToken)
+    {
+        var wanted = request.Tls?.ToLowerInvariant() ?? NameOf(RelayTls.Opportunistic);
+        if (Array.FindAll(Enum.GetValues<RelayTls>(), level => NameOf(level) == wanted) is not [var tls])
+        {
+            return Refusal.Invalid("The TLS level", "Use opportunistic, required or verified.");
+        }
+
+        if (request.Hosts.Count is 0 or > HostsMax)
+        {
+            return Refusal.Invalid("The list of hosts", $"Name 1 to {HostsMax} hosts.");
+        }
+
+        ImmutableArray<RelayHost> hosts = [];
+        foreach (var text in request.Hosts)
+        {
+            if (!RelayHost.TryParse(text ?? "", out var host))
+            {
+                return Refusal.Invalid(
+                    "One of the hosts",
+                    "Use a name or an IP address with an optional port, such as old.example.test:25 or "
+                    + "[2001:db8::1]:25.");
+            }
+
+            if (await routes.FindObstacleAsync(host, isNamedByHost, cancellationToken) is { } obstacle)
+            {
+                return Refusal.Invalid("One of the hosts", obstacle + ".");
+            }
+
+            hosts = hosts.Contains(host) ? hosts : hosts.Add(host);
+        }
+
+        return new RelayTarget(hosts, tls, isNamedByHost);
+    }
+
+    private async Task<RelayView> ViewAsync(DomainRecord domain, CancellationToken cancellationToken)
+    {
+        if (TargetOf(domain) is not { } target)
+        {
+            return new([], NameOf(RelayTls.Opportunistic), 0, []);
+        }
+
+        var warnings = new List<string>();
+        if (await directory.FindAliasAsync(AliasRecord.CatchAll, domain.Name, cancellationToken) is not null)
+        {
+            warnings.Add($"The catch-all alias *@{domain.Name} takes all unknown recipients, so none is relayed.");
+        }
+
+        if (!options.IsOn)
+        {
+            warnings.Add("Outbound delivery is off (Outbound.Enabled), so relayed mail stays in the queue.");
+        }
+
+        return new(
+            [.. target.Hosts.Select(static host => host.ToString())], NameOf(target.Tls),
+            await settings.CountRelayedAsync(domain, cancellationToken), warnings);
+    }
+}

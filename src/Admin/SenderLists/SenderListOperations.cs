@@ -1,0 +1,111 @@
+using MailCluster.Actors.Policy;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Manages the allowed and blocked senders of tenants and users.</summary>
+internal sealed class SenderListOperations(CallerDirectory lookup, SenderListStore store, TimeProvider time)
+{
+    private const int QuotedLengthMax = 100;
+
+    /// <param name="text">Only entries that contain it are listed.</param>
+    public async Task<Outcome<Page<SenderView>>> ListAsync(
+        Caller caller, SenderListName list, string? text, PageRequest page, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(list.IsTenant ? Permission.ReadTenant : Permission.ReadMailbox) ?? page.Fault)
+            is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (await FindAsync(caller, list, cancellationToken) is not { } found)
+        {
+            return NotFound(list);
+        }
+
+        return page.Of(
+            await store.ListAsync(
+                found.Owner, text?.Trim() ?? "", page.After ?? "", page.RowsToRead, cancellationToken),
+            static entry => new SenderView(entry.Pattern, entry.Allows ? "allow" : "block", entry.Added),
+            static entry => entry.Pattern);
+    }
+
+    /// <summary>Stores all entries, or none if one is not valid.</summary>
+    public async Task<Refusal?> AddAsync(
+        Caller caller, SenderListName list, SendersRequest request, CancellationToken cancellationToken)
+    {
+        if ((RequireChange(caller, list) ?? Check(request)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (await FindAsync(caller, list, cancellationToken) is not { } found)
+        {
+            return NotFound(list);
+        }
+
+        var action = request.Action.ToLowerInvariant();
+        string[] patterns = [.. request.Senders.Select(static sender => SenderPattern.Normalize(sender)!).Distinct()];
+        using var audit = found.Audit($"sender.{action}").Set("senders", null, NameList.Write([.. patterns]));
+        return Refusal.From(
+            await store.SetAsync(found.Owner, patterns, action == "allow", time.GetUtcNow(), cancellationToken),
+            KindOf(list), list.Name,
+            $"A list has at most {SenderListStore.EntriesMax} entries. Remove some, or list whole domains.");
+    }
+
+    public async Task<Refusal?> RemoveAsync(
+        Caller caller, SenderListName list, string sender, CancellationToken cancellationToken)
+    {
+        if (RequireChange(caller, list) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await FindAsync(caller, list, cancellationToken) is not { } found)
+        {
+            return NotFound(list);
+        }
+
+        if (SenderPattern.Normalize(sender) is not { } pattern)
+        {
+            return Invalid(sender);
+        }
+
+        using var audit = found.Audit("sender.remove").Set("sender", pattern, null);
+        return Refusal.From(await store.RemoveAsync(found.Owner, pattern, cancellationToken), "list entry", pattern);
+    }
+
+    internal static Refusal Invalid(string? sender) => Refusal.Invalid(
+        "The sender",
+        $"\"{string.Concat((sender ?? "").Take(QuotedLengthMax).Select(static c => char.IsControl(c) ? '?' : c))}\" is "
+        + "not an address (ann@example.test), a domain (example.test) or the subdomains of one (*.example.test).");
+
+    private static Refusal? RequireChange(Caller caller, SenderListName list) =>
+        caller.Require(list.IsTenant ? Permission.ChangeTenant : Permission.ChangeMailbox);
+
+    private static string KindOf(SenderListName list) => list.IsTenant ? "tenant" : "user";
+
+    private static Refusal NotFound(SenderListName list) => Refusal.NotFound(KindOf(list), list.Name);
+
+    private static Refusal? Check(SendersRequest request) =>
+        request.Action.ToLowerInvariant() is not ("allow" or "block")
+            ? Refusal.Invalid("The action", "Use allow or block.")
+        : request.Senders.Count is 0 or > SenderListStore.EntriesMax
+            ? Refusal.Invalid("The list of senders", $"Name 1 to {SenderListStore.EntriesMax} senders.")
+        : request.Senders.Where(static sender => sender is null || SenderPattern.Normalize(sender) is null)
+            .Select(Invalid).FirstOrDefault();
+
+    private async Task<FoundList?> FindAsync(Caller caller, SenderListName list, CancellationToken cancellationToken)
+    {
+        if (list.IsTenant)
+        {
+            return await lookup.FindTenantAsync(caller, list.Name, cancellationToken) is { } tenant
+                ? new(ListOwner.Of(tenant.Id), action => caller.Audit(action, tenant.Id, tenant.Name)) : null;
+        }
+
+        return await lookup.FindUserAsync(caller, list.Name, cancellationToken) is { } user
+            ? new(ListOwner.Of(user.Id.Mailbox), action => caller.Audit(action, user)) : null;
+    }
+
+    private sealed record FoundList(ListOwner Owner, Func<string, AuditScope> Audit);
+}

@@ -1,0 +1,20 @@
+using MailCluster.Frontend.Edge.Policy;
+using MailCluster.Remote.Origin;
+
+namespace MailCluster.Frontend.Edge.Inspection;
+
+/// <summary>What the inspectors of one message have found, for those that follow and for the commit.</summary>
+internal sealed class MessageFindings
+{
+    /// <summary>Null if the listener does not check senders.</summary>
+    public OriginReport? Origin { get; set; }
+
+    /// <summary>Why the message is junk, such as "a filter marked it as junk". Null if it is not.</summary>
+    public string? JunkReason { get; set; }
+
+    /// <summary>A filter asked for quarantine, as virus scanners do. An allowed sender does not change that.</summary>
+    public bool IsDangerous { get; set; }
+
+    /// <summary>Null if all copies are delivered as the other inspectors have decided.</summary>
+    public SortedMessage? Sorted { get; set; }
+}

@@ -1,0 +1,73 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Policy;
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.Lists;
+using MailCluster.Shared;
+using MailCluster.Shared.Smtp;
+
+namespace MailCluster.Frontend.Edge.Policy;
+
+/// <summary>
+/// The entry point of the SMTP sessions to DNS lists, greylisting, sender lists, the quarantine and relay domains. The
+/// checks are created when the first recipient needs one.
+/// </summary>
+internal sealed class IncomingPolicy(
+    DnsListOptions lists, GreylistOptions greylist, ListOwners owners, AccountDirectory directory,
+    IServiceProvider services)
+{
+    private readonly bool _checksAllClients = greylist.IsOn || !lists.Lists.IsEmpty;
+
+    public RecipientChecks Recipients => field ??= services.GetRequiredService<RecipientChecks>();
+
+    public JunkSorter Sorter => field ??= services.GetRequiredService<JunkSorter>();
+
+    public SortedDelivery Delivery => field ??= services.GetRequiredService<SortedDelivery>();
+
+    /// <summary>Returns the user of each copy, or null for a remote copy that belongs to no user.</summary>
+    public static IEnumerable<MailboxId?> UsersOf(IEnumerable<MailboxId> mailboxes, IEnumerable<RemoteTarget> remote) =>
+        mailboxes.Select(static mailbox => (MailboxId?)mailbox).Concat(remote.Select(static target => target.Owner));
+
+    /// <summary>Whether any check concerns the recipient. If none is in use, it reads only the caches.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<bool> ConcernsAsync(SmtpPath path, RecipientVerdict.Local verdict, bool isStranger)
+    {
+        foreach (var target in verdict.Elsewhere)
+        {
+            if (target.IsForRelayDomain)
+            {
+                return true;
+            }
+        }
+
+        if (!isStranger || _checksAllClients)
+        {
+            return isStranger;
+        }
+
+        var all = await owners.GetAsync();
+        return all.Count > 0 && await HasOwnerAsync(all, path, verdict);
+    }
+
+    private async ValueTask<bool> HasOwnerAsync(HashSet<ListOwner> all, SmtpPath path, RecipientVerdict.Local verdict)
+    {
+        foreach (var mailbox in verdict.Mailboxes)
+        {
+            if (all.Contains(ListOwner.Of(mailbox)))
+            {
+                return true;
+            }
+        }
+
+        foreach (var target in verdict.Elsewhere)
+        {
+            if (target.Owner is { } user && all.Contains(ListOwner.Of(user)))
+            {
+                return true;
+            }
+        }
+
+        return path.Domain is { } domain
+            && await directory.FindTenantAsync(domain, CancellationToken.None) is { } tenant
+            && all.Contains(ListOwner.Of(tenant));
+    }
+}

@@ -1,0 +1,116 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Frontend.Admin;
+using MailCluster.Messages;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Tracing;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Edge.Policy;
+
+/// <summary>
+/// Commits a message whose copies <see cref="JunkSorter"/> has sorted. If they are not all treated alike, the junk
+/// becomes spool rows in the commit that accepts the other copies.
+/// </summary>
+internal sealed class SortedDelivery(
+    Spool spool, QuarantineRows quarantine, OpenFolders folders, MailTrace trace, ILogger<SortedDelivery> log)
+{
+    private readonly FolderSetup _setup = new(folders);
+
+    /// <param name="accept">Commits a message in the usual way.</param>
+    public async ValueTask<AcceptVerdict> AcceptAsync(
+        AcceptedMessage message, SortedMessage sorted,
+        Func<AcceptedMessage, CancellationToken, ValueTask<AcceptVerdict>> accept, CancellationToken hurry)
+    {
+        Trace(message, sorted);
+        var wanted = sorted.Copies.Where(static copies => !copies.IsJunk).ToList();
+        if (wanted.Count == sorted.Copies.Length
+            || sorted.Copies.All(static copies => copies is { IsJunk: true, Quarantine: null }))
+        {
+            var whole = Part(message, message.Envelope.Recipients, isJunk: wanted.Count == 0);
+            var verdict = await accept(whole, hurry);
+            message.Refusal = whole.Refusal;
+            return verdict;
+        }
+
+        try
+        {
+            var main = Part(message, [.. wanted.Select(static copies => copies.Recipient)], isJunk: wanted.Count == 0);
+            return await AcceptMixedAsync(main, sorted, whole => accept(whole, hurry));
+        }
+        catch (StoreUnavailableException e)
+        {
+            MessagesLog.StoreUnavailable(log, e.Message);
+            return AcceptVerdict.Unavailable;
+        }
+    }
+
+    private static AcceptedMessage Part(AcceptedMessage message, ImmutableArray<SmtpRecipient> to, bool isJunk) =>
+        message with
+        {
+            Envelope = message.Envelope with { Recipients = to },
+            Traits = isJunk ? message.Traits | MessageTraits.Junk : message.Traits & ~MessageTraits.Junk,
+        };
+
+    private async ValueTask<AcceptVerdict> AcceptMixedAsync(
+        AcceptedMessage main, SortedMessage sorted, Func<AcceptedMessage, ValueTask<AcceptVerdict>> accept)
+    {
+        // Several recipients may lead to one mailbox or remote address, which gets one copy.
+        var mailboxes = main.Mailboxes().ToHashSet();
+        var remote = main.Envelope.Recipients.SelectMany(static to => to.Elsewhere)
+            .Select(static target => target.Address).ToHashSet();
+        var (rows, entries) = (new List<SpoolRow>(), new List<QuarantineEntry>());
+        foreach (var copies in sorted.Copies.Where(static copies => copies.IsJunk))
+        {
+            var junk = Part(main, [copies.Recipient], isJunk: true).WithoutUserForwards();
+            var own = spool.RowsOf(junk)
+                .Where(row => row.Remote is null ? mailboxes.Add(row.Mailbox) : remote.Add(row.Envelope.Recipient));
+            if (copies.Quarantine is var (domain, keepFor))
+            {
+                entries.AddRange(own.Select(row => new QuarantineEntry(
+                    QuarantineRows.Parked(row, domain.Tenant), domain.Id, row.Queued + keepFor, sorted.Summary.Author,
+                    sorted.Summary.Subject, copies.Reason!) { Tenant = domain.Tenant }));
+            }
+            else if (await _setup.PrepareForJunkAsync(junk))
+            {
+                rows.AddRange(own);
+            }
+            else
+            {
+                return AcceptVerdict.Unavailable;
+            }
+        }
+
+        var verdict = AcceptVerdict.Unavailable;
+        await (entries.Count == 0 ? CommitAsync() : quarantine.AddAsync(entries, main.Source, CommitAsync));
+        if (verdict == AcceptVerdict.Committed)
+        {
+            spool.Committed([.. rows]);
+        }
+
+        return verdict;
+
+        async Task<bool> CommitAsync()
+        {
+            verdict = await accept(main with { ExtraRows = [.. rows, .. entries.Select(static entry => entry.Row)] });
+            return verdict == AcceptVerdict.Committed;
+        }
+    }
+
+    /// <summary>Runs before the commit, so that the reason precedes the delivery in the trace.</summary>
+    private void Trace(AcceptedMessage message, SortedMessage sorted)
+    {
+        foreach (var (to, isJunk, reason) in sorted.Copies
+            .Where(static copies => copies is { Reason: not null, Quarantine: null }))
+        {
+            trace.Add(new TraceEvent(
+                default, TraceKind.Waiting, message.Body, to.Mailboxes.FirstOrDefault(), message.Octets, message.Source,
+                TraceHeaders.AddressOf(message.Envelope.From), TraceHeaders.AddressOf(to.Path),
+                Reason: $"{(isJunk ? "junk" : "not junk")}: {reason}"));
+        }
+    }
+}

@@ -1,0 +1,24 @@
+using MailCluster.Actors.Policy;
+using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Edge.Policy;
+using MailCluster.Frontend.Options;
+using MailCluster.Remote.Lists;
+using MailCluster.Remote.Relay;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Registers DNS lists, greylisting, sender lists, the quarantine and relay domains.</summary>
+internal static class PolicyServices
+{
+    public static void AddIncomingPolicy(this IServiceCollection services, SmtpOptions options)
+    {
+        services.AddSingleton(options.DnsLists).AddSingleton(options.Greylisting).AddSingleton(options.HeldJunk);
+        services.AddSingleton<GreylistStore>().AddSingleton<SenderListStore>().AddSingleton<QuarantineStore>();
+        services.AddSingleton<PolicyMetrics>().AddSingleton<QuarantineSize>().AddSingleton<QuarantineRows>();
+        services.AddSingleton<DnsLists>().AddSingleton<Greylist>().AddSingleton<ListOwners>();
+        services.AddSingleton<RecipientProbe>().AddSingleton<RelayRecipients>();
+        services.AddSingleton<RecipientChecks>().AddSingleton<JunkSorter>().AddSingleton<SortedDelivery>();
+        services.AddSingleton<IncomingPolicy>().AddHostedService<JunkExpiry>();
+    }
+}

@@ -1,0 +1,111 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Policy;
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>
+/// The allowed and blocked senders of tenants and users. Nodes cache only which owners have a list, so they are
+/// notified when a list gets its first entry.
+/// </summary>
+internal sealed class SenderListStore(ISqlEngine engine)
+{
+    public const int EntriesMax = 10_000;
+
+    private const string Owners =
+        "SELECT mailbox FROM user_sender UNION SELECT -tenant FROM tenant_sender "
+        + "UNION SELECT -tenant FROM tenant_quarantine";
+
+    private const string Match =
+        "SELECT -tenant, pattern, allows, added FROM tenant_sender WHERE tenant = ANY ($1) AND pattern = ANY ($3) "
+        + "UNION ALL SELECT mailbox, pattern, allows, added FROM user_sender WHERE mailbox = ANY ($2) "
+        + "AND pattern = ANY ($3)";
+
+    /// <summary>Lists the users that have a list, and the tenants that have a list or a quarantine.</summary>
+    public ValueTask<ImmutableArray<ListOwner>> ListOwnersAsync(CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            static session => session.ListAsync(Owners, static row => new ListOwner(row.Number(0))), cancellationToken);
+
+    public async ValueTask<SenderMatches> MatchAsync(
+        IReadOnlyCollection<ListOwner> owners, IEnumerable<ClaimedSender> senders, CancellationToken cancellationToken)
+    {
+        string[] patterns = [.. senders.SelectMany(static sender => sender.Patterns).Distinct()];
+        if (owners.Count == 0 || patterns.Length == 0)
+        {
+            return SenderMatches.None;
+        }
+
+        long[] tenants = [.. owners.Where(static owner => owner.IsTenant).Select(static owner => -owner.Value)];
+        long[] users = [.. owners.Where(static owner => !owner.IsTenant).Select(static owner => owner.Value)];
+        return new(await engine.ReadAsync(
+            session => session.ListAsync(Match, Read, tenants, users, patterns), cancellationToken)
+            .ConfigureAwait(false));
+    }
+
+    /// <param name="text">Only entries that contain it are listed.</param>
+    public ValueTask<ImmutableArray<SenderEntry>> ListAsync(
+        ListOwner owner, string text, string after, int limit, CancellationToken cancellationToken)
+    {
+        var (table, column, id) = PlaceOf(owner);
+        return engine.ReadAsync(
+            session => session.ListAsync(
+                $"SELECT {column}, pattern, allows, added FROM {table} WHERE {column} = $1 AND pattern > $2 "
+                + "AND pattern LIKE $3 ESCAPE '!' ORDER BY pattern LIMIT $4",
+                row => Read(row) with { Owner = owner }, id, SpoolText.Storable(after),
+                QuarantineStore.Containing(text), (long)limit),
+            cancellationToken);
+    }
+
+    /// <summary>Adds entries, or changes their action. Either all are stored or none.</summary>
+    /// <returns>Conflict if the list would have too many entries.</returns>
+    public async Task<DirectoryChange> SetAsync(
+        ListOwner owner, string[] patterns, bool allows, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        var (table, column, id) = PlaceOf(owner);
+        var result = await engine.ChangeAsync<(DirectoryChange Change, bool IsFirst)>(
+            async session =>
+            {
+                if (await session.NumberAsync($"SELECT id FROM {column} WHERE id = $1", id).ConfigureAwait(false)
+                    is null)
+                {
+                    return (DirectoryChange.NotFound, false);
+                }
+
+                var others = await session.NumberAsync(
+                    $"SELECT count(*) FROM {table} WHERE {column} = $1 AND NOT (pattern = ANY ($2))", id, patterns)
+                    .ConfigureAwait(false);
+                if (others + patterns.Length > EntriesMax)
+                {
+                    return (DirectoryChange.Conflict, false);
+                }
+
+                long[] Each(long value) => [.. patterns.Select(_ => value)];
+                await session.InsertAsync(
+                    table,
+                    [
+                        new(column, Each(id)), new("pattern", patterns), new("allows", Each(allows ? 1 : 0)),
+                        new("added", Each(now.ToUnixTimeMilliseconds())),
+                    ],
+                    $"ON CONFLICT ({column}, pattern) DO UPDATE SET allows = excluded.allows, added = excluded.added "
+                    + $"WHERE {table}.allows <> excluded.allows").ConfigureAwait(false);
+                return (DirectoryChange.Done, others == 0);
+            },
+            static result => result.IsFirst ? new ChangeNotice("") : default, cancellationToken).ConfigureAwait(false);
+        return result.Change;
+    }
+
+    public Task<DirectoryChange> RemoveAsync(ListOwner owner, string pattern, CancellationToken cancellationToken)
+    {
+        var (table, column, id) = PlaceOf(owner);
+        return engine.WriteAsync(
+            session => session.ChangeRowAsync($"DELETE FROM {table} WHERE {column} = $1 AND pattern = $2", id, pattern),
+            cancellationToken);
+    }
+
+    /// <summary>The owner's column has the name of the owner's table.</summary>
+    private static (string Table, string Column, long Id) PlaceOf(ListOwner owner) =>
+        owner.IsTenant ? ("tenant_sender", "tenant", -owner.Value) : ("user_sender", "mailbox", owner.Value);
+
+    private static SenderEntry Read(ISqlRow row) =>
+        new(new(row.Number(0)), row.Text(1), row.Number(2) != 0, row.Time(3));
+}

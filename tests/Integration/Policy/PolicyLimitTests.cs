@@ -1,0 +1,90 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using MailCluster.Integration.Support;
+using MailCluster.Testing.Dns;
+using Xunit;
+
+namespace MailCluster.Integration.Policy;
+
+/// <summary>Tests relay loops, silent DNS lists, a full greylist and wrong settings.</summary>
+[Trait("Group", "policy")]
+public sealed class PolicyLimitTests
+{
+    [Fact]
+    public void Servers_that_relay_to_each_other_refuse_a_recipient_that_neither_has()
+    {
+        using Workplace here = new(), there = new();
+        using OtherHosts hosts = new();
+        using Node first = Start(here, "new.example.test", 1), second = Start(there, "old.example.test", 2);
+        first.Admin("relay", "set", "example.test", second.Smtp.ToString());
+        second.Admin("relay", "set", "example.test", first.Smtp.ToString());
+
+        using Dialogue smtp = Dialogue.Smtp(first.Smtp);
+        smtp.Ask("MAIL FROM:<someone@far.test>", "250");
+        smtp.Ask("RCPT TO:<nobody@example.test>", "550 5.1.1");
+        smtp.Ask($"RCPT TO:<{Node.User(2)}>", "250");
+        smtp.Ask("DATA", "354");
+        smtp.Ask("Subject: moved\r\n\r\nText\r\n.", "250");
+        Until.True(() => second.Mailbox(2).Count == 1, "the old server has the message");
+
+        string pass = "Received: from old.example.test ([127.0.0.1]) by new.example.test with ESMTP; 1 Jan 2026\r\n";
+        smtp.Ask("MAIL FROM:<someone@far.test>", "250");
+        smtp.Ask($"RCPT TO:<{Node.User(2)}>", "250");
+        smtp.Ask("DATA", "354");
+        smtp.Ask($"{pass}{pass}{pass}Subject: again\r\n\r\nText\r\n.", "554 5.4.6 Mail loop");
+
+        first.Admin("relay", "set", "example.test", first.Smtp.ToString());
+        smtp.Ask("MAIL FROM:<someone@far.test>", "250");
+        smtp.Ask("RCPT TO:<anybody@example.test>", "451 4.4.1");
+        Until.True(() => first.Log.Contains("is this server", StringComparison.Ordinal), "the log names the loop");
+
+        Node Start(Workplace workplace, string name, int users)
+        {
+            NodeSettings settings = new(workplace) { SeedUsers = users };
+            settings.Root["Node"]!["Name"] = name;
+            hosts.Connect(settings);
+            return Node.Start(settings);
+        }
+    }
+
+    [Fact]
+    public void A_silent_list_is_paused_and_a_full_greylist_lets_mail_through()
+    {
+        using Workplace workplace = new();
+        using OtherHosts hosts = new();
+        hosts.Dns.SetFault("1.0.0.127.silent.test", DnsFault.Silent);
+        NodeSettings settings = new(workplace) { SeedUsers = 1 };
+        hosts.Connect(settings);
+        settings.Root["Smtp"]!["DnsLists"] =
+            JsonNode.Parse("""{ "Timeout": "00:00:01", "Lists": [{ "Zone": "silent.test" }] }""");
+        settings.Root["Smtp"]!["Greylisting"] = JsonNode.Parse("""{ "Enabled": true, "MaxEntries": 10 }""");
+        using Node node = Node.Start(settings);
+
+        for (int sender = 1; sender <= 12; sender++)
+        {
+            using Dialogue smtp = Dialogue.Smtp(node.Smtp);
+            smtp.Ask(string.Create(CultureInfo.InvariantCulture, $"MAIL FROM:<s{sender}@far.test>"), "250");
+            smtp.Ask($"RCPT TO:<{Node.User(1)}>", sender <= 10 ? "450" : "250");
+        }
+
+        Until.True(() => node.Log.Contains("silent.test is ignored", StringComparison.Ordinal), "the list is paused");
+        Assert.Contains("10 of at most 10 entries", node.Admin("junk", "status"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Wrong_settings_are_named_at_the_start()
+    {
+        using Workplace workplace = new();
+        NodeSettings settings = new(workplace);
+        settings.Root["Smtp"]!["DnsLists"] = JsonNode.Parse(
+            """{ "JunkScore": 1, "Lists": [{ "Zone": "bl.test=127.0.0.2*3", "Answers": ["192.0.2.1"] }] }""");
+        settings.Root["Smtp"]!["Greylisting"] =
+            JsonNode.Parse("""{ "Delay": "00:10:00", "RetryWindow": "00:05:00" }""");
+
+        string output = Node.Refused(settings).Output;
+
+        Assert.All(
+            ["JunkScore", "Zone", "Answers", "RetryWindow"],
+            key => Assert.Contains(key, output, StringComparison.Ordinal));
+    }
+}
