@@ -21,6 +21,7 @@ internal static class QueueReason
         if (remote.IsHeld && row.Traits.HasFlag(MessageTraits.Junk))
         {
             return "It is held as junk: a filter has quarantined it, or it fails the DMARC policy of its author. "
+                + "DNS lists and blocked senders can also make it junk; the trace then says so. "
                 + "'mailcluster queue release' releases it, 'mailcluster queue remove' deletes it.";
         }
 

@@ -16,5 +16,5 @@ internal sealed class MessageFindings
     public bool IsDangerous { get; set; }
 
     /// <summary>Null if all copies are delivered as the other inspectors have decided.</summary>
-    public SortedMessage? Sorted { get; set; }
+    public JunkSorting? Sorted { get; set; }
 }

@@ -23,7 +23,7 @@ internal sealed record SortedCopies(SmtpRecipient Recipient, bool IsJunk, string
     public (DomainRecord Domain, TimeSpan KeepFor)? Quarantine { get; init; }
 }
 
-internal sealed record SortedMessage(ImmutableArray<SortedCopies> Copies, MessageSummary Summary);
+internal sealed record JunkSorting(ImmutableArray<SortedCopies> Copies, MessageSummary Summary);
 
 /// <summary>Decides after DATA which copies of a message are delivered, are junk, or go to a quarantine.</summary>
 internal sealed class JunkSorter(

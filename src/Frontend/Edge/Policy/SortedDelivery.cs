@@ -23,7 +23,7 @@ internal sealed class SortedDelivery(
 
     /// <param name="accept">Commits a message in the usual way.</param>
     public async ValueTask<AcceptVerdict> AcceptAsync(
-        AcceptedMessage message, SortedMessage sorted,
+        AcceptedMessage message, JunkSorting sorted,
         Func<AcceptedMessage, CancellationToken, ValueTask<AcceptVerdict>> accept, CancellationToken hurry)
     {
         Trace(message, sorted);
@@ -57,7 +57,7 @@ internal sealed class SortedDelivery(
         };
 
     private async ValueTask<AcceptVerdict> AcceptMixedAsync(
-        AcceptedMessage main, SortedMessage sorted, Func<AcceptedMessage, ValueTask<AcceptVerdict>> accept)
+        AcceptedMessage main, JunkSorting sorted, Func<AcceptedMessage, ValueTask<AcceptVerdict>> accept)
     {
         // Several recipients may lead to one mailbox or remote address, which gets one copy.
         var mailboxes = main.Mailboxes().ToHashSet();
@@ -102,7 +102,7 @@ internal sealed class SortedDelivery(
     }
 
     /// <summary>Runs before the commit, so that the reason precedes the delivery in the trace.</summary>
-    private void Trace(AcceptedMessage message, SortedMessage sorted)
+    private void Trace(AcceptedMessage message, JunkSorting sorted)
     {
         foreach (var (to, isJunk, reason) in sorted.Copies
             .Where(static copies => copies is { Reason: not null, Quarantine: null }))

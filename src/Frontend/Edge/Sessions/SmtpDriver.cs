@@ -340,7 +340,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             outcome => Inspected(body, outcome, arrived.Findings.Sorted));
     }
 
-    private void Inspected(BodySpool body, InspectionOutcome outcome, SortedMessage? sorted)
+    private void Inspected(BodySpool body, InspectionOutcome outcome, JunkSorting? sorted)
     {
         if (outcome.Envelope is { } envelope)
         {
@@ -361,7 +361,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         Answer(new SmtpAnswer.Accepted(outcome.Verdict, QueueId(body.Body)) { Refusal = outcome.Refusal });
     }
 
-    private void Commit(BodySpool body, SmtpTransaction transaction, SortedMessage? sorted = null)
+    private void Commit(BodySpool body, SmtpTransaction transaction, JunkSorting? sorted = null)
     {
         var whole = services.Time.GetTimestamp();
         var message = new AcceptedMessage(
@@ -394,7 +394,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     }
 
     private ValueTask<AcceptVerdict> AcceptAsync(
-        AcceptedMessage message, SortedMessage? sorted, CancellationToken hurry) => sorted is null
+        AcceptedMessage message, JunkSorting? sorted, CancellationToken hurry) => sorted is null
         ? AcceptAsync(message, hurry) : services.Policy.Delivery.AcceptAsync(message, sorted, AcceptAsync, hurry);
 
     private async ValueTask<AcceptVerdict> AcceptAsync(AcceptedMessage message, CancellationToken hurry)
