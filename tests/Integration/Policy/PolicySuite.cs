@@ -219,7 +219,14 @@ public abstract class PolicySuite(PolicySite site)
     public void Unknown_recipients_are_verified_at_postfix_and_passed_on_unchanged()
     {
         (string ann, _) = site.AddTenant("moving");
-        site.Api("POST", "domains/moving.test/keys");
+        foreach (JsonElement key in site.Api("POST", "domains/moving.test/keys").GetProperty("keys").EnumerateArray())
+        {
+            site.Dns.AddText(
+                key.GetProperty("recordName").GetString()!,
+                [.. key.GetProperty("recordText").GetString()!.Chunk(255).Select(part => new string(part))]);
+        }
+
+        site.Api("POST", "domains/moving.test/dns");
         site.Api("POST", "aliases", new { address = "all@moving.test", targets = new[] { ann, "old@moving.test" } });
         IPEndPoint at = site.Hosts.AddHost("legacy.test");
         using (PostfixHost postfix = new(at, "moving.test", "inline:{old@moving.test=box/, older@moving.test=box/}"))
