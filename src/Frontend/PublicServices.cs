@@ -38,7 +38,10 @@ internal static class PublicServices
                     .Select(static one => (one.Endpoints, one.Tls))),
             ],
             options.Web.Bindings.All(static one => one.RedirectToHttps) ? null : HostOf(discovery.Web),
-            discovery.Web.Port ?? 443, exchangers, discovery.MtaStsMode, discovery.MtaStsMaxAge);
+            discovery.Web.Port ?? 443, exchangers, discovery.MtaStsMode, discovery.MtaStsMaxAge)
+        {
+            ServesDav = options.Dav.Enabled,
+        };
     }
 
     /// <summary>
@@ -62,6 +65,11 @@ internal static class PublicServices
                    {
                        Host = server.HostName,
                    },
+
+                // RFC 6764 §3. Without a TXT record, clients start at the well-known paths.
+                .. from name in (string[])["caldavs", "carddavs"]
+                   where endpoints.DavUrl is not null
+                   select new MailService(name, endpoints.WebPort) { Host = endpoints.WebHostName },
             ],
             Web = endpoints.WebHostName is { } web
                 ? new MailService(DomainRecords.AutodiscoverService, endpoints.WebPort) { Host = web } : null,

@@ -2,14 +2,16 @@ using MailCluster.Actors.Collections;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Collections;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Admin;
 
 /// <summary>Registers the storage of calendars and address books. Nothing is created until it is used.</summary>
 internal static class CollectionServices
 {
-    public static void AddCollections(this IServiceCollection services) =>
-        services.AddSingleton<ICollectionStore, CollectionStore>().AddSingleton<CollectionChanges>();
+    public static void AddCollections(this IServiceCollection services) => services
+        .AddSingleton<ICollectionStore>(static node => new CollectionStore(node.GetRequiredService<ISqlEngine>()))
+        .AddSingleton<CollectionChanges>().AddSingleton(CalendarFeeds.Area);
 
     public static MailboxRegion WithCollections(this MailboxRegion region, IServiceProvider provider)
     {

@@ -111,6 +111,14 @@ internal sealed class AdminClient : IDisposable
         return await ReadAsync(answer, answerType, cancellationToken);
     }
 
+    /// <summary>Sends a PUT without a body.</summary>
+    public async Task<T> PutAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+    {
+        using var answer =
+            await SendAsync(new HttpRequestMessage(HttpMethod.Put, Url(path)), Patience, cancellationToken);
+        return await ReadAsync(answer, type, cancellationToken);
+    }
+
     /// <summary>Posts a large body, with a timeout that grows with its size.</summary>
     /// <param name="octets">The approximate size of the content.</param>
     public Task<T> PostAsync<T>(

@@ -5,14 +5,15 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>A configuration profile with one "com.apple.mail.managed" payload. It contains no password.</summary>
+/// <summary>A configuration profile for mail, calendars and contacts. It contains no password.</summary>
 internal static class AppleProfile
 {
     public const string Path = "/mail/profile.mobileconfig";
 
     /// <summary>Returns null unless there is a server for each direction, which the payload requires.</summary>
-    public static XDocument? Of(ClientAddress address, IReadOnlyList<ClientServer> servers)
+    public static XDocument? Of(ClientAddress address, PublicEndpoints endpoints)
     {
+        var servers = endpoints.Servers;
         if (servers.FirstOrDefault(static server => server.Protocol != ClientProtocol.Smtp) is not { } incoming
             || servers.FirstOrDefault(static server => server.Protocol == ClientProtocol.Smtp) is not { } outgoing)
         {
@@ -29,14 +30,28 @@ internal static class AppleProfile
             .. Server("Outgoing", outgoing, address),
             ("OutgoingPasswordSameAsIncomingPassword", true),
         ]);
+        var payloads = new XElement(
+            "array", account, DavAccount("CalDAV", address, endpoints), DavAccount("CardDAV", address, endpoints));
         return new(
             new XDocumentType(
                 "plist", "-//Apple//DTD PLIST 1.0//EN", "http://www.apple.com/DTDs/PropertyList-1.0.dtd", null),
             new XElement(
                 "plist", new XAttribute("version", "1.0"),
-                Dictionary(
-                    [.. Payload("Configuration", address), ("PayloadContent", new XElement("array", account))])));
+                Dictionary([.. Payload("Configuration", address), ("PayloadContent", payloads)])));
     }
+
+    /// <summary>The payloads "com.apple.caldav.account" and "com.apple.carddav.account" differ in a prefix.</summary>
+    private static XElement? DavAccount(string protocol, ClientAddress address, PublicEndpoints endpoints) =>
+        endpoints.DavUrl is null ? null : Dictionary(
+        [
+            .. Payload($"com.apple.{protocol.ToLowerInvariant()}.account", address),
+            ($"{protocol}AccountDescription", address.Address),
+            ($"{protocol}HostName", endpoints.WebHostName!),
+            ($"{protocol}Port", endpoints.WebPort),
+            ($"{protocol}UseSSL", true),
+            ($"{protocol}Username", address.Address),
+            ($"{protocol}PrincipalURL", $"/dav/principals/{PublicEndpoints.Segment(address.Address)}/"),
+        ]);
 
     /// <summary>
     /// The identifiers depend on the address. So a profile replaces an earlier one for the same account, but no other.

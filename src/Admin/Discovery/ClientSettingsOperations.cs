@@ -17,11 +17,11 @@ internal sealed class ClientSettingsOperations(CallerDirectory lookup, PublicEnd
         }
 
         var path = endpoints.WebOrigin is not null && ClientAddress.Parse(account.Address) is { } parsed
-            && AppleProfile.Of(parsed, endpoints.Servers) is not null
+            && AppleProfile.Of(parsed, endpoints) is not null
             ? $"{AppleProfile.Path}?emailaddress={Uri.EscapeDataString(account.Address)}" : null;
         return new ClientSettingsView(
             account.Address, [.. endpoints.Servers.Select(View)], path,
-            path is null ? null : endpoints.WebOrigin + path);
+            path is null ? null : endpoints.WebOrigin + path, endpoints.DavUrl);
     }
 
     private static ClientServerView View(ClientServer server) => new(

@@ -36,6 +36,11 @@ internal static class DiscoveryCommands
                 ["Protocol", "Server", "Port", "Security"], [.. rows],
                 "The node has no listeners for mail clients.");
             terminal.Line($"User name: {settings.UserName}");
+            if (settings.DavUrl is { } dav)
+            {
+                terminal.Line($"Calendars and contacts: {dav}");
+            }
+
             if (settings.AppleProfileUrl is { } url)
             {
                 terminal.Line($"Apple profile: {url}");

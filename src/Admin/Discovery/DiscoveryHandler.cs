@@ -101,7 +101,7 @@ internal sealed class DiscoveryHandler(PublicEndpoints endpoints, HostedDomains 
             : Below("autoconfig", request) ?? HostOf(request);
         return domain is null ? Text(StatusCodes.Status400BadRequest, NoAddress)
             : await domains.FindAsync(domain, cancellationToken) is not null
-                ? Xml(AutoconfigDocument.Of(domain, endpoints.Servers))
+                ? Xml(AutoconfigDocument.Of(domain, endpoints))
             : Text(StatusCodes.Status404NotFound, given.Length > 0 ? NotHosted : $"{NotHosted} {NoAddress}");
     }
 
@@ -117,7 +117,7 @@ internal sealed class DiscoveryHandler(PublicEndpoints endpoints, HostedDomains 
             return Text(StatusCodes.Status404NotFound, NotHosted);
         }
 
-        if (AppleProfile.Of(address, endpoints.Servers) is not { } profile)
+        if (AppleProfile.Of(address, endpoints) is not { } profile)
         {
             return Text(StatusCodes.Status404NotFound, "This host has no listeners for reading and submitting mail.");
         }

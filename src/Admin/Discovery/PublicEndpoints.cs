@@ -39,6 +39,16 @@ internal sealed record PublicEndpoints(
     public string? WebOrigin => WebHostName is null ? null
         : WebPort == 443 ? $"https://{WebHostName}" : FormattableString.Invariant($"https://{WebHostName}:{WebPort}");
 
+    /// <summary>Whether the web listener serves CalDAV and CardDAV.</summary>
+    public bool ServesDav { get; init; }
+
+    /// <summary>The URL from which CalDAV and CardDAV clients find a user's collections, or null.</summary>
+    public string? DavUrl => ServesDav && WebOrigin is { } origin ? $"{origin}/dav/" : null;
+
+    /// <summary>Escapes a path segment. It may contain "@" (RFC 3986 §3.3), which keeps addresses readable.</summary>
+    public static string Segment(string text) =>
+        Uri.EscapeDataString(text).Replace("%40", "@", StringComparison.Ordinal);
+
     /// <param name="chosenMode">The domain's own mode, or null.</param>
     public HostedStsPolicy StsPolicyOf(string? chosenMode) => new(new(
         Enum.TryParse<StsMode>(chosenMode, ignoreCase: true, out var mode) ? mode : DefaultStsMode, StsMaxAge,

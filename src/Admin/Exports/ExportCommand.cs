@@ -8,7 +8,7 @@ namespace MailCluster.Frontend.Commands;
 internal static class ExportCommand
 {
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
-        "export", "Exports users and mail as Maildir or mbox, in a form that 'import' reads back", Mailbox, Tenant);
+        "export", "Exports users, mail, calendars and contacts, in a form that 'import' reads back", Mailbox, Tenant);
 
     private static Command Mailbox(Terminal terminal, AdminTarget target)
     {

@@ -5,7 +5,8 @@ internal static class ExportEndpoints
 {
     private const string Contents =
         "The response is a tar archive with users.csv, aliases.csv and a directory mail/DOMAIN/NAME for each mailbox. "
-        + "Its last file is export.json. If the export fails, the connection is broken off before that file.";
+        + "Calendars and address books are in collections/DOMAIN/NAME. "
+        + "The last file is export.json. If the export fails, the connection is broken off before that file.";
 
     public static void Map(RouteGroupBuilder admin)
     {

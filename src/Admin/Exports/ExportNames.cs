@@ -13,6 +13,10 @@ internal static class ExportNames
     public const string Users = "users.csv";
     public const string Aliases = "aliases.csv";
     public const string Mail = "mail";
+    public const string Collections = "collections";
+
+    /// <summary>The file in a user's directory of collections that lists them.</summary>
+    public const string CollectionList = "collections.json";
 
     /// <summary>
     /// The file in each Maildir folder, and the suffix of the file beside each mbox, with its details.
@@ -26,6 +30,9 @@ internal static class ExportNames
     public static string OfMailbox(string localPart, string domain) =>
         $"{Mail}/{DomainName.ToAscii(domain)}/"
         + localPart.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
+
+    public static string OfCollections(string localPart, string domain) =>
+        Collections + OfMailbox(localPart, domain)[Mail.Length..];
 
     /// <summary>
     /// Returns the levels in modified UTF-7, joined by dots, as in Maildir++. Dots and backslashes within a level are

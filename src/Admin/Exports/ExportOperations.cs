@@ -8,7 +8,8 @@ namespace MailCluster.Frontend.Admin;
 /// the help desk and read-only tokens lack, and it is recorded in the audit log.
 /// </summary>
 internal sealed class ExportOperations(
-    CallerDirectory lookup, IMailStore store, ExportStore exports, AuditLog auditLog, TimeProvider time)
+    CallerDirectory lookup, IMailStore store, ExportStore exports, ICollectionStore collections, AuditLog auditLog,
+    TimeProvider time)
 {
     private readonly ExportSlots _slots = new();
 
@@ -70,7 +71,8 @@ internal sealed class ExportOperations(
             return new Refusal(RefusalKind.Busy, "Too many exports", "Try again when another export has finished.");
         }
 
-        var export = new MailExport(plan, store, exports, time.GetUtcNow(), () => _slots.Release(caller.Tenant));
+        var export = new MailExport(
+            plan, store, exports, collections, time.GetUtcNow(), () => _slots.Release(caller.Tenant));
         try
         {
             await auditLog.RecordAsync(

@@ -23,7 +23,8 @@ internal sealed record ExportPlan(
 /// does, and one piece of one message. Dispose of it to free its slot.
 /// </summary>
 internal sealed class MailExport(
-    ExportPlan plan, IMailStore store, ExportStore exports, DateTimeOffset started, Action release) : IDisposable
+    ExportPlan plan, IMailStore store, ExportStore exports, ICollectionStore collections, DateTimeOffset started,
+    Action release) : IDisposable
 {
     public const string MediaType = "application/x-tar";
 
@@ -56,6 +57,8 @@ internal sealed class MailExport(
             {
                 var root = ExportNames.OfMailbox(user.LocalPart, domain.Name);
                 await WriteMailboxAsync(root, user.Mailbox, maildir, mbox, cancellationToken);
+                await new CollectionExport(collections, archive).WriteAsync(
+                    ExportNames.OfCollections(user.LocalPart, domain.Name), user.Mailbox, cancellationToken);
                 mailboxes++;
             }
         }

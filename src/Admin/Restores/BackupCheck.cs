@@ -23,6 +23,7 @@ internal static class BackupCheck
             && message.Keywords.All(static keyword => keyword is not null && UploadHeaders.IsKeyword(keyword)),
         { Aliases: { } aliases } => aliases.All(static alias => alias is { Targets.Length: > 0 }
             && MailAddressText.LocalPartFault(alias.LocalPart) is null && AreAddresses(alias.Targets)),
+        { Collection: { } collection } => CollectionRestore.IsValid(collection),
         _ => false,
     };
 

@@ -196,6 +196,10 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 Invariant($"{view.Subject}: {view.Restored:N0} messages were restored, and {view.AlreadyThere:N0} ")
                 + Invariant($"were still there. Added again: {view.NewDomains:N0} domains, {view.NewUsers:N0} users, ")
                 + Invariant($"{view.NewAliases:N0} aliases."));
+            if (view.RestoredItems > 0)
+            {
+                terminal.Line(Invariant($"{view.RestoredItems:N0} events, tasks and contacts were restored."));
+            }
         }
 
         if (view.Error is not null || view.LeftOut > 0)

@@ -11,7 +11,8 @@ namespace MailCluster.Frontend.Admin;
 /// <summary>Runs restores on this node, and keeps their progress in the store, where any node can read it.</summary>
 internal sealed partial class RestoreJobs(
     RestoreJobStore jobs, ISqlEngine engine, IMailStore store, OpenFolders folders, DeliveryOptions delivery,
-    IResourceShortage resources, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<RestoreJobs> log)
+    CollectionRestore collections, IResourceShortage resources, IHostApplicationLifetime lifetime, TimeProvider time,
+    ILogger<RestoreJobs> log)
 {
     private const string Stopped = "The node that ran the restore has stopped, or the upload was broken off.";
 
@@ -41,7 +42,7 @@ internal sealed partial class RestoreJobs(
         return await jobs.TryBeginAsync(Text(view), cancellationToken) is { } id
             ? new RestoreRun(
                 caller, start, directory, mailbox => new(mailbox, store, folders, delivery.ImportedHeadMax),
-                view with { Id = id })
+                collections, view with { Id = id })
             : Refusal.Conflict("Another restore is running", "Only one runs at a time. Try again when it has ended.");
     }
 

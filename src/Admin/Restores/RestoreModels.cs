@@ -36,6 +36,9 @@ internal sealed record RestoreView(
     [Description("The messages of users that were left out; see the warnings")]
     public long Skipped { get; init; }
 
+    [Description("The events, tasks and contacts that were missing and are back")]
+    public long RestoredItems { get; init; }
+
     public long NewDomains { get; init; }
 
     public long NewUsers { get; init; }

@@ -8,7 +8,7 @@ namespace MailCluster.Frontend.Admin;
 /// <param name="open">Creates the object that restores the messages of a mailbox.</param>
 internal sealed class RestoreRun(
     Caller caller, BackupStart start, DirectoryRestore directory, Func<MailboxId, MailboxRestore> open,
-    RestoreView first)
+    CollectionRestore collections, RestoreView first)
 {
     private const int WarningsMax = 100;
 
@@ -17,6 +17,7 @@ internal sealed class RestoreRun(
     private SavedDomain? _savedDomain;
     private Placed<DomainRecord>? _domain;
     private MailboxRestore? _mailbox;
+    private (AccountRecord Record, bool IsSame) _user;
 
     /// <summary>The progress so far. It may be read on any thread.</summary>
     public RestoreView View => _view;
@@ -36,6 +37,7 @@ internal sealed class RestoreRun(
                 { Start: null, User: { } user } when _savedDomain is not null =>
                     BeginUserAsync(user, cancellationToken),
                 { Start: null, Message: { } message } => RestoreAsync(message, content!, cancellationToken),
+                { Start: null, Collection: { } collection } => RestoreAsync(collection, cancellationToken),
                 { Start: null, Aliases: { } aliases } => AddAsync(aliases, cancellationToken),
                 _ => throw new InvalidDataException("The backup has an entry that is damaged or out of order."),
             });
@@ -98,7 +100,8 @@ internal sealed class RestoreRun(
         }
 
         _mailbox = open(user.Id.Mailbox);
-        if (!await _mailbox.PrepareAsync(saved.Folders, directory.IsSame(saved, user), cancellationToken))
+        _user = (user, directory.IsSame(saved, user));
+        if (!await _mailbox.PrepareAsync(saved.Folders, _user.IsSame, cancellationToken))
         {
             Warn($"{user.Address} has reached its folder limit, so the mail of the missing folders goes to INBOX.");
         }
@@ -133,6 +136,21 @@ internal sealed class RestoreRun(
         : await _mailbox.RestoreAsync(message, content, cancellationToken)
         ? _view with { Restored = _view.Restored + 1 }
         : _view with { AlreadyThere = _view.AlreadyThere + 1 };
+
+    private async Task RestoreAsync(SavedCollection saved, CancellationToken cancellationToken)
+    {
+        if (_mailbox is null)
+        {
+            return;
+        }
+
+        var done = await collections.RestoreAsync(_user.Record.Id.Mailbox, _user.IsSame, saved, cancellationToken);
+        _view = _view with { RestoredItems = _view.RestoredItems + (done.Value?.Imported ?? 0) };
+        if ((done.Refusal?.Detail ?? (done.Value!.Skipped is [var item, ..] ? item.ToString() : null)) is { } reason)
+        {
+            Warn($"The {saved.Kind.Noun()} {saved.Name} of {_user.Record.Address} is incomplete. {reason}");
+        }
+    }
 
     private async Task AddAsync(SavedAlias[] aliases, CancellationToken cancellationToken)
     {

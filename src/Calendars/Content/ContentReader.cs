@@ -87,8 +87,8 @@ internal static class ContentReader
             SkipLineEnds(text, ref at);
 
             // vCard 2.1 continues a quoted-printable value after "=" without a leading space.
-            var soft = last.Span.EndsWith((byte)'=') && at - end <= 2 && !text[at..].StartsWith("END:VCARD"u8)
-                && (quotedPrintable ??= IsQuotedPrintable(first.Span));
+            var soft = last.Span.EndsWith((byte)'=') && IsOneLineEnd(text[end..at])
+                && !text[at..].StartsWith("END:VCARD"u8) && (quotedPrintable ??= IsQuotedPrintable(first.Span));
             if (at == text.Length || !(soft || text[at] is (byte)' ' or (byte)'\t'))
             {
                 unfolded?.Write(last.Span);
@@ -102,6 +102,9 @@ internal static class ContentReader
             at += last.Length;
         }
     }
+
+    private static bool IsOneLineEnd(ReadOnlySpan<byte> ends) =>
+        ends.Length <= 1 || ends.SequenceEqual("\r\n"u8) || ends.SequenceEqual("\r\r\n"u8);
 
     private static bool IsQuotedPrintable(ReadOnlySpan<byte> line) => line.IndexOf((byte)':') is > 0 and var colon
         && Encoding.Latin1.GetString(line[..colon]).Contains("QUOTED-PRINTABLE", StringComparison.OrdinalIgnoreCase);

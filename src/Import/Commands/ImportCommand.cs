@@ -1,4 +1,5 @@
 using System.CommandLine;
+using MailCluster.Actors.Collections;
 using MailCluster.Frontend.Admin;
 using MailCluster.Import;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -22,6 +23,8 @@ internal static class ImportCommand
             ImportImapCommand.Make(terminal),
             ImportUsersCommand.Make(terminal),
             ImportUsersCommand.MakeAliases(terminal), ImportExportCommand.Make(terminal),
+            ImportCollectionCommand.Make(terminal, CollectionKind.Calendar),
+            ImportCollectionCommand.Make(terminal, CollectionKind.AddressBook),
         };
         return command;
     }

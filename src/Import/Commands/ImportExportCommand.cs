@@ -19,7 +19,7 @@ internal static class ImportExportCommand
             Description = "The tenant that owns the imported domains. Default: the tenant in users.csv",
         };
         var command = new Command(
-            "export", "Imports the users, aliases and mail that 'mailcluster export' wrote; keeps what exists")
+            "export", "Imports the users, mail and collections that 'mailcluster export' wrote; keeps what exists")
         {
             path, tenant,
         };
@@ -94,11 +94,15 @@ internal static class ImportExportCommand
         AdminClient client, Terminal terminal, string root, List<string> users, bool isMbox,
         CancellationToken cancellationToken)
     {
-        var (screen, skipped) = (new ImportScreen(terminal, isJson: false), 0L);
+        var (screen, skipped, skippedItems) = (new ImportScreen(terminal, isJson: false), 0L, 0);
         foreach (var address in users)
         {
             var at = address.LastIndexOf('@');
-            var path = Path.Combine(root, ExportNames.OfMailbox(address[..at], DomainName.Fold(address[(at + 1)..])));
+            var (name, domain) = (address[..at], DomainName.Fold(address[(at + 1)..]));
+            skippedItems += await ImportCollectionCommand.ImportExportedAsync(
+                client, terminal, Path.Combine(root, ExportNames.OfCollections(name, domain)), address,
+                cancellationToken);
+            var path = Path.Combine(root, ExportNames.OfMailbox(name, domain));
             if (!Directory.Exists(path))
             {
                 terminal.Error.WriteLine($"Warning: the export has no mail for {address}: {path} is missing.");
@@ -113,6 +117,7 @@ internal static class ImportExportCommand
         }
 
         ImportScreen.Refuse(skipped);
+        ImportCollectionCommand.Refuse(skippedItems);
     }
 
     private static SourceFolder[] Mboxes(string directory) =>

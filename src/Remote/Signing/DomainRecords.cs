@@ -279,7 +279,9 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
             {
                 State = RecordState.Missing,
                 Why = "Optional. Mail clients use it to find the server"
-                    + (service.Name == AutodiscoverService ? "." : " (RFC 6186)."),
+                    + (service.Name == AutodiscoverService ? "."
+                        : service.Name is "caldavs" or "carddavs" ? " for calendars and contacts (RFC 6764)."
+                        : " (RFC 6186)."),
             };
         }
 

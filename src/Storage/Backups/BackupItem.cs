@@ -5,11 +5,11 @@ namespace MailCluster.Storage.Backups;
 
 /// <summary>
 /// One step of a restore. Exactly one member is set. The order is: the start; then each domain, followed by its users
-/// and its aliases; and after each user, that user's messages. Ids are those of the backup.
+/// and its aliases; and after each user, that user's collections and messages. Ids are those of the backup.
 /// </summary>
 internal sealed record BackupItem(
     BackupStart? Start = null, SavedDomain? Domain = null, SavedUser? User = null, SavedMessage? Message = null,
-    SavedAlias[]? Aliases = null);
+    SavedAlias[]? Aliases = null, SavedCollection? Collection = null);
 
 /// <param name="Content">The bytes of a message. It need not be read, and is valid until the next entry.</param>
 internal readonly record struct BackupEntry(BackupItem Item, Stream? Content = null);

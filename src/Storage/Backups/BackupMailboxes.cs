@@ -27,6 +27,14 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
                     .ConfigureAwait(false)).ToLookup(static row => row.Item1, static row => row.Item2)),
             cancellationToken).ConfigureAwait(false);
         yield return new(new(User: whole));
+        if (schema.Has("collection.id"))
+        {
+            await foreach (var entry in BackupCollections.ReadAsync(backup, user.Id, cancellationToken)
+                .ConfigureAwait(false))
+            {
+                yield return entry;
+            }
+        }
 
         // Within a folder, numbers ascend with the UIDs.
         var list = "SELECT number, body, folder, octets, internal_date, traits, flags, "

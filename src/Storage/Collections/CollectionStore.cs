@@ -6,7 +6,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Storage.Collections;
 
-internal sealed class CollectionStore(ISqlEngine engine) : ICollectionStore
+internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
 {
     private const int BatchItemsMax = 500;
     private const int BatchOctetsMax = 4 * 1024 * 1024;

@@ -12,17 +12,21 @@ internal readonly record struct ChangeNotice(string? Domain, bool Limits = false
     public static readonly ChangeNotice Everything = new("", Limits: true);
 }
 
+/// <summary>Reads from the running store or from a backup.</summary>
+internal interface ISqlReader
+{
+    /// <exception cref="StoreUnavailableException">The database cannot be read.</exception>
+    ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken);
+}
+
 /// <summary>Abstracts SQLite and PostgreSQL for the stores that are written once for both.</summary>
-internal interface ISqlEngine
+internal interface ISqlEngine : ISqlReader
 {
     /// <summary>Raised on every node after a change whose notice names a domain.</summary>
     event Action<string> DirectoryChanged;
 
     /// <summary>Raised on every node after a change that may affect quotas or retention.</summary>
     event Action LimitsChanged;
-
-    /// <exception cref="StoreUnavailableException">The database cannot be read.</exception>
-    ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken);
 
     /// <summary>Runs one transaction, which is durable when the task completes.</summary>
     /// <exception cref="StoreUnavailableException">Nothing was written, or the outcome is unknown.</exception>

@@ -42,6 +42,7 @@ internal static class Navigation
         new("Mailbox", "Forwarding", "forward", "/user/forwarding", IsUser),
         new("Mailbox", "Out of office", "calendar", "/user/reply", IsUser),
         new("Mailbox", "Senders", "shield", "/user/senders", IsUser),
+        new("Mailbox", "Calendars", "calendar", "/user/calendars", IsUser),
         new("Mailbox", "Client settings", "settings", "/user/clients", IsUser),
         new("Mailbox", "Export", "download", "/user/export", IsUser),
 
@@ -62,6 +63,7 @@ internal static class Navigation
         new("Forwarding", "/forwarding", Permission.ReadMailbox),
         new("Out of office", "/reply", Permission.ReadMailbox),
         new("Senders", "/senders", Permission.ReadMailbox),
+        new("Calendars", "/calendars", Permission.ReadMailbox),
         new("Removed mail", "/removed", Permission.ReadMailbox),
         new("Logins", "/logins", Permission.ReadMailbox),
         new("Client settings", "/clients", Permission.ReadMailbox),

@@ -25,6 +25,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("PUT", $"users/{Ann}/password", """{"password":"x","hash":null}"""),
         ("PUT", $"users/{Ann}/suspension", """{"suspended":false}"""),
         ("POST", $"users/{Ann}/app-passwords", """{"name":"phone"}"""),
+        ("POST", $"users/{Ann}/collections/calendars", """{"displayName":"Work","name":"w","color":"#336699"}"""),
         ("PUT", $"users/{Ann}/reply", """{"text":"x","subject":"x","from":"2026-01-01T00:00:00Z","until":null}"""),
         ("PUT", $"users/{Ann}/forwarding", """{"targets":["bob@json.test"],"keepsCopy":true,"replaces":true}"""),
         ("POST", "aliases", """{"address":"info@json.test","targets":["ann@json.test"],"warnings":["x"]}"""),

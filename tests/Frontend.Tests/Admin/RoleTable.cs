@@ -187,6 +187,7 @@ internal static class RoleTable
         .. s_host,
         .. PolicyRoles.Rows,
         .. ManagementRoles.Rows,
+        .. Collections.CollectionRoles.Rows,
         .. s_access,
         .. Directories.DirectoryRoles.Rows,
     ];

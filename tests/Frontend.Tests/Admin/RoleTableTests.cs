@@ -142,6 +142,8 @@ public sealed partial class RoleTableTests(RoleTableTests.Api api) : IClassFixtu
         {
             _node = new RunningNode { Resolver = _dns.EndPoint };
             _node.Settings["Acme:DirectoryUrl"] = "https://ca.invalid/directory";
+            _node.Settings["Web:Bindings:0:Endpoint"] = "127.0.0.1:0";
+            _node.Settings["Web:Bindings:0:Tls"] = "None";
             await _node.InitializeAsync();
             _pipeline = new ApplicationBuilder(_node.Node.Services).UseRouting().UseEndpoints(routes =>
             {

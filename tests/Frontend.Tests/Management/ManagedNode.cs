@@ -73,6 +73,8 @@ public abstract class ManagedNode(bool isCluster) : IAsyncLifetime
                 ["Node:Name"] = name,
                 ["Imap:Bindings:0:Name"] = "imap",
                 ["Imap:Bindings:0:Endpoint"] = "127.0.0.1:0",
+                ["Web:Bindings:0:Endpoint"] = "127.0.0.1:0",
+                ["Web:Bindings:0:Tls"] = "None",
                 ["Restore:Directory"] = _scratch.FullName,
             },
         };

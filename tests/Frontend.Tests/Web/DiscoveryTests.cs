@@ -44,6 +44,9 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
             provider.Elements().Where(static one => one.HasElements).Select(static server =>
                 $"{server.Attribute("type")!.Value} "
                 + string.Join(' ', server.Elements().Take(3).Select(static one => one.Value))));
+        Assert.Equal(
+            ["addressBook https://mail.provider.test/dav/", "calendar https://mail.provider.test/dav/"],
+            provider.ElementsAfterSelf().Select(static one => $"{one.Name} {one.Element("serverURL")!.Value}"));
     }
 
     [Fact]
@@ -99,7 +102,9 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
         Assert.Equal([Address], Values(profile, "OutgoingMailServerUsername"));
         Assert.Equal(["1993"], Values(profile, "IncomingMailServerPortNumber"));
         Assert.Equal(Values(profile, "PayloadIdentifier"), Values(again, "PayloadIdentifier"));
-        Assert.Equal(4, Values(profile, "PayloadUUID").Union(Values(other, "PayloadUUID")).Select(Guid.Parse).Count());
+        Assert.Equal(["/dav/principals/o%27neil%26lt@example.org/"], Values(profile, "CalDAVPrincipalURL"));
+        Assert.Equal(["mail.provider.test"], Values(profile, "CardDAVHostName"));
+        Assert.Equal(8, Values(profile, "PayloadUUID").Union(Values(other, "PayloadUUID")).Select(Guid.Parse).Count());
     }
 
     [Theory]
@@ -213,9 +218,10 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
             [
                 "right CNAME mail.provider.test.", "different CNAME mail.provider.test.",
                 "missing CNAME mail.provider.test.", "missing SRV 0 1 443 mail.provider.test.",
-                "missing SRV 0 1 1993 imap.provider.test.",
+                "missing SRV 0 1 1993 imap.provider.test.", "missing SRV 0 1 443 mail.provider.test.",
+                "missing SRV 0 1 443 mail.provider.test.",
             ],
-            ((string[])["autoconfig", "autodiscover", "mta-sts", "_autodiscover", "_imaps"])
+            ((string[])["autoconfig", "autodiscover", "mta-sts", "_autodiscover", "_imaps", "_caldavs", "_carddavs"])
                 .Select(label => $"{records[label].State} {records[label].Type} {records[label].Wanted}"));
     }
 

@@ -40,6 +40,7 @@ internal static partial class PageTable
         .. ServicePages,
         .. DirectoryPages,
         .. UserPages,
+        .. CollectionPages,
         .. ManagementPages,
         .. CertificatePages,
         .. AccessPages,

@@ -1,0 +1,58 @@
+using MailCluster.Actors.Collections;
+using MailCluster.Actors.Storage;
+using MailCluster.Calendars;
+using Microsoft.Net.Http.Headers;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Sends a collection as one file, while it is read from the store.</summary>
+internal sealed class CollectionDownload(ICollectionStore store, Collection collection, CollectionFile file) : IResult
+{
+    public bool IsAttachment { get; init; }
+
+    /// <summary>Is called when the response has ended or failed.</summary>
+    public Action? Ended { get; init; }
+
+    public async Task ExecuteAsync(HttpContext httpContext)
+    {
+        var response = httpContext.Response;
+        try
+        {
+            var items = await store.ListItemsAsync(collection, default, httpContext.RequestAborted);
+            response.ContentType = file.MediaType;
+            if (IsAttachment)
+            {
+                var name = CollectionNames.Unused(collection.DisplayName, []) + file.Extension;
+                response.Headers.ContentDisposition =
+                    new ContentDispositionHeaderValue("attachment") { FileName = name }.ToString();
+                response.Headers.CacheControl = "no-store";
+            }
+
+            // The request's thread also serves the sockets of mail clients.
+            await Task.Run(() => WriteAsync(items, response.Body, httpContext.RequestAborted));
+        }
+        catch (StoreUnavailableException) when (response.HasStarted)
+        {
+            // Only a broken connection tells the client that the file is incomplete.
+            httpContext.Abort();
+        }
+        finally
+        {
+            Ended?.Invoke();
+        }
+    }
+
+    private async Task WriteAsync(IEnumerable<CollectionItem> items, Stream body, CancellationToken cancellationToken)
+    {
+        var output = new BufferedStream(body, 64 * 1024);
+        await output.WriteAsync(file.Begin(), cancellationToken);
+        await foreach (var item in store.ReadAsync(
+            collection, items.OrderBy(static item => item.Version), cancellationToken))
+        {
+            await output.WriteAsync(file.Add(item.Data!), cancellationToken);
+        }
+
+        await output.WriteAsync(file.End(), cancellationToken);
+        await output.FlushAsync(cancellationToken);
+    }
+}

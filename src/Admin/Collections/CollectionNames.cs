@@ -1,0 +1,53 @@
+using MailCluster.Actors.Collections;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Finds collections by what a person calls them, and chooses the names of new ones.</summary>
+internal static class CollectionNames
+{
+    public const int DisplayNameLengthMax = 200;
+
+    /// <summary>Finds a collection by the name in its URL, or else by its display name.</summary>
+    public static Collection? Find(IEnumerable<Collection> all, CollectionKind kind, string name) => all
+        .Where(each => each.Kind == kind
+            && (each.Name == name || each.DisplayName.Trim().Equals(name.Trim(), StringComparison.OrdinalIgnoreCase)))
+        .MinBy(each => each.Name != name);
+
+    /// <summary>Returns a name that is safe in URLs and file systems, and that is not among the taken ones.</summary>
+    public static string Unused(string text, IEnumerable<string> taken)
+    {
+        var words = string.Concat(text.Take(60).Select(static each => char.IsAsciiLetterOrDigit(each) ? each : ' '))
+            .ToLowerInvariant().Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var stem = words.Length > 0 ? string.Join('-', words) : "collection";
+        var used = taken.Append(Collection.InboxName).Append(Collection.OutboxName).ToHashSet();
+        return Enumerable.Range(1, used.Count + 1).Select(number => number == 1 ? stem : $"{stem}-{number}")
+            .First(name => !used.Contains(name));
+    }
+
+    public static Refusal? Check(string displayName) =>
+        displayName.Trim().Length is 0 or > DisplayNameLengthMax || displayName.Any(char.IsControl)
+            ? Refusal.Invalid("The name", $"Use 1 to {DisplayNameLengthMax} characters and no control characters.")
+            : null;
+
+    public static bool IsColor(string? text) =>
+        text is ['#', .. { Length: 6 or 8 } digits] && digits.All(char.IsAsciiHexDigit);
+
+    /// <summary>Translates the result of a change. Returns null if it was made.</summary>
+    public static Refusal? ToRefusal(this CollectionResult result) => result.Outcome switch
+    {
+        CollectionOutcome.Done => null,
+        CollectionOutcome.OverQuota =>
+            Refusal.Conflict("The storage quota is used up", "Free some space or raise the quota, and try again."),
+        CollectionOutcome.TooMany => Refusal.Conflict(
+            "A limit is reached",
+            $"A user can have {CollectionLimits.CollectionsMax} calendars and address books, each with "
+            + $"{CollectionLimits.ItemsMax} items."),
+        CollectionOutcome.NameTaken => Refusal.Conflict("The name is taken", "Choose another name."),
+        CollectionOutcome.InvalidName => Refusal.Invalid("The name", "It must not be empty or contain a slash."),
+        CollectionOutcome.Protected =>
+            Refusal.Conflict("It cannot be removed", "Every user keeps the default calendar and address book."),
+        CollectionOutcome.Unavailable =>
+            new(RefusalKind.Unavailable, "The mailbox is unavailable", "Try again in a moment."),
+        _ => Refusal.Conflict("The collection was changed by another request", "Try again."),
+    };
+}

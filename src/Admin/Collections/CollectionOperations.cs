@@ -1,0 +1,183 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Collections;
+using MailCluster.Actors.Storage;
+using MailCluster.Storage.Collections;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>A user's collections of one kind, and the one that a request has named, if any.</summary>
+internal sealed record CollectionTarget(AccountRecord User, CollectionKind Kind, ImmutableArray<Collection> All)
+{
+    public Collection Named { get; init; } = null!;
+}
+
+/// <summary>Lists, adds, removes and publishes a user's calendars and address books.</summary>
+internal sealed class CollectionOperations(
+    CallerDirectory lookup, ICollectionStore store, CollectionChanges changes, PublicationStore publications,
+    PublicEndpoints endpoints, AuditLog auditLog)
+{
+    public async Task<Outcome<Page<CollectionView>>> ListAsync(
+        Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadMailbox) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        var published = await publications.ListAsync(user.Id.Mailbox, cancellationToken);
+        return new Page<CollectionView>(
+            [
+                .. (await store.ListAsync(user.Id.Mailbox, cancellationToken))
+                    .Where(static each => each.Kind is CollectionKind.Calendar or CollectionKind.AddressBook)
+                    .OrderBy(static each => each.Kind).Select(each => View(caller, user, each, published)),
+            ],
+            null);
+    }
+
+    public async Task<Outcome<CollectionView>> AddAsync(
+        Caller caller, string address, string kind, NewCollection wanted, CancellationToken cancellationToken)
+    {
+        var found = await FindAsync(caller, Permission.ChangeMailbox, address, kind, null, cancellationToken);
+        if ((found.Refusal ?? CollectionNames.Check(wanted.DisplayName)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (wanted.Color is not null && !CollectionNames.IsColor(wanted.Color))
+        {
+            return Refusal.Invalid("The colour", "Use the form #3366FF.");
+        }
+
+        var (user, type, all) = found.Value!;
+        if (wanted.Name is null && CollectionNames.Find(all, type, wanted.DisplayName) is not null)
+        {
+            return Refusal.Conflict("The name is taken", $"{user.Address} has the {type.Noun()} {wanted.DisplayName}.");
+        }
+
+        var properties = Collection.Named(wanted.DisplayName.Trim());
+        var create = new CollectionWrite.Create(
+            type, wanted.Name ?? CollectionNames.Unused(wanted.DisplayName, all.Select(static each => each.Name)),
+            wanted.Color is null ? properties : properties.Add(CollectionProperty.Color, wanted.Color));
+        var result = await changes.ApplyAsync(user.Id.Mailbox, create);
+        if (result.ToRefusal() is { } failure)
+        {
+            return failure;
+        }
+
+        using var audit = caller.Audit($"{type.Word()}.add", user).Set("name", null, create.Name);
+        await auditLog.RecordAsync(audit, cancellationToken);
+        var added = new Collection(user.Id.Mailbox, result.Written[0].Version, type, create.Name);
+        return View(caller, user, added with { Properties = properties }, []);
+    }
+
+    public async Task<Refusal?> RemoveAsync(
+        Caller caller, string address, string kind, string name, CancellationToken cancellationToken)
+    {
+        var found = await FindAsync(caller, Permission.ChangeMailbox, address, kind, name, cancellationToken);
+        if (found.IsRefused || found.Value.Named.IsDefault)
+        {
+            return found.Refusal ?? new CollectionResult(CollectionOutcome.Protected).ToRefusal();
+        }
+
+        var collection = found.Value.Named;
+        using var audit = caller.Audit($"{collection.Kind.Word()}.remove", found.Value.User)
+            .Set("name", collection.Name, null).Set("items", collection.Items, null);
+        await auditLog.RecordAsync(audit, cancellationToken);
+        return (await changes.ApplyAsync(collection.Mailbox, new CollectionWrite.Drop(collection.Id))).ToRefusal();
+    }
+
+    /// <summary>Returns the calendar's secret URL for this view, and creates it if there is none.</summary>
+    public async Task<Outcome<PublicationView>> PublishAsync(
+        Caller caller, string address, string name, string view, CancellationToken cancellationToken)
+    {
+        var found = await FindAsync(
+            caller, Permission.ChangeMailbox, address, CollectionKinds.Calendars, name, cancellationToken);
+        if ((found.Refusal ?? CheckView(view)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (endpoints.WebOrigin is null)
+        {
+            return Refusal.Conflict(
+                "There is no web listener", "Published calendars are served on Web.Bindings. Configure one first.");
+        }
+
+        var (calendar, isBusyOnly) = (found.Value!.Named, view == PublicationView.Busy);
+        using var audit = caller.Audit("calendar.publish", found.Value.User).Set("name", null, calendar.Name)
+            .Set("view", null, view);
+        await publications.AddAsync(calendar, isBusyOnly, cancellationToken);
+        return (await publications.ListAsync(calendar.Mailbox, cancellationToken))
+            .FirstOrDefault(each => each.Collection == calendar.Id && each.IsBusyOnly == isBusyOnly) is { } made
+            ? View(caller, made)
+            : Refusal.Conflict("The calendar was changed by another request", "Try again.");
+    }
+
+    /// <summary>A secret URL is a credential, so the help desk may revoke it too.</summary>
+    public async Task<Refusal?> UnpublishAsync(
+        Caller caller, string address, string name, string view, CancellationToken cancellationToken)
+    {
+        var found = await FindAsync(
+            caller, Permission.ResetPassword, address, CollectionKinds.Calendars, name, cancellationToken);
+        if ((found.Refusal ?? CheckView(view)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        using var audit = caller.Audit("calendar.unpublish", found.Value!.User)
+            .Set("name", found.Value.Named.Name, null).Set("view", view, null);
+        return await publications.RemoveAsync(found.Value.Named, view == PublicationView.Busy, cancellationToken)
+            ? null
+            : new Refusal(RefusalKind.NotFound, "Not published", $"The calendar {name} has no URL for \"{view}\".");
+    }
+
+    /// <summary>Checks the permission, and finds the user and, unless the name is null, the collection.</summary>
+    public async Task<Outcome<CollectionTarget>> FindAsync(
+        Caller caller, Permission permission, string address, string kind, string? name,
+        CancellationToken cancellationToken)
+    {
+        if (caller.Require(permission) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        if (CollectionKinds.Parse(kind) is not { } type)
+        {
+            return Refusal.Invalid("The kind", "Use calendars or contacts.");
+        }
+
+        var all = (await store.ListAsync(user.Id.Mailbox, cancellationToken)).RemoveAll(each => each.Kind != type);
+        return name is null ? new CollectionTarget(user, type, all)
+            : CollectionNames.Find(all, type, name) is { } named
+                ? new CollectionTarget(user, type, all) { Named = named }
+            : Refusal.NotFound(type.Noun(), name);
+    }
+
+    private static Refusal? CheckView(string view) =>
+        view is PublicationView.Full or PublicationView.Busy ? null : Refusal.Invalid("The view", "Use full or busy.");
+
+    private CollectionView View(
+        Caller caller, AccountRecord user, Collection each, IEnumerable<Publication> all) => new(
+        each.Kind.Segment(), each.Name, each.DisplayName, each.IsDefault, each.Items, each.Octets,
+        endpoints.DavUrl is not { } root ? null
+            : $"{root}{(each.Kind == CollectionKind.Calendar ? "calendars" : "addressbooks")}/"
+                + $"{PublicEndpoints.Segment(user.Address)}/{PublicEndpoints.Segment(each.Name)}/",
+        [.. all.Where(one => one.Collection == each.Id).Select(one => View(caller, one))]);
+
+    private PublicationView View(Caller caller, Publication publication) => new(
+        publication.IsBusyOnly ? PublicationView.Busy : PublicationView.Full,
+        caller.May(Permission.ChangeMailbox)
+            ? $"{endpoints.WebOrigin}{CalendarFeeds.Root}/{publication.Secret}.ics"
+            : null);
+}

@@ -1,0 +1,100 @@
+using System.Text;
+using MailCluster.Actors.Collections;
+
+namespace MailCluster.Calendars;
+
+/// <summary>Joins the items of a collection into one .ics or .vcf file, piece by piece.</summary>
+internal sealed class CollectionFile(Collection collection)
+{
+    private const int ZonesMax = 1000;
+
+    /// <summary>The zones that were written: their name in the file, by the name and digest that they had.</summary>
+    private readonly Dictionary<(string Id, string Digest), string> _zones = [];
+
+    /// <summary>Edits each calendar before it is written.</summary>
+    public Action<Component>? Filter { get; init; }
+
+    /// <summary>Further properties of the calendar. Default: its name and colour.</summary>
+    public IEnumerable<ContentLine>? Properties { get; init; }
+
+    public string MediaType => IsCalendar ? "text/calendar; charset=utf-8" : "text/vcard; charset=utf-8";
+
+    public string Extension => IsCalendar ? ".ics" : ".vcf";
+
+    private bool IsCalendar => collection.Kind == CollectionKind.Calendar;
+
+    /// <summary>Starts a file. It may be called again after <see cref="End"/>.</summary>
+    public byte[] Begin()
+    {
+        _zones.Clear();
+        ContentLine[] lines =
+        [
+            ContentLine.Create("BEGIN", "VCALENDAR"), ContentLine.Create("VERSION", "2.0"),
+            ContentLine.Create("PRODID", FreeBusy.ProductId), .. Properties ?? Describe(collection),
+        ];
+        return IsCalendar ? [.. lines.SelectMany(static line => line.Raw.ToArray())] : [];
+    }
+
+    public static IEnumerable<ContentLine> Describe(Collection calendar) =>
+    [
+        ContentLine.CreateText("X-WR-CALNAME", calendar.DisplayName),
+        .. calendar.Properties.TryGetValue(CollectionProperty.Color, out var color)
+            ? new[] { ContentLine.CreateText("X-APPLE-CALENDAR-COLOR", color) }
+            : [],
+    ];
+
+    public byte[] Add(byte[] item)
+    {
+        if (!IsCalendar)
+        {
+            return WithCrLf([AddressCard.Load(item).Root]);
+        }
+
+        var root = CalendarObject.Load(item).Root;
+        Filter?.Invoke(root);
+        var items = root.Children.Where(CalendarObject.IsItem).ToList();
+        return items.Count == 0
+            ? []
+            : WithCrLf([.. root.Children.Where(child => child.Name == "VTIMEZONE" && IsNew(child, items)), .. items]);
+    }
+
+    public byte[] End() => IsCalendar ? "END:VCALENDAR\r\n"u8.ToArray() : [];
+
+    /// <summary>Clients may store bare line feeds. Latin-1 keeps a character whole that a fold has split.</summary>
+    private static byte[] WithCrLf(Component[] components) => Encoding.Latin1.GetBytes(string.Concat(
+        components.SelectMany(static component => Encoding.Latin1.GetString(component.ToBytes())
+            .Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)).Select(static line => line + "\r\n")));
+
+    /// <summary>
+    /// Returns whether the zone must be written. Outlook gives different zones the same made-up name, so such a zone is
+    /// renamed in its items.
+    /// </summary>
+    private bool IsNew(Component zone, List<Component> items)
+    {
+        var id = zone.Text("TZID") ?? "";
+        var key = (Id: id, Digest: _zones.ContainsKey((id, "")) || CalendarZone.Find(id, null) is not null
+            ? ""
+            : string.Concat(zone.Children.Select(LineCleaner.Digest)));
+        var isNew = !_zones.TryGetValue(key, out var name);
+        name ??= _zones.ContainsValue(id) ? $"{id} {key.Digest[..Math.Min(key.Digest.Length, 8)]} {_zones.Count}" : id;
+        if (isNew && _zones.Count < ZonesMax)
+        {
+            _zones[key] = name;
+        }
+
+        if (name != id)
+        {
+            zone.Set(ContentLine.CreateText("TZID", name));
+            foreach (var item in items)
+            {
+                foreach (var line in item.Lines
+                    .Where(line => id.Equals(line.Parameter("TZID"), StringComparison.OrdinalIgnoreCase)).ToList())
+                {
+                    item.Replace(line, line.WithParameter("TZID", name));
+                }
+            }
+        }
+
+        return isNew;
+    }
+}

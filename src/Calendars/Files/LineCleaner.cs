@@ -1,0 +1,162 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Unicode;
+using MailCluster.Shared.Text;
+using MimeKit.Encodings;
+
+namespace MailCluster.Calendars;
+
+/// <summary>Rewrites the lines of an imported file in UTF-8, with CRLF and without quoted-printable.</summary>
+/// <param name="charset">The encoding of text that is neither UTF-8 nor labelled. Null means unknown.</param>
+internal sealed class LineCleaner(Encoding? charset)
+{
+    private const string UnknownCharset =
+        "Its text is not in UTF-8. Name the file's character set, such as windows-1251 or shift_jis.";
+
+    private string? _guessed;
+
+    public IEnumerable<string> Warnings => _guessed is null ? [] :
+    [
+        $"The file is not in UTF-8 and was read as Windows-1252, as in \"{_guessed}\". If that looks wrong, name the "
+        + "file's character set.",
+    ];
+
+    /// <summary>
+    /// Returns a digest of the content, which serves as the UID of an item that has none. Properties that change with
+    /// every export are left out, so a second export of the same item gets the same UID.
+    /// </summary>
+    public static string Digest(Component component) => Convert.ToHexStringLower(
+        SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', component.Lines
+            .Where(static line => line.Name is not
+                ("UID" or "DTSTAMP" or "CREATED" or "LAST-MODIFIED" or "REV" or "PRODID" or "VERSION"))
+            .Select(static line => line.ToString()).Order(StringComparer.Ordinal)))),
+        0, 16);
+
+    public static ContentLine Rewrite(ContentLine line, string value, IEnumerable<ContentParameter> parameters) =>
+        ContentLine.Create(line.Group is null ? line.Name : $"{line.Group}.{line.Name}", value, parameters);
+
+    /// <summary>vCard 2.1 may give an encoding without the parameter's name, which is then read as a type.</summary>
+    public static bool IsEncoding(ContentParameter parameter, string encoding) =>
+        parameter.Name is "ENCODING" or "TYPE" && parameter.Raw.Equals(encoding, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Returns a clean copy, which lacks the lines that could not be read.</summary>
+    public Component Clean(Component component, out string? problem)
+    {
+        problem = component.FindProblem();
+        var copy = new Component(component.Name);
+        foreach (var line in component.Lines.Where(static line => line.Name.Length > 0))
+        {
+            if (Clean(line) is { } clean)
+            {
+                copy.Add(clean);
+            }
+            else
+            {
+                problem ??= UnknownCharset;
+            }
+        }
+
+        foreach (var child in component.Children)
+        {
+            copy.Add(Clean(child, out var inner));
+            problem ??= inner;
+        }
+
+        return copy;
+    }
+
+    /// <summary>Returns null if the character set cannot be determined.</summary>
+    public ContentLine? Clean(ContentLine line)
+    {
+        var isQuoted = line.Parameters.Any(static parameter => IsEncoding(parameter, "QUOTED-PRINTABLE"));
+        var label = line.Parameter("CHARSET");
+        if (!isQuoted && label is null && Utf8.IsValid(line.Raw.Span))
+        {
+            return Rewrite(line, WithoutControls(line.Value), line.Parameters);
+        }
+
+        // Parsed again with one character for each byte, so that the value can be decoded after unfolding.
+        var raw = line.Raw.Span.TrimStart(Encoding.UTF8.Preamble);
+        if (ContentReader.Parse(Encoding.UTF8.GetBytes("BEGIN:X\r\n" + Encoding.Latin1.GetString(raw)))
+            is not [{ Lines: [var bytes, ..] }, ..])
+        {
+            return null;
+        }
+
+        var parameters = new List<ContentParameter>();
+        foreach (var each in bytes.Parameters.Where(static each => each.Name != "CHARSET"
+            && !IsEncoding(each, "QUOTED-PRINTABLE") && !IsEncoding(each, "8BIT")))
+        {
+            if (Decode(Encoding.Latin1.GetBytes(each.Raw), label: null, isLabelCertain: false) is not { } text)
+            {
+                return null;
+            }
+
+            parameters.Add(each with { Raw = text });
+        }
+
+        var octets = Encoding.Latin1.GetBytes(bytes.Value);
+        return Decode(isQuoted ? Unquote(octets) : octets, label, isQuoted || Ascii.IsValid(octets)) is { } value
+            ? Rewrite(line, WithoutControls(value.Replace("\r\n", "\n", StringComparison.Ordinal)), parameters)
+            : null;
+    }
+
+    private static byte[] Unquote(byte[] text)
+    {
+        var decoder = new QuotedPrintableDecoder();
+        var output = new byte[decoder.EstimateOutputLength(text.Length)];
+        return output[..decoder.Decode(text, 0, text.Length, output)];
+    }
+
+    /// <summary>Outlook writes a vertical tab for a line break. Other control characters become spaces.</summary>
+    private static string WithoutControls(string text) => !text.AsSpan().ContainsAnyInRange('\0', '\x1F')
+        ? text
+        : string.Concat(text.Select(static each => each switch
+        {
+            '\r' or '\n' or '\v' => '\n',
+            < ' ' and not '\t' => ' ',
+            _ => each,
+        }));
+
+    /// <summary>Western text has few accented letters in a row, unlike Cyrillic, Greek or East Asian text.</summary>
+    private static bool LooksWestern(byte[] octets)
+    {
+        var run = 0;
+        foreach (var octet in octets)
+        {
+            run = octet < 0x80 ? 0 : run + 1;
+            if (run > 3 || octet is 0x81 or 0x8D or 0x8F or 0x90 or 0x9D)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <param name="isLabelCertain">False if an editor may have saved the text as UTF-8 and left the label.</param>
+    private string? Decode(byte[] octets, string? label, bool isLabelCertain)
+    {
+        var labelled = MailCharset.Find(label) is { CodePage: not 65001 } found ? found : null;
+        if (Utf8.IsValid(octets) && (labelled is null || !isLabelCertain))
+        {
+            return Encoding.UTF8.GetString(octets);
+        }
+
+        if ((labelled ?? charset) is { } known)
+        {
+            return known.GetString(octets) is var text && !text.Contains('\uFFFD', StringComparison.Ordinal)
+                ? text
+                : null;
+        }
+
+        if (!LooksWestern(octets))
+        {
+            return null;
+        }
+
+        var guess = MailCharset.Western.GetString(octets);
+        _guessed ??= ContentProblem.Excerpt(guess[Math.Max(Array.FindIndex(octets, static b => b > 0x7F) - 20, 0)..]);
+        return guess;
+    }
+}
