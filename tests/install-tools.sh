@@ -49,7 +49,9 @@ needs() {
       echo /usr/share/roundcube/plugins/managesieve/managesieve.php:roundcube-plugins
       echo /usr/share/php/Net/Sieve.php:php-net-sieve ;;
     policy) echo "${basics[@]}" smtp-source:postfix ;;
-    calendars) echo "${basics[@]}" ;;
+    calendars)
+      echo "${basics[@]}" vdirsyncer:vdirsyncer khal:khal /usr/lib/python3/dist-packages/caldav:python3-caldav
+      echo thunderbird:thunderbird krb5kdc:krb5-kdc kadmin.local:krb5-admin-server kinit:krb5-user ;;
     sending) echo "${basics[@]}" ;;
     objects) echo "${basics[@]}" ;;
     load | packages | upgrades) echo "${basics[@]}" ;;

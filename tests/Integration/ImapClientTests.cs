@@ -15,6 +15,7 @@ public sealed class ImapClientTests(ImapNode fixture) : IClassFixture<ImapNode>
     private Node Node => fixture.Running;
 
     [Fact]
+    [Trait("Requirement", "OFFINT-01")]
     public void Python_s_imaplib_uses_every_command_it_has()
     {
         Tool.Require("python3");
@@ -83,6 +84,7 @@ public sealed class ImapClientTests(ImapNode fixture) : IClassFixture<ImapNode>
     }
 
     [Fact]
+    [Trait("Requirement", "OFFINT-01")]
     public void Mbsync_keeps_a_maildir_and_the_mailbox_the_same_from_both_sides()
     {
         Tool.Require("mbsync");
