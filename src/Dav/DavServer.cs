@@ -116,6 +116,20 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
         return error?.SendAsync(http.Response) ?? Task.CompletedTask;
     }
 
+    /// <summary>The answer is the same whether or not the other user and the resource exist.</summary>
+    private static async Task<DavError?> DenyAsync(DavRequest request)
+    {
+        var method = request.Http.Request.Method;
+
+        // RFC 4791 §7.10.
+        return method == "REPORT"
+            && (await RequestBody.ReadXmlAsync(request.Http)).Root?.Name == Name.CalDav("free-busy-query")
+            ? DavError.NotFound
+            : DavError.NeedsPrivilege(
+                request.Path.Href, method is "GET" or "HEAD" or "OPTIONS" or "PROPFIND" or "REPORT" ? "read" : "write",
+                "Only their owner has access to calendars and contacts.");
+    }
+
     private static string AllowedAt(DavPath path) => CommonMethods + path switch
     {
         { Place: Place.Item } => ", PUT, DELETE, COPY, MOVE",
@@ -147,9 +161,8 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
         var path = DavPath.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         var request = new DavRequest(http, path, user, services);
         var name = http.Request.Method;
-        error = await request.IsForeignAsync(path) ? DavError.NeedsPrivilege(
-                path.Href, name is "GET" or "HEAD" or "OPTIONS" or "PROPFIND" or "REPORT" ? "read" : "write",
-                "Only their owner has access to calendars and contacts.")
+        error = await request.IsForeignAsync(path)
+                ? await _slots.RunAsync(user.Account, () => DenyAsync(request), http.RequestAborted)
             : request.Depth < 0 ? DavError.BadRequest("The Depth header must be 0, 1 or infinity.")
             : request.Header("Content-Encoding") is not (null or "identity")
                 ? new(StatusCodes.Status415UnsupportedMediaType, "A request cannot be compressed.")

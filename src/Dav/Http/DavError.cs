@@ -37,14 +37,9 @@ internal sealed record DavError(int Status, string Text, Element? Condition = nu
                 Name.Dav("resource"), Element.Href(href),
                 new Element(Name.Dav("privilege"), new Element(Name.Dav(privilege))))));
 
-    public Task SendAsync(HttpResponse response)
+    public async Task SendAsync(HttpResponse response)
     {
-        if (Status == StatusCodes.Status304NotModified)
-        {
-            response.StatusCode = Status;
-            return Task.CompletedTask;
-        }
-
+        response.StatusCode = Status;
         if (Status is StatusCodes.Status503ServiceUnavailable or StatusCodes.Status429TooManyRequests)
         {
             response.Headers.RetryAfter = "10";
@@ -52,12 +47,15 @@ internal sealed record DavError(int Status, string Text, Element? Condition = nu
 
         if (Condition is not null)
         {
-            // Clients ignore elements that they do not know (RFC 4918 §17).
-            var description = new Element(new Name("urn:mailcluster:dav", "description"), Element.Writable(Text));
-            return XmlResponse.SendAsync(response, Status, Name.Dav("error"), [Condition, description]);
+            // The text is a comment, because every child element counts as a condition (RFC 4918 §14.5).
+            using var output = new XmlResponse(response, Status, Name.Dav("error"));
+            await output.AddAsync(Condition);
+            output.AddComment(Text);
+            await output.CompleteAsync();
         }
-
-        return Results.Text(Text + "\n", "text/plain; charset=utf-8", statusCode: Status)
-            .ExecuteAsync(response.HttpContext);
+        else if (Status != StatusCodes.Status304NotModified)
+        {
+            await Results.Text(Text + "\n", "text/plain; charset=utf-8").ExecuteAsync(response.HttpContext);
+        }
     }
 }

@@ -48,11 +48,11 @@ internal static class OutboxPost
     {
         var response = new Element(
             Name.CalDav("response"),
-            new Element(Name.CalDav("recipient"), Element.Href(Element.Writable(answer.Recipient))),
+            new Element(Name.CalDav("recipient"), Element.Href(answer.Recipient)),
             new Element(Name.CalDav("request-status"), answer.Status));
         if (answer.Data is { } data)
         {
-            response.Add(new Element(DataRequest.CalendarData, Element.Writable(Encoding.UTF8.GetString(data))));
+            response.Add(new Element(DataRequest.CalendarData, Encoding.UTF8.GetString(data)));
         }
 
         return response;

@@ -36,7 +36,7 @@ internal static class DeadProperties
             return ElementReader.ReadStored(value);
         }
 
-        var element = new Element(name, Element.Writable(value));
+        var element = new Element(name, value);
         return stored.TryGetValue(LanguagePrefix + key, out var tag) ? element.With(Element.Language, tag) : element;
     }
 

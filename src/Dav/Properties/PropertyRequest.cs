@@ -19,7 +19,7 @@ internal sealed class PropertyRequest
     private readonly bool _isMinimal;
     private readonly DataRequest? _data;
     private (long Used, long? Limit)? _quota;
-    private IReadOnlyList<string>? _addresses;
+    private List<string>? _addresses;
     private (long Collection, CalendarZone? Zone)? _zone;
 
     /// <param name="parent">The element that contains prop, allprop or propname. Without any, all are returned.</param>
@@ -130,7 +130,7 @@ internal sealed class PropertyRequest
         }
         else if (name == LiveProperties.Addresses)
         {
-            _addresses ??= [.. await Request.Services.Users.ListAddressesAsync(Request.User)];
+            _addresses ??= await Request.Services.Users.ListAddressesAsync(Request.User);
         }
 
         return (resource.Is(live.Kinds) ? live.Read(this, resource) : null) switch

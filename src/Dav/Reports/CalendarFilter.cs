@@ -32,8 +32,12 @@ internal sealed class CalendarFilter : FilterReader
     /// <summary>Every match has an instance in this range, so the store can skip other items.</summary>
     public TimeRange? Window { get; }
 
-    /// <exception cref="CalendarLimitException">The object has too many instances to decide.</exception>
-    public bool Matches(CalendarObject calendar) => _test(new(calendar, calendar.Root, null));
+    /// <exception cref="CalendarLimitException">The object is too large to decide.</exception>
+    public bool Matches(CalendarObject calendar)
+    {
+        StartItem();
+        return _test(new(calendar, calendar.Root, null));
+    }
 
     protected override void Invalid(string text) => Fail("valid-filter", text);
 

@@ -18,7 +18,12 @@ internal sealed class CardFilter : FilterReader
         }
     }
 
-    public bool Matches(AddressCard card) => _test(card);
+    /// <exception cref="CalendarLimitException">The card is too large to decide.</exception>
+    public bool Matches(AddressCard card)
+    {
+        StartItem();
+        return _test(card);
+    }
 
     protected override void Invalid(string text) => Fail("supported-filter", text);
 
@@ -38,6 +43,6 @@ internal sealed class CardFilter : FilterReader
                     new Predicate<(ContentLine Line, string Text)>(found => test(found.Line))),
             ],
             IsAnyOf(filter, "anyof"));
-        return card => card.Find(name).Any(matches.Invoke);
+        return card => card.Find(name).Any(found => matches((found.Line, Charge(found.Text))));
     }
 }

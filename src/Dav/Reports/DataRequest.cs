@@ -64,23 +64,24 @@ internal sealed class DataRequest
         return Decode(root.ToBytes());
     }
 
-    private static string Decode(ReadOnlySpan<byte> data) =>
-        Element.Writable(Encoding.UTF8.GetString(data)).TrimStart('\uFEFF');
+    private static string Decode(ReadOnlySpan<byte> data) => Encoding.UTF8.GetString(data).TrimStart('\uFEFF');
+
+    /// <summary>Replaces each line with the result of <paramref name="edit"/>, and drops it if that is null.</summary>
+    private static void EditLines(Component component, Func<ContentLine, ContentLine?> edit)
+    {
+        var lines = component.Lines.Select(edit).OfType<ContentLine>().ToList();
+        component.RemoveLines(static _ => true);
+        lines.ForEach(line => component.Add(line));
+    }
 
     /// <summary>A client may fold a line within a character (RFC 5545 §3.1), which XML cannot carry.</summary>
     private static void Refold(Component component)
     {
-        foreach (var name in component.Lines.Where(IsSplit).Select(static line => line.Name).Distinct().ToList())
-        {
-            component.Edit(name, static line => IsSplit(line) ? line.WithValue(line.Value) : line);
-        }
-
+        EditLines(component, static line => Utf8.IsValid(line.Raw.Span) ? line : line.WithValue(line.Value));
         foreach (var child in component.Children)
         {
             Refold(child);
         }
-
-        static bool IsSplit(ContentLine line) => !Utf8.IsValid(line.Raw.Span);
     }
 
     private TimeRange? RangeOf(Element request, string local)
@@ -130,13 +131,7 @@ internal sealed class DataRequest
 
         public void Apply(Component component)
         {
-            component.RemoveLines(line => WantsValue(line) is null);
-            foreach (var name in component.Lines.Where(line => WantsValue(line) == false)
-                .Select(static line => line.Name).Distinct().ToList())
-            {
-                component.Edit(name, line => WantsValue(line) == false ? line.WithValue("") : line);
-            }
-
+            EditLines(component, line => WantsValue(line) is { } value ? value ? line : line.WithValue("") : null);
             component.RemoveChildren(child => _children?.ContainsKey(child.Name) == false);
             foreach (var child in component.Children)
             {

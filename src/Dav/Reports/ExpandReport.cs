@@ -8,7 +8,7 @@ namespace MailCluster.Dav.Reports;
 internal sealed class ExpandReport(PropertyRequest properties)
 {
     /// <summary>Properties can refer to each other, so the result could grow exponentially with the nesting.</summary>
-    private const int StepsMax = 1000;
+    private const int StepsMax = 5000;
 
     private static readonly Name Property = Name.Dav("property");
 
@@ -22,10 +22,10 @@ internal sealed class ExpandReport(PropertyRequest properties)
         }
 
         var properties = new PropertyRequest(request, null);
+        var report = new ExpandReport(properties);
         using var listing = new Listing(properties);
         foreach (var resource in request.Depth > 0 ? (await request.ListAsync(target)).Prepend(target) : [target])
         {
-            var report = new ExpandReport(properties);
             var response = await report.ExpandAsync(resource, body);
             if (report._steps > StepsMax)
             {

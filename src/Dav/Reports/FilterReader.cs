@@ -17,6 +17,7 @@ internal abstract class FilterReader(string space, string defaultCollation)
     public static readonly string[] Collations = ["i;ascii-casemap", "i;octet", "i;unicode-casemap"];
 
     private int _tests;
+    private WorkBudget _budget = new();
 
     public DavError? Error { get; private set; }
 
@@ -28,6 +29,17 @@ internal abstract class FilterReader(string space, string defaultCollation)
 
     protected void Fail(string condition, string text) =>
         Error ??= DavError.Forbidden(new Name(space, condition), text);
+
+    /// <summary>Gives the next item about five seconds of CPU.</summary>
+    protected void StartItem() => _budget = new(10 * CalendarLimits.MaxSteps);
+
+    /// <summary>Counts the work of decoding or comparing a value.</summary>
+    /// <exception cref="CalendarLimitException">The item has used up its time.</exception>
+    protected string Charge(string value)
+    {
+        _budget.Spend(20 + (value.Length / 64));
+        return value;
+    }
 
     protected abstract void Invalid(string text);
 
@@ -111,7 +123,7 @@ internal abstract class FilterReader(string space, string defaultCollation)
             Invalid("A text-match has an unknown match-type or negate-condition.");
         }
 
-        return values => values.Any(test!) != (negation == "yes");
+        return values => values.Select(Charge).Any(test!) != (negation == "yes");
     }
 
     private void CountTest()

@@ -36,7 +36,7 @@ internal sealed class Listing(PropertyRequest properties) : IDisposable
             : _request.Store.ReadAsync(parent.Collection!, items, _request.Aborted))
         {
             var start = _clock.Start();
-            if (matches?.Invoke(item) == false)
+            if (matches is not null && !MayMatch(item, matches))
             {
                 await _clock.StopAsync(start);
             }
@@ -82,6 +82,19 @@ internal sealed class Listing(PropertyRequest properties) : IDisposable
     }
 
     public void Dispose() => _output.Dispose();
+
+    private static bool MayMatch(CollectionItem item, Predicate<CollectionItem> matches)
+    {
+        try
+        {
+            return matches(item);
+        }
+        catch (CalendarLimitException)
+        {
+            // One such item must not hide the whole collection. The client can evaluate it itself.
+            return true;
+        }
+    }
 
     private async ValueTask<Element> ResponseAsync(Resource item, string href)
     {

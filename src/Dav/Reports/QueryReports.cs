@@ -28,15 +28,7 @@ internal static class QueryReports
         {
             var calendar = CalendarObject.Load(item.Data);
             calendar.FloatingZone = properties.ZoneOf(collection);
-            try
-            {
-                return filter.Matches(calendar);
-            }
-            catch (CalendarLimitException)
-            {
-                // One such series must not hide the whole calendar. The client can evaluate it itself.
-                return true;
-            }
+            return filter.Matches(calendar);
         }
 
         return properties.Error ?? filter.Error
@@ -73,9 +65,9 @@ internal static class QueryReports
                 var start = clock.Start();
                 var calendar = CalendarObject.Load(item.Data);
                 calendar.FloatingZone = zones.ZoneOf(parent.Collection!);
-                busy.Add(calendar);
+                var isAdded = TryAdd(busy, calendar);
                 await clock.StopAsync(start);
-                if (clock.IsUsedUp)
+                if (!isAdded || clock.IsUsedUp)
                 {
                     return WorkClock.TooMuch;
                 }
@@ -85,6 +77,19 @@ internal static class QueryReports
         await Results.Text(busy.ToCalendar(request.Services.Time.GetUtcNow()).ToBytes(), "text/calendar; charset=utf-8")
             .ExecuteAsync(request.Http);
         return null;
+    }
+
+    private static bool TryAdd(FreeBusy busy, CalendarObject calendar)
+    {
+        try
+        {
+            busy.Add(calendar);
+            return true;
+        }
+        catch (CalendarLimitException)
+        {
+            return false;
+        }
     }
 
     private static ItemFilter WindowOf(TimeRange? range) => range is { } window

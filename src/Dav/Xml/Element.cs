@@ -65,23 +65,11 @@ internal sealed class Element(Name name)
             }
             else
             {
-                writer.WriteString((string)part);
+                writer.WriteString(Writable((string)part));
             }
         }
 
         writer.WriteEndElement();
-    }
-
-    /// <summary>Replaces the characters that XML 1.0 §2.2 cannot carry with U+FFFD.</summary>
-    public static string Writable(string text)
-    {
-        if (!text.AsSpan().ContainsAnyInRange('\0', '\b') && !text.AsSpan().ContainsAnyInRange('\x0E', '\x1F')
-            && text.AsSpan().IndexOfAny("\v\f\uFFFE\uFFFF") < 0)
-        {
-            return text;
-        }
-
-        return string.Concat(text.Select(static c => XmlConvert.IsXmlChar(c) || char.IsSurrogate(c) ? c : '\uFFFD'));
     }
 
     public override string ToString()
@@ -94,5 +82,17 @@ internal sealed class Element(Name name)
         }
 
         return text.ToString();
+    }
+
+    /// <summary>Replaces the characters that XML 1.0 §2.2 cannot carry with U+FFFD.</summary>
+    public static string Writable(string text)
+    {
+        if (!text.AsSpan().ContainsAnyInRange('\0', '\b') && !text.AsSpan().ContainsAnyInRange('\x0E', '\x1F')
+            && text.AsSpan().IndexOfAny("\v\f\uFFFE\uFFFF") < 0)
+        {
+            return text;
+        }
+
+        return string.Concat(text.Select(static c => XmlConvert.IsXmlChar(c) || char.IsSurrogate(c) ? c : '\uFFFD'));
     }
 }

@@ -37,7 +37,7 @@ internal static class ElementReader
         {
             using var stream = new MemoryStream(document.Array!, document.Offset, document.Count);
             using var reader = XmlReader.Create(stream, Settings);
-            problem = "The XML is nested too deeply, or has an overlong name.";
+            problem = "The XML is nested too deeply, or has an overlong or reserved name.";
             return Read(reader);
         }
         catch (XmlException e)
@@ -66,7 +66,8 @@ internal static class ElementReader
         {
             switch (reader.NodeType)
             {
-                case XmlNodeType.Element when open.Count == DepthMax || IsOverlong(reader):
+                case XmlNodeType.Element when open.Count == DepthMax || IsOverlong(reader)
+                    || reader.NamespaceURI == Declarations:
                     return null;
                 case XmlNodeType.Element:
                     var element = new Element(new Name(reader.NamespaceURI, reader.LocalName));

@@ -61,6 +61,8 @@ internal sealed class XmlResponse : IDisposable
         return _buffer.Length < ChunkBytes ? ValueTask.CompletedTask : SendChunkAsync();
     }
 
+    public void AddComment(string text) => _writer.WriteComment($" {Element.Writable(text)} ");
+
     public ValueTask CompleteAsync()
     {
         _writer.WriteEndElement();

@@ -105,6 +105,7 @@ public sealed class DavAccessTests(DavNode node)
         Assert.Equal(
             "a.ics:404",
             (await bob.ReportAsync(bob.Calendar, "C:calendar-multiget", $"<href>{ann.Calendar}a.ics</href>")).Members);
+        Assert.Equal(404, (await bob.ReportAsync(ann.Calendar, "C:free-busy-query", "")).Status);
         Assert.Equal(ann.Address, (await bob.FindAsync(ann.Principal, "<displayname/>"))["displayname"]);
         Assert.Equal(404, (await eve.FindAsync(ann.Principal, "<displayname/>")).Status);
         var found = await bob.ReportAsync(
@@ -119,7 +120,7 @@ public sealed class DavAccessTests(DavNode node)
     {
         using var ann = await node.NewUserAsync();
         const string Owner = "<property name='owner'>";
-        var doubling = Enumerable.Range(0, 10)
+        var doubling = Enumerable.Range(0, 12)
             .Aggregate("", (inner, _) => $"{Owner}{inner}</property>{Owner}{inner}</property>");
 
         var expanded = await ann.ReportAsync(

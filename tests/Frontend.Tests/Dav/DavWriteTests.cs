@@ -91,6 +91,8 @@ public sealed class DavWriteTests(DavNode node)
         string[] refused =
         [
             "<!DOCTYPE a [<!ENTITY b 'c'>]>" + Find, Find[..^3], "<propfind xmlns='DAV:'/>", "<a:propfind/>",
+            Find.Replace("displayname", "xmlns:a", StringComparison.Ordinal),
+            "<?xml version='1.0' encoding='unknown'?>" + Find,
             Find.Replace("<displayname/>", string.Concat(Enumerable.Repeat("<a>", 9000))
                 + string.Concat(Enumerable.Repeat("</a>", 9000)), StringComparison.Ordinal),
         ];
@@ -176,6 +178,21 @@ public sealed class DavWriteTests(DavNode node)
         Assert.Equal("204", (await ann.SendAsync("DELETE", $"{ann.Home}todo/")).Outcome);
         Assert.Equal("404", (await ann.SendAsync("GET", $"{ann.Home}todo/b")).Outcome);
         Assert.Equal("403 default-calendar-needed", (await ann.SendAsync("DELETE", ann.Calendar)).Outcome);
+    }
+
+    [Fact]
+    public async Task Text_that_XML_cannot_carry_does_not_break_a_listing()
+    {
+        using var ann = await node.NewUserAsync();
+        var calendar = $"{ann.Home}a%EF%BF%BE/";
+        var data = Encoding.Latin1.GetBytes(Event("a", "DTSTART:20300107T100000Z\nSUMMARY:caf\u00C3\n \u00A9"));
+        await ann.SendAsync("MKCALENDAR", calendar);
+        await ann.SendAsync("PUT", $"{calendar}a", data);
+
+        var listed = await ann.FindAsync(calendar, "<displayname/><C:calendar-data/>", "1");
+
+        Assert.Equal("a\uFFFD", listed["displayname"]);
+        Assert.Contains("SUMMARY:café\r\n", listed.All("calendar-data").Last().Value, StringComparison.Ordinal);
     }
 
     [Fact]
