@@ -26,6 +26,9 @@ internal sealed record DavPath(
 {
     public const string Prefix = "/dav/";
 
+    /// <summary>Clients name an item after its UID, which may contain a slash. A stored name cannot.</summary>
+    private const char StoredSlash = '\u2215';
+
     public static readonly DavPath Root = new(Place.Root);
     public static readonly DavPath Principals = new(Place.Principals);
     private static readonly DavPath Nowhere = new(Place.Nowhere);
@@ -59,11 +62,19 @@ internal sealed record DavPath(
             path = path.IndexOf('/', scheme + 3) is > 0 and var start ? path[start..] : "/";
         }
 
-        var parts = Array.ConvertAll(path.Split('/', StringSplitOptions.RemoveEmptyEntries), Uri.UnescapeDataString);
+        var parts = Array.ConvertAll(
+            path.Split('/', StringSplitOptions.RemoveEmptyEntries),
+            static part => Uri.UnescapeDataString(part).Replace('/', StoredSlash));
         if (parts is not [var first, .. var rest] || !first.Equals("dav", StringComparison.OrdinalIgnoreCase)
             || Array.Exists(rest, static part => part is "." or ".." || part.Any(char.IsControl)))
         {
             return parts is [] ? new(Place.Host) : Nowhere;
+        }
+
+        // An address may contain a slash, and is not a stored name.
+        if (rest.Length > 1)
+        {
+            rest[1] = rest[1].Replace(StoredSlash, '/');
         }
 
         var isContacts = rest is ["addressbooks", ..];
@@ -94,5 +105,5 @@ internal sealed record DavPath(
 
     /// <summary>"@" stays as it is, because clients compare hrefs with the URLs that they built themselves.</summary>
     private static string Escape(string name) =>
-        Uri.EscapeDataString(name).Replace("%40", "@", StringComparison.Ordinal);
+        Uri.EscapeDataString(name.Replace(StoredSlash, '/')).Replace("%40", "@", StringComparison.Ordinal);
 }

@@ -23,7 +23,7 @@ internal static class WriteErrors
         CollectionOutcome.NameTaken => DavError.Forbidden(
             Name.Dav("resource-must-be-null"), "A collection with this name exists already."),
         CollectionOutcome.InvalidName => DavError.Forbidden(
-            $"A name or UID may have at most {CollectionLimits.NameOctetsMax} bytes, and a name cannot contain \"/\"."),
+            $"A name or UID may have at most {CollectionLimits.NameOctetsMax} bytes."),
         CollectionOutcome.Protected when target.IsContacts => DavError.Forbidden(
             "The default address book cannot be deleted or moved."),
         CollectionOutcome.Protected => DavError.Forbidden(

@@ -13,7 +13,7 @@ public sealed class DavWriteTests(DavNode node)
     public async Task An_item_keeps_its_bytes_and_obeys_conditional_headers()
     {
         using var ann = await node.NewUserAsync();
-        var path = $"{ann.Calendar}caf%C3%A9%20%25.ics";
+        var path = $"{ann.Calendar}caf%C3%A9%20%25%2F.ics";
         var data = Event("a", "dtstart:20300107T100000Z\nX-OWN;x=\"1\":<&>\n ]]> é");
         async Task<int> StatusAsync(string method, string header) =>
             (await ann.SendAsync(method, path, method == "PUT" ? data : "", header)).Status;
