@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that the named test suites need and that are missing. Called by ./test.sh.
 # When not run as root, it prints the command to install them instead.
-# Debian has no Helm or Kubernetes servers, so the group "kubernetes" gets them from conda-forge.
+# Debian has no Helm or Kubernetes servers, so the group "kubernetes" gets them from conda-forge. So do the groups
+# "objects" and "upgrades" for Garage, an S3 server.
 #
 #   tests/install-tools.sh SUITE...
 set -euo pipefail
@@ -87,6 +88,25 @@ install_kubernetes_tools() {
 }
 
 if [[ " $* " == *" kubernetes "* ]]; then install_kubernetes_tools; fi
+
+# tests/Testing/S3Server.cs looks for the program in this directory, and then on PATH.
+install_garage() {
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster/objects output
+  if [ -x "$prefix/bin/garage" ] || is_installed garage; then return; fi
+  if ! command -v micromamba >/dev/null; then
+    echo "The S3 tests are skipped because garage is missing."
+    echo "Put it on PATH, or install micromamba and run the tests again. With conda, run:"
+    echo "  conda create -p $prefix -c conda-forge 'garage>=2'"
+    return
+  fi
+  echo "Installing in $prefix: garage"
+  if ! output=$(micromamba create -y -q -p "$prefix" -c conda-forge 'garage>=2' 2>&1); then
+    tail -n 20 <<<"$output"
+    echo "Garage could not be installed. The tests that need it will fail."
+  fi
+}
+
+if [[ " $* " == *" objects "* || " $* " == *" upgrades "* ]]; then install_garage; fi
 
 # The console's tests run axe-core in the browser. It is not in Debian, so it comes from npm.
 install_axe() {

@@ -82,6 +82,7 @@ internal static class AdminFeatures
             SearchCommand.AddTo),
         new([typeof(TraceOperations), typeof(DomainOwners)], TraceEndpoints.Map, () => TraceJson.Default,
             TraceCommand.AddTo),
+        new([typeof(BodyOperations)], BodyEndpoints.Map, () => BodyJson.Default, null),
         new([typeof(ClusterOperations)], ClusterEndpoints.Map, () => ClusterJson.Default, ClusterCommand.AddTo),
     ];
 }

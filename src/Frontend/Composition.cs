@@ -77,6 +77,7 @@ internal static class Composition
                 var tenants = await RemoteMail.TenantsAsync(options.Outbound.Routes, store.Tenants);
                 var builder = Describe(options, foundation, store, cluster, tenants, http, time);
                 await builder.Services.AddSecretsAsync(options, store, cluster, foundation.Loggers, time);
+                await builder.Services.AddBodiesAsync(options, store, foundation.Meters, foundation.Loggers, time);
                 builder.Services.AddSingleton(await actors);
                 return new Node(options, foundation, store, cluster, Build(builder), http);
             }

@@ -71,6 +71,7 @@ internal sealed class Node(
             app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
         _ = app.Services.GetRequiredService<Actors.Policy.PolicyMetrics>();
         _ = app.Services.GetRequiredService<AcmeMetrics>();
+        _ = app.Services.GetRequiredService<Storage.Bodies.BodyStorage>();
         _ = app.Services.GetRequiredService<Admin.DirectoryMetrics>();
         if (cluster is null)
         {

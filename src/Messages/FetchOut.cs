@@ -15,6 +15,9 @@ namespace MailCluster.Messages;
 internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, MessageCache cache, ILogger log)
     : IOutgoing
 {
+    /// <summary>FETCH gives up after this many unreadable objects, because each can take a timeout.</summary>
+    private const int UnavailableMax = 4;
+
     private readonly FetchItemWriter _items = new(fetch);
     private readonly FetchPieces _pieces = new();
     private readonly TextsAhead _ahead = new(bodies);
@@ -41,6 +44,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     private int _sectionsLeft;
 
     private int _next;
+    private int _unavailable;
 
     /// <summary>Messages before this index have already been looked up in the store's cache.</summary>
     private int _lookedUp;
@@ -59,6 +63,9 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
     /// <summary>True if a part could not be decoded because its transfer encoding is unknown.</summary>
     public bool IsAnyUnknown { get; private set; }
+
+    /// <summary>True if a message was skipped because its object is out of reach.</summary>
+    public bool IsAnyUnavailable => _unavailable > 0;
 
     /// <summary>The UIDs of messages whose header was downgraded to US-ASCII; null if there are none.</summary>
     public List<uint>? Downgraded { get; private set; }
@@ -116,6 +123,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
     public async ValueTask<bool> ReadAsync()
     {
+        var (isInLiteral, isInResponse) = (!_pieces.IsEmpty, _sectionsLeft > 0);
         try
         {
             if (!_pieces.IsEmpty)
@@ -145,7 +153,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         catch (StoreUnavailableException e)
         {
             MessagesLog.StoreUnavailable(log, e.Message);
-            return false;
+            return !isInLiteral && e.InnerException is ObjectStoreException && Skip(isInResponse);
         }
     }
 
@@ -153,6 +161,19 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     {
         _ahead.Release();
         _pieces.Release();
+    }
+
+    /// <summary>Leaves out the rest of a message whose object cannot be read. The command then ends with NO.</summary>
+    private bool Skip(bool isInResponse)
+    {
+        // After a failed run, its first message is read on its own.
+        if (_download is not { IsBegun: true })
+        {
+            _pieces.Add(isInResponse ? ")\r\n"u8.ToArray() : default);
+            (_sectionsLeft, _next) = (0, ++_unavailable < UnavailableMax ? _next : fetch.Places.Length);
+        }
+
+        return true;
     }
 
     /// <summary>Writes the next response from cached data. Returns false if the message has to be read.</summary>
@@ -194,7 +215,14 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         _showsText ? Surrogate.Reasons(message, fetch.IsUtf8) : MessageTraits.None;
 
     private bool NeedsStructureOf(in FolderMessage message) =>
-        NeedsStructure || (SurrogateReasons(message) & MessageTraits.Binary) != 0;
+        ReadsStructure(message) || (SurrogateReasons(message) & MessageTraits.Binary) != 0;
+
+    /// <summary>BODY[HEADER] of an object is found without the structure, which would need the whole object.</summary>
+    private bool ReadsStructure(in FolderMessage message) => NeedsStructure && !(bodies.MayBeObject(message.Octets)
+        && !AsksForStructure && fetch.Plan.Sections.All(static section => IsOfHeader(section) || IsHeader(section)));
+
+    private static bool IsHeader(BodySection section) =>
+        section is { Part.IsEmpty: true, Text: SectionText.Header, Form: SectionForm.AsItIs };
 
     private bool AsksForStructure => (fetch.Plan.Items & FetchItems.OfBody) != 0;
 
@@ -243,7 +271,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
             if (!IsKnown(message, out _, out _))
             {
-                var isWhole = _needsWhole || (NeedsStructure && cache.FindStructure(message.Body) is null);
+                var isWhole = _needsWhole || (ReadsStructure(message) && cache.FindStructure(message.Body) is null);
                 yield return new(
                     message.Body, (int)Math.Min(message.Octets, isWhole ? int.MaxValue : MessageText.HeaderOctets));
             }
@@ -268,7 +296,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             (Downgraded ??= []).Add(message.Uid.Value);
         }
 
-        _structure = !NeedsStructure ? null
+        _structure = !ReadsStructure(message) ? null
             : _text == stored ? await cache.ReadStructureAsync(message, _text).ConfigureAwait(false)
             : await cache.ReadStructureAsync(message.Body, reasons, _text).ConfigureAwait(false);
         if (AsksForStructure && LacksEnvelopes(_structure!))
@@ -320,7 +348,9 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             return await AddDecodedAsync(section, structure!, head).ConfigureAwait(false);
         }
 
-        var found = structure is null || IsOfHeader(section) ? (0, _text!.Length) : structure.Root.Find(section);
+        var found = structure is null && IsHeader(section)
+            ? (0, (await _text!.ReadHeaderAsync().ConfigureAwait(false))?.Length ?? 0)
+            : structure is null || IsOfHeader(section) ? (0, _text!.Length) : structure.Root.Find(section);
         if (found is not var (start, end))
         {
             _items.SayName(head, section);
@@ -344,9 +374,15 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             end = Math.Min(start + section.Length, end);
         }
 
+        if (_text!.MayBeObject && start < end)
+        {
+            // A literal cannot be taken back, so an object that is out of reach must be found out first.
+            _ = await _text.ReadAsync(end - 1, new byte[1]).ConfigureAwait(false);
+        }
+
         head.Say($"{{{end - start}}}\r\n");
         _pieces.Add(head.WrittenMemory);
-        if (_text!.TryPeek(start, end, out var octets))
+        if (_text.TryPeek(start, end, out var octets))
         {
             _pieces.Add(octets);
         }

@@ -32,6 +32,9 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
     /// <summary>The size that RFC822.SIZE reports.</summary>
     public long Length => message.WireOctets;
 
+    /// <summary>True if all but the beginning may be out of reach while the database works.</summary>
+    public bool MayBeObject => bodies.MayBeObject(message.Octets);
+
     /// <summary>The edited text that is read instead of the store, or null for the stored message.</summary>
     private EditedText? Edited { get; init; }
 
@@ -175,7 +178,9 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
 
         if (offset < _pieceStart || offset >= _pieceStart + _piece.Length)
         {
-            var piece = new byte[Math.Min(ReadOctets, message.Octets - offset)];
+            // A long header is read without the body's object for as long as possible.
+            var end = offset < ISealedBodies.InlineOctets && MayBeObject ? ISealedBodies.InlineOctets : message.Octets;
+            var piece = new byte[Math.Min(ReadOctets, end - offset)];
             var count = await FetchAsync(offset, piece).ConfigureAwait(false);
             (_pieceStart, _piece) = (offset, piece.AsMemory(0, count));
         }

@@ -13,6 +13,14 @@ public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
 
     public BodyId Body { get; } = bodies.NextId();
 
+    /// <summary>
+    /// Lets the store collect the chunks in a local file. The caller must then call
+    /// <see cref="SealedBodies.FinishStagingAsync"/> before the commit.
+    /// </summary>
+    internal bool MayBeLocal { get; init; }
+
+    private ILocalStaging? Local => MayBeLocal ? (bodies as ISealedBodies)?.Staging : null;
+
     /// <summary>Stages one chunk. If the outcome is not Committed, the caller should abandon the body.</summary>
     /// <param name="sequence">Number of the chunk, from 1.</param>
     /// <param name="chunk">
@@ -27,9 +35,7 @@ public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
         ArgumentOutOfRangeException.ThrowIfLessThan(sequence, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(chunk.Length, BodyLayout.ChunkOctets);
         cancellationToken.ThrowIfCancellationRequested();
-        var unit = new CommitUnit(1);
-        unit.Contribute(committer, null, new StoreOperation.StageChunk(Body, sequence, chunk));
-        var outcome = await unit.Completion;
+        var outcome = await (Local?.StageAsync(Body, sequence, chunk) ?? CommitAsync(sequence, chunk));
         _staged |= outcome == CommitOutcome.Committed;
         return outcome;
     }
@@ -42,7 +48,18 @@ public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
         if (_staged)
         {
             _staged = false;
+            Local?.Discard(Body);
             new CommitUnit(1).Contribute(committer, null, new StoreOperation.DiscardStaged(Body));
         }
+    }
+
+    /// <inheritdoc cref="SealedBodies.FinishStagingAsync"/>
+    internal ValueTask<bool> FinishAsync(ReadOnlyMemory<byte> head) => bodies.FinishStagingAsync(Body, head);
+
+    private ValueTask<CommitOutcome> CommitAsync(int sequence, ReadOnlyMemory<byte> chunk)
+    {
+        var unit = new CommitUnit(1);
+        unit.Contribute(committer, null, new StoreOperation.StageChunk(Body, sequence, chunk));
+        return new(unit.Completion);
     }
 }

@@ -65,7 +65,10 @@ internal sealed class MailboxRestore(MailboxId mailbox, IMailStore store, OpenFo
     /// <exception cref="StoreUnavailableException">The message may or may not have been stored.</exception>
     public async Task<bool> RestoreAsync(SavedMessage message, Stream content, CancellationToken cancellationToken)
     {
-        using var body = new UploadedBody(new BodyStaging(store.Bodies, store.Committer), headOctets);
+        await using var unsealed = message.Seal?.Open(store.Bodies, content);
+        content = unsealed ?? content;
+        using var body =
+            new UploadedBody(new BodyStaging(store.Bodies, store.Committer) { MayBeLocal = true }, headOctets);
         await body.ReadHeadAsync(content, cancellationToken);
         var folder = PlaceOf(message.Folder);
         if (await _present.TryMatchAsync(

@@ -105,7 +105,7 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
         }
 
         var body = new UploadedBody(
-            new BodyStaging(store.Bodies, store.Committer), importer.HeadOctetsMaxFor(home));
+            new BodyStaging(store.Bodies, store.Committer) { MayBeLocal = true }, importer.HeadOctetsMaxFor(home));
         var isHandedOver = false;
         try
         {

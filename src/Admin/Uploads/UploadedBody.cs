@@ -77,7 +77,7 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
                     cancellationToken);
                 if (length == 0)
                 {
-                    return true;
+                    return await staging.FinishAsync(Head);
                 }
 
                 Count(chunk.AsSpan(0, length));

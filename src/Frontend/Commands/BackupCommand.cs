@@ -41,6 +41,8 @@ internal static class BackupCommand
             var octets = Run(terminal, "Copying", copied => SqliteBackup.Write(
                 directory, target, arguments.GetValue(replace), copied, cancellationToken));
             terminal.Line($"Backed up the store to {Path.GetFullPath(target)} ({Number(octets)} bytes).");
+            var options = ConfigurationLoader.Load(AdminTarget.ConfigurationOf(arguments.GetValue(config))).Options;
+            ObjectNotices.AfterBackup(terminal, options.Store);
             return BackupKeyNotice.AfterBackupAsync(terminal, directory);
         });
         return command;
@@ -72,6 +74,7 @@ internal static class BackupCommand
             var next = await BackupKeyNotice.AfterRestoreAsync(directory, options.Store.MasterKeyFile);
             FollowOwner(directory);
             terminal.Line($"Restored {Number(mailboxes)} mailboxes to {Path.GetFullPath(directory)}. {next}");
+            ObjectNotices.AfterRestore(terminal, options.Store);
         });
         return command;
     }

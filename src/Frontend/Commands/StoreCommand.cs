@@ -7,12 +7,13 @@ using MailCluster.Storage.Sqlite;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Maintenance commands that run while no node has the store open.</summary>
+/// <summary>The "store" commands. Only "accept-restore" runs while no node has the store open.</summary>
 internal static class StoreCommand
 {
     public static Command Make(Terminal terminal)
     {
-        var command = new Command("store", "Maintains the store while all nodes are stopped");
+        var command = new Command("store", "Maintains the store: moves and audits bodies, and accepts a restore");
+        new BodyCommands(terminal).AddTo(command);
         command.Add(AcceptRestore(terminal));
         return command;
     }
@@ -48,6 +49,7 @@ internal static class StoreCommand
                     CultureInfo.InvariantCulture,
                     $"The restore is accepted: {mailboxes} mailboxes will skip the message ids issued since the "
                     + $"backup. You can now start the nodes."));
+                ObjectNotices.AfterRestore(terminal, options.Store);
             }
             catch (StoreOpenException refusal)
             {

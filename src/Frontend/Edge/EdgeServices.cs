@@ -127,5 +127,5 @@ internal sealed class EdgeServices(
     /// <summary>The names of all our nodes, to count our own Received headers (OXSMTP-EV-06).</summary>
     public ImmutableArray<string> NodeNames => cluster?.Names ?? _ownName;
 
-    public BodyStaging NewStaging() => new(store.Bodies, store.Committer);
+    public BodyStaging NewStaging() => new(store.Bodies, store.Committer) { MayBeLocal = true };
 }

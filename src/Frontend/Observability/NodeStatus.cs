@@ -11,7 +11,8 @@ namespace MailCluster.Frontend.Observability;
 /// </summary>
 internal sealed class NodeStatus(
     IMailStore store, ResourceWatch resources, OverloadGate overload, CertificateWatch certificates,
-    ClusterNode? cluster = null, UnsentMailWatch? unsent = null, StoreEncryption? encryption = null)
+    ClusterNode? cluster = null, UnsentMailWatch? unsent = null, StoreEncryption? encryption = null,
+    Storage.Bodies.ObjectStoreState? objects = null)
 {
     private volatile bool _isServing;
     private volatile bool _isDraining;
@@ -63,8 +64,9 @@ internal sealed class NodeStatus(
         .. certificates.Advice,
     ];
 
-    /// <summary>Reported whether the node is ready or degraded: waiting mail, and a missing master key.</summary>
-    public IReadOnlyList<string> Warnings => [.. new[] { unsent?.Warning, encryption?.Warning }.OfType<string>()];
+    /// <summary>Reported whether the node is ready or degraded: waiting mail, the master key, the objects.</summary>
+    public IReadOnlyList<string> Warnings =>
+        [.. new[] { unsent?.Warning, encryption?.Warning, objects?.Warning }.OfType<string>()];
 
     /// <summary>True if a listener now serves clients whose cluster-wide limits cannot be checked.</summary>
     public bool AdmitsUnchecked(SourceRules listener) => listener.WhenUnreachable == LimitFallback.Admit

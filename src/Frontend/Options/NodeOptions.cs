@@ -42,6 +42,11 @@ public sealed record StoreOptions(StoreKind Kind, string ConnectionString)
     /// <summary>Null if the store's secrets are not encrypted.</summary>
     internal string? MasterKeyFile { get; init; }
 
+    /// <summary>Null if all bodies are stored in the database.</summary>
+    internal Actors.Storage.ObjectStoreOptions? Objects { get; init; }
+
+    internal bool SealBodies { get; init; }
+
     public int ReadConnections { get; init; } = 12;
 
     public int CommitConnections { get; init; } = 4;
@@ -49,7 +54,9 @@ public sealed record StoreOptions(StoreKind Kind, string ConnectionString)
     internal PostgresStoreOptions Pools =>
         new() { ReadConnections = ReadConnections, CommitConnections = CommitConnections };
 
-    internal static StoreOptions Read(OptionReader reader) => new(
+    internal static StoreOptions Read(OptionReader reader) => ObjectOptions.AddTo(ReadDatabase(reader), reader);
+
+    private static StoreOptions ReadDatabase(OptionReader reader) => new(
         reader.Choice("Kind", StoreKind.Sqlite,
             "Sqlite runs a single node and needs no setup. PostgreSql is required for a cluster."),
         reader.OptionalText("ConnectionString", "The Npgsql connection string of the PostgreSQL database.", "") ?? "")

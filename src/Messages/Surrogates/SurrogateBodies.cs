@@ -8,11 +8,15 @@ namespace MailCluster.Messages.Surrogates;
 /// Wraps the body store for a POP3 client that has not enabled UTF8. UTF-8 headers are downgraded to US-ASCII
 /// (<see cref="AsciiHeader"/>); everything else is returned as stored. It supports one reader at a time.
 /// </summary>
-internal sealed class SurrogateBodies(IBodyStore bodies, HashSet<BodyId> surrogates) : IBodyStore
+internal sealed class SurrogateBodies(IBodyStore bodies, HashSet<BodyId> surrogates) : IBodyStore, ISealedBodies
 {
     private BodyId _body;
     private byte[] _header = [];
     private int _replaced;
+
+    public bool IsInUse => bodies is ISealedBodies { IsInUse: true };
+
+    public ILocalStaging? Staging => null;
 
     public BodyId NextId() => bodies.NextId();
 

@@ -52,7 +52,11 @@ internal sealed record SavedFolder(int Id, string Name, string? SpecialUse, bool
 /// <param name="CopiesIn">The folders that have a copy of this message, if there are several.</param>
 internal sealed record SavedMessage(
     int Folder, uint Octets, long Date, MessageTraits Traits, MessageAttributes Flags, string[] Keywords,
-    int[] CopiesIn);
+    int[] CopiesIn)
+{
+    /// <summary>Null if the content of the entry is the message itself.</summary>
+    public SavedSeal? Seal { get; init; }
+}
 
 internal sealed record SavedAlias(string LocalPart, SavedTarget[] Targets);
 

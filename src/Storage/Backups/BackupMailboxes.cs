@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Bodies;
 using MailCluster.Storage.Inspection;
 using MailCluster.Storage.Sqlite;
 
@@ -36,6 +37,9 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
             }
         }
 
+        var hasSealed = schema.Has("body_store.has_sealed")
+            && await backup.ReadAsync(BodyRows.HasSealedAsync, cancellationToken).ConfigureAwait(false) == 1;
+
         // Within a folder, numbers ascend with the UIDs.
         var list = "SELECT number, body, folder, octets, internal_date, traits, flags, "
             + $"{schema.Number("message.keywords", "0")}, {schema.Text("message.more_keywords")} FROM message "
@@ -46,8 +50,11 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
         {
             foreach (var (_, body, message) in page)
             {
-                await using var content = new PieceStream(message.Octets, PiecesAsync(body, cancellationToken));
-                yield return new(new(Message: message), content);
+                var seal = !hasSealed ? null : await backup.ReadAsync(
+                    session => SavedSeal.FindAsync(session, body), cancellationToken).ConfigureAwait(false);
+                await using var content =
+                    new PieceStream(seal?.FrameOctets ?? message.Octets, PiecesAsync(body, seal, cancellationToken));
+                yield return new(new(Message: message with { Seal = seal }), content);
             }
         }
 
@@ -95,13 +102,16 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
             $"SELECT id, name FROM {(schema.Has("more_keyword.id") ? KeywordSql.All : "keyword WHERE mailbox = $1")}",
             static row => ((int)row.Number(0), row.Text(1)), mailbox).ConfigureAwait(false)).ToDictionary();
 
-    /// <summary>Returns the head and then the chunks, for as long as the reader asks and there are any.</summary>
+    /// <summary>Returns the head and the chunks, or the sealed frames, for as long as the reader asks.</summary>
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> PiecesAsync(
-        long body, [EnumeratorCancellation] CancellationToken cancellationToken)
+        long body, SavedSeal? seal, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         for (var sequence = 0L; ; sequence++)
         {
-            yield return await backup.ReadAsync(session => FindPieceAsync(session, body, sequence), cancellationToken)
+            yield return await backup.ReadAsync(
+                session => seal is null ? FindPieceAsync(session, body, sequence)
+                    : BodyRows.FindFrameAsync(session, seal.Name!, (int)sequence + 1),
+                cancellationToken)
                 .ConfigureAwait(false) ?? throw new StoreUnavailableException($"The backup lacks part of body {body}.");
         }
     }

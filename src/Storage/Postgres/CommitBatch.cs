@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Bodies;
 
 namespace MailCluster.Storage.Postgres;
 
@@ -21,8 +22,9 @@ internal sealed class CommitBatch
     private readonly List<CommitUnit> _units = [];
     private readonly UnitBodies _bodies = new();
     private readonly SpoolBatch _spool;
+    private readonly InlineSealer _sealer;
 
-    public CommitBatch() => _spool = new SpoolBatch(Columns);
+    public CommitBatch(InlineSealer sealer) => (_spool, _sealer) = (new SpoolBatch(Columns), sealer);
 
     public CommitColumns Columns { get; } = new();
 
@@ -155,12 +157,17 @@ internal sealed class CommitBatch
             Columns.MadeLive.Add(body.Body.Value);
             Columns.MadeLiveChunks.Add(body.Chunks);
             Columns.MadeLiveOctets.Add(staged);
+            Columns.MadeLiveHead.Add(body.Head);
+        }
+        else
+        {
+            var descriptor = _sealer.Seal(body);
+            Columns.BodyId.Add(body.Body.Value);
+            Columns.BodyOctets.Add(body.Octets);
+            Columns.BodyChunks.Add(descriptor is null ? 0 : BodyRows.Sealed);
+            Columns.BodyHead.Add(descriptor is null ? body.Head : descriptor);
         }
 
-        Columns.BodyId.Add(body.Body.Value);
-        Columns.BodyOctets.Add(body.Octets);
-        Columns.BodyChunks.Add(body.Chunks);
-        Columns.BodyHead.Add(body.Head);
         if (!_bodies.IsReferenced(body.Body.Value))
         {
             Columns.Unreferenced.Add(body.Body.Value);

@@ -26,6 +26,7 @@ internal sealed class CommitColumns
     public readonly List<long> MadeLive = [];
     public readonly List<int> MadeLiveChunks = [];
     public readonly List<long> MadeLiveOctets = [];
+    public readonly List<ReadOnlyMemory<byte>> MadeLiveHead = [];
 
     public readonly List<long> StageBody = [];
     public readonly List<int> StageSequence = [];
@@ -151,6 +152,7 @@ internal sealed class CommitColumns
     [
         GuardCell.Clear, GuardShard.Clear, GuardEpoch.Clear, BodyId.Clear, BodyOctets.Clear, BodyChunks.Clear,
         BodyHead.Clear, Unreferenced.Clear, Existing.Clear, MadeLive.Clear, MadeLiveChunks.Clear,
+        MadeLiveHead.Clear,
         MadeLiveOctets.Clear, StageBody.Clear, StageSequence.Clear, StageLength.Clear, StageOctets.Clear,
         Discard.Clear, MessageMailbox.Clear, MessageNumber.Clear, MessageFolder.Clear, MessageUid.Clear,
         MessageModSeq.Clear, MessageBody.Clear, MessageOctets.Clear, MessageWireOctets.Clear, MessageDate.Clear,

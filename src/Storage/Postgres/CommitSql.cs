@@ -40,10 +40,18 @@ internal static class CommitSql
         "INSERT INTO body_chunk (body, sequence, octets) "
         + "SELECT unnest($1::bigint[]), unnest($2::int[]), unnest($3::bytea[])";
 
+    // Inserts the bodies that have chunks. A sealed one also takes the name of its frames (see LooseObjects).
     public const string MakeLive =
         "WITH gone AS (DELETE FROM staged s USING (SELECT unnest($1::bigint[]) AS body, unnest($2::int[]) AS chunks, "
-        + "unnest($3::bigint[]) AS octets) u WHERE s.body = u.body AND s.chunks = u.chunks AND s.octets = u.octets "
-        + "RETURNING 1) SELECT CASE WHEN count(*) <> cardinality($1) "
+        + "unnest($3::bigint[]) AS octets, unnest($4::bytea[]) AS head) u "
+        + "WHERE s.body = u.body AND s.chunks = u.chunks AND s.octets = u.octets "
+        + "RETURNING u.body, u.octets + length(u.head) AS octets, "
+        + "CASE WHEN s.sealed IS NULL THEN u.chunks ELSE -1 END AS chunks, coalesce(s.sealed, u.head) AS head, "
+        + "s.object), "
+        + "taken AS (DELETE FROM loose_object WHERE name = ANY (ARRAY(SELECT object FROM gone WHERE object IS NOT "
+        + "NULL)) AND state + 0 = 0 RETURNING 1), "
+        + "made AS (INSERT INTO body (id, octets, chunks, head, object) SELECT * FROM gone) "
+        + "SELECT CASE WHEN count(*) <> cardinality($1) OR count(object) <> (SELECT count(*) FROM taken) "
         + "THEN refuse('MC003', 'some staged chunks of a message body are missing') END FROM gone";
 
     public const string InsertBodies =

@@ -36,7 +36,8 @@ internal sealed class CommitStatements : IDisposable
             (() => c.StageBody.Count > 0, Command(
                 CommitSql.InsertChunks, List(c.StageBody), List(c.StageSequence), List(c.StageOctets))),
             (() => c.MadeLive.Count > 0, Command(
-                CommitSql.MakeLive, List(c.MadeLive), List(c.MadeLiveChunks), List(c.MadeLiveOctets))),
+                CommitSql.MakeLive, List(c.MadeLive), List(c.MadeLiveChunks), List(c.MadeLiveOctets),
+                List(c.MadeLiveHead))),
             (() => c.BodyId.Count > 0, Command(
                 CommitSql.InsertBodies, List(c.BodyId), List(c.BodyOctets), List(c.BodyChunks), List(c.BodyHead))),
             (() => c.Unreferenced.Count > 0, Command(CommitSql.MarkUnreferenced, List(c.Unreferenced), Now())),

@@ -2,6 +2,7 @@ using System.Data;
 using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Bodies;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
@@ -19,7 +20,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
         "SELECT octets, octet_length(head), chunks, substr(head, ($2 + 1)::int, $3) FROM body WHERE id = $1";
 
     private const string Beginnings =
-        "SELECT octet_length(b.head), substr(b.head, 1, w.octets) "
+        "SELECT CASE WHEN b.chunks < 0 THEN -1 ELSE octet_length(b.head) END, substr(b.head, 1, w.octets) "
         + "FROM unnest($1, $2) WITH ORDINALITY AS w (body, octets, place) LEFT JOIN body b ON b.id = w.body "
         + "ORDER BY w.place";
 
@@ -91,7 +92,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
             {
                 var (body, octets) = wanted.Span[count];
                 destination = destination[wanted.Span[count].Gap..];
-                var head = rows.GetInt32(0);
+                var head = rows.GetInt32(0) is >= 0 and var plain ? plain : throw new SealedRowException();
                 var taken = await TakeAsync(rows, 1, destination[..octets], cancellationToken).ConfigureAwait(false);
                 if (taken < octets)
                 {
@@ -164,7 +165,11 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
 
             octets = row.GetInt64(0);
             head = row.GetInt32(1);
-            _ = row.GetInt32(2);
+            if (row.GetInt32(2) == BodyRows.Sealed)
+            {
+                throw new SealedRowException();
+            }
+
             taken = await TakeAsync(row, 3, piece.Destination, cancellationToken).ConfigureAwait(false);
         }
 

@@ -3,6 +3,7 @@ using System.Globalization;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
+using MailCluster.Storage.Bodies;
 using MailCluster.Storage.History;
 using MailCluster.Storage.Postgres.FullText;
 using MailCluster.Storage.Secrets;
@@ -241,9 +242,10 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         CreateSources(fence);
         _node = fence;
         var surroundings = new WriterDependencies(options, _queue, _availability, _spool, _time, log, _metrics);
+        var inline = new InlineSealer();
         for (var lane = 0; lane < options.CommitConnections; lane++)
         {
-            var batch = new CommitBatch();
+            var batch = new CommitBatch(inline);
             var number = lane;
             var connection = new CommitConnection(
                 () => new CommitStatements(
@@ -269,8 +271,10 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         var spooled = await pool.ReadAsync(PostgresIds.LeaseAsync, IdBlocks.Spool, cancellationToken)
             .ConfigureAwait(false);
         Mailboxes = new PostgresMailboxStore(pool);
-        Bodies = new PostgresBodyStore(pool, new PostgresIds(IdBlocks.Bodies, bodies, pool));
         var engine = new PostgresSqlEngine(pool, feed, _time);
+        var plain = new PostgresBodyStore(pool, new PostgresIds(IdBlocks.Bodies, bodies, pool));
+        var sealedBodies = new SealedBodyStore(plain, new(engine, isSqlite: false), Secrets, inline, _time, log);
+        Bodies = sealedBodies;
         var removed = new RemovedStore(engine, options.Removed, _time);
         Directory = new TwoFormDirectory(new DirectoryStore(engine, removed, _time));
         Removed = removed;
@@ -291,7 +295,10 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         Trace = new TraceStore(engine, spool.ListOfAsync);
         await feed.StartAsync().ConfigureAwait(false);
         _sweeper = new PostgresSweeper(
-            pool, options, _time, log, _metrics, new TextIndexSweeper(engine, _time), removed);
+            pool, options, _time, log, _metrics, new TextIndexSweeper(engine, _time), removed)
+        {
+            Bodies = sealedBodies,
+        };
         foreach (var writer in _writers)
         {
             writer.Start();

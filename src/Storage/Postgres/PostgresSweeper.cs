@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
+using MailCluster.Storage.Bodies;
 using MailCluster.Storage.Postgres.FullText;
 using Microsoft.Extensions.Logging;
 using Npgsql;
@@ -48,6 +49,8 @@ internal sealed class PostgresSweeper : IAsyncDisposable
         _loop = RunAsync();
     }
 
+    public required SealedBodyStore Bodies { get; init; }
+
     /// <summary>Deletes everything that is due and not locked by another node. Returns the number of bodies.</summary>
     public async Task<int> SweepAsync(CancellationToken cancellationToken)
     {
@@ -59,6 +62,7 @@ internal sealed class PostgresSweeper : IAsyncDisposable
         await _removed.SweepAsync(cancellationToken).ConfigureAwait(false);
         var bodies = await AllAsync(SweepUnreferencedAsync, cancellationToken).ConfigureAwait(false);
         var staged = await AllAsync(SweepStagedAsync, cancellationToken).ConfigureAwait(false);
+        await Bodies.SweepAsync(cancellationToken).ConfigureAwait(false);
         _ = await AllAsync(SweepImportMarksAsync, cancellationToken).ConfigureAwait(false);
         _ = await AllAsync(SweepOutboundAsync, cancellationToken).ConfigureAwait(false);
         if (bodies + staged > 0)
@@ -135,6 +139,8 @@ internal sealed class PostgresSweeper : IAsyncDisposable
             + "AND NOT EXISTS (SELECT FROM spool WHERE body = b)",
             row => row.GetInt64(0), stop, locked).ConfigureAwait(false)];
         var (whole, isMore) = await DropChunksAsync(connection, free, stop).ConfigureAwait(false);
+        _ = await Sql.RunAsync(connection, LooseObjects.ReleaseOfBodies, stop, whole, Before(TimeSpan.Zero))
+            .ConfigureAwait(false);
         _ = await Sql.RunAsync(connection, "DELETE FROM body WHERE id = ANY ($1)", stop, whole).ConfigureAwait(false);
         if (whole.Length > 0)
         {

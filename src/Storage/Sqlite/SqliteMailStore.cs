@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Bodies;
 using MailCluster.Storage.History;
 using MailCluster.Storage.Secrets;
 using Microsoft.Extensions.Logging;
@@ -52,17 +53,18 @@ public sealed class SqliteMailStore : IMailStore
         var removed = new RemovedStore(engine, options.Removed, time);
         var folders = new FolderCache(new FolderStore(engine));
         var context = new WriterContext(
-            options, _lane, _wal, time, log, _metrics, removals, folders, new RecentBodies(), usage, _freeList);
+            options, new InlineSealer(), _lane, _wal, time, log, _metrics, removals, folders, new RecentBodies(), usage,
+            _freeList);
+        var bodies = OpenBodies(context, engine, first.Body);
+        Bodies = bodies;
         _writer = new Writer(database, context);
         _writer.Start();
         _checkpointer = new Checkpointer(StoreFile.Open(directory.DatabasePath, options, 64), _writer, context);
-        _sweeper = new Sweeper(context, new TextIndexPurge(engine), removed);
+        _sweeper = new Sweeper(context, new TextIndexPurge(engine), removed) { Bodies = bodies };
         _keeper = new PositionKeeper(
             memory.File, new StorePosition(memory.History, SqliteHistory.Node, 0, 0, default), () => _writer.Position,
             time);
         Mailboxes = new SqliteMailboxStore(_readers);
-        Bodies = new SqliteBodyStore(
-            _readers, new LeasedIds(IdBlocks.Bodies, first.Body, _lane.TryEnqueue), removals, context.Bodies);
         var spool = new SqliteSpoolStore(
             _readers, new LeasedIds(IdBlocks.Spool, first.Spool, _lane.TryEnqueue), _writer);
         Spool = spool;
@@ -230,6 +232,18 @@ public sealed class SqliteMailStore : IMailStore
         return found.RefusalOf(file.Read(), SqliteHistory.Node, directory.Root) is { } refusal
             ? throw new StoreOpenException(refusal)
             : (file, found.Current);
+    }
+
+    private SealedBodyStore OpenBodies(WriterContext context, ISqlEngine engine, long firstId)
+    {
+        var plain = new SqliteBodyStore(
+            _readers, new LeasedIds(IdBlocks.Bodies, firstId, _lane.TryEnqueue), context.Removals, context.Bodies);
+        var bodies = new SealedBodyStore(
+            plain, new(engine, isSqlite: true), Secrets, context.Sealer, context.Time, context.Log);
+
+        // The plain store does not check for sealed rows, so it must not be used if there can be any.
+        _ = _database.Scalar("SELECT has_sealed FROM body_store") == 0 ? null : bodies.Reader;
+        return bodies;
     }
 
     private readonly record struct FirstIds(long Body, long Spool);

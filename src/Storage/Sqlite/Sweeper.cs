@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
+using MailCluster.Storage.Bodies;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Sqlite;
@@ -47,6 +48,8 @@ internal sealed class Sweeper : IAsyncDisposable
         _loop = RunAsync();
     }
 
+    public required SealedBodyStore Bodies { get; init; }
+
     /// <summary>Deletes everything that is due. Returns the number of deleted bodies.</summary>
     public async Task<int> SweepAsync(CancellationToken cancellationToken)
     {
@@ -72,6 +75,7 @@ internal sealed class Sweeper : IAsyncDisposable
         }
         while (swept.Looked > 0);
 
+        await Bodies.SweepAsync(cancellationToken).ConfigureAwait(false);
         while (await WriteAsync(SweepImportMarks, cancellationToken).ConfigureAwait(false))
         {
         }
@@ -189,6 +193,12 @@ internal sealed class Sweeper : IAsyncDisposable
             }
 
             Run(database, "DELETE FROM unreferenced WHERE body = ?", body);
+            if (Bodies.IsInUse)
+            {
+                _ = SqliteSqlEngine.Completed(new SqliteQueries(database).RunAsync(
+                    LooseObjects.ReleaseOfBodies, new[] { body }, _time.GetUtcNow().ToUnixTimeMilliseconds()));
+            }
+
             Run(database, "DELETE FROM body WHERE id = ?", body);
             erased.Add(new BodyId(body));
         }

@@ -2,12 +2,13 @@ using System.Diagnostics;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Bodies;
 
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>Writes the operations of a write batch as rows, inside the caller's transaction.</summary>
 internal sealed class UnitWriter(
-    Database database, CounterCache counters, RemovedKeeping removed, TimeProvider time)
+    Database database, CounterCache counters, RemovedKeeping removed, TimeProvider time, InlineSealer sealer)
 {
     /// <summary>Chunk rows are numbered body * 65536 + sequence.</summary>
     public const int ChunkShift = 16;
@@ -17,7 +18,7 @@ internal sealed class UnitWriter(
     private readonly OutboundWriter _outbound = new(database);
     private readonly FolderWriter _folders = new(database, counters, removed, time);
     private readonly Statement _insertBody =
-        database.Get("INSERT INTO body (id, octets, chunks, head) VALUES (?, ?, ?, ?)");
+        database.Get("INSERT INTO body (id, octets, chunks, head, object) VALUES (?, ?, ?, ?, ?)");
     private readonly Statement _findBody = database.Get("SELECT 1 FROM body WHERE id = ?");
     private readonly Statement _insertChunk = database.Get("INSERT INTO body_chunk (id, octets) VALUES (?, ?)");
     private readonly Statement _stage =
@@ -26,7 +27,8 @@ internal sealed class UnitWriter(
         "UPDATE staged SET chunks = chunks + 1, octets = octets + ?, since = ? WHERE body = ? AND chunks = ? AND "
             + "octets = ?");
 
-    private readonly Statement _unstage = database.Get("DELETE FROM staged WHERE body = ? RETURNING chunks, octets");
+    private readonly Statement _unstage =
+        database.Get("DELETE FROM staged WHERE body = ? RETURNING chunks, octets, sealed, object");
     private readonly Statement _dropChunks = database.Get("DELETE FROM body_chunk WHERE id BETWEEN ? AND ?");
 
     // Without OR FAIL, SQLite copies every page that the statement and its triggers change, to be able to undo this one
@@ -147,15 +149,18 @@ internal sealed class UnitWriter(
 
     private string? Insert(StoreOperation.InsertBody body)
     {
-        var staged = 0L;
+        var (staged, descriptor, name) = (0L, body.Chunks == 0 ? sealer.Seal(body) : null, (string?)null);
         if (body.Chunks > 0)
         {
             _unstage.Bind(1, body.Body.Value);
             var there = _unstage.Step();
             var chunks = there ? _unstage.Long(0) : 0;
             staged = there ? _unstage.Long(1) : 0;
+            descriptor = there && !_unstage.IsNull(2) ? _unstage.Blob(2).ToArray() : null;
+            name = there && !_unstage.IsNull(3) ? _unstage.Text(3) : null;
             _unstage.Reset();
-            if (chunks != body.Chunks)
+            if (chunks != body.Chunks || (name is not null
+                && SqliteSqlEngine.Completed(new SqliteQueries(database).RunAsync(LooseObjects.Take, name)) == 0))
             {
                 return "some staged chunks of a message body are missing";
             }
@@ -168,8 +173,9 @@ internal sealed class UnitWriter(
 
         _insertBody.Bind(1, body.Body.Value);
         _insertBody.Bind(2, body.Octets);
-        _insertBody.Bind(3, body.Chunks);
-        _insertBody.Bind(4, body.Head.Span);
+        _insertBody.Bind(3, descriptor is null ? body.Chunks : BodyRows.Sealed);
+        _insertBody.Bind(4, descriptor is null ? body.Head.Span : descriptor);
+        _insertBody.Bind(5, name);
         _insertBody.Run();
         if (!_bodies.IsReferenced(body.Body.Value))
         {

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Bodies;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Sqlite;
@@ -6,6 +7,7 @@ namespace MailCluster.Storage.Sqlite;
 /// <summary>The dependencies of the writer, apart from its connection.</summary>
 internal sealed record WriterContext(
     SqliteStoreOptions Options,
+    InlineSealer Sealer,
     CommitLane Lane,
     WriteAheadLog Wal,
     TimeProvider Time,
@@ -52,7 +54,7 @@ internal sealed class Writer
         _database = database;
         _pace = new CommitPace(context.Time);
         _counters = new CounterCache(database, context.Options.TombstonesPerMailbox);
-        _units = new UnitWriter(database, _counters, context.Options.Removed, context.Time);
+        _units = new UnitWriter(database, _counters, context.Options.Removed, context.Time, context.Sealer);
         _begin = database.Get("BEGIN IMMEDIATE");
         _commit = database.Get("COMMIT");
         _spooled = database.Scalar("SELECT count(*) FROM spool");

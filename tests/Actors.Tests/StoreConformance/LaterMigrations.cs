@@ -33,7 +33,9 @@ internal static class LaterMigrations
         "DROP TABLE text_part; DROP TABLE text_segment; DROP TABLE IF EXISTS text_removal; ";
 
     private const string UndoObjects =
-        "";
+        "DROP TABLE sealed_frame; DROP TABLE loose_object; DROP TABLE unmoved_body; DROP TABLE body_store; "
+        + "ALTER TABLE body DROP COLUMN object; ALTER TABLE staged DROP COLUMN sealed; "
+        + "ALTER TABLE staged DROP COLUMN object; ";
 
     private const string UndoScheduling = "DROP INDEX alias_target_by_target; ";
 

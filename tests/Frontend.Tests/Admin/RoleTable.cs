@@ -152,6 +152,10 @@ internal static class RoleTable
         new("POST queue/{id}/remove", Who.Host) { Path = "queue/1/remove", Status = 404 },
         new("GET trace", Who.ReadTenant) { Path = "trace?tenant={tenant}" },
         new("GET reports/daily", Who.ReadHost),
+        new("GET store", Who.ReadHost),
+        new("POST store/move", Who.Host, "store.move") { Path = "store/move?to=database" },
+        new("POST store/audit", Who.Host),
+        new("POST store/claim", Who.Host) { Status = 409 },
         new("GET cluster", Who.ReadHost) { Status = 404 },
         new("POST cluster/nodes/{name}/drain", Who.Host) { Path = "cluster/nodes/a/drain", Status = 404 },
     ];

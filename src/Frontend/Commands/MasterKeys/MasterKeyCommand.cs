@@ -101,10 +101,15 @@ internal sealed class MasterKeyCommand(Terminal terminal, TimeProvider time)
     private Command Discard()
     {
         var yes = new Option<bool>("--yes", "-y") { Description = "Deletes without asking; required in scripts" };
+        var loseMail = new Option<bool>("--lose-mail")
+        {
+            Description = "Also gives up the messages that are encrypted under the lost key",
+        };
         var command = OnStore(
             "discard", "Deletes the secrets that cannot be decrypted, so that nodes start again after the key was lost",
-            (keys, arguments, stop) => keys.DiscardAsync(arguments.GetValue(yes), stop));
+            (keys, arguments, stop) => keys.DiscardAsync(arguments.GetValue(yes), arguments.GetValue(loseMail), stop));
         command.Add(yes);
+        command.Add(loseMail);
         return command;
     }
 

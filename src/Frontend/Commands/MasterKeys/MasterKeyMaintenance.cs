@@ -86,7 +86,7 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
         }
     }
 
-    public async Task DiscardAsync(bool isConfirmed, CancellationToken cancellationToken)
+    public async Task DiscardAsync(bool isConfirmed, bool losesMail, CancellationToken cancellationToken)
     {
         var (state, key, counts) = await ReadAsync(cancellationToken);
         var lost = counts.Where(static count => count.Unreadable > 0).ToList();
@@ -115,21 +115,30 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
         }
 
         _ = await ChangeAsync(
-            "discard", "unreadable secrets", session => DiscardAsync(session, key), cancellationToken);
-        terminal.Line("The unreadable secrets were discarded. Mail and passwords were not changed.");
+            "discard", "unreadable secrets", session => DiscardAsync(session, key, losesMail), cancellationToken);
+        terminal.Line(losesMail && key is null
+            ? "The unreadable secrets were discarded. Sealed messages are still listed, but cannot be read."
+            : "The unreadable secrets were discarded. Mail and passwords were not changed.");
         terminal.Line(KeyFile is null || File.Exists(KeyFile) ? "You can now start the nodes."
             : $"Before you start the nodes, run: mailcluster master-key create {CommandHints.Quote(KeyFile)}");
     }
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private async ValueTask<int> DiscardAsync(ISqlSession session, DataKey? key)
+    private async ValueTask<int> DiscardAsync(ISqlSession session, DataKey? key, bool losesMail)
     {
         if (key is null && IsCluster && await DataKeyStore.ListLiveNodesAsync(session) is { IsEmpty: false } running)
         {
             throw new StoreOpenException(
                 $"These nodes are running: {string.Join(", ", running)}. Copy the key from one of them, or stop every "
                 + "node first. Nothing was changed.");
+        }
+
+        if (key is null && !losesMail && await Storage.Bodies.BodyRows.HasSealedAsync(session) == 1)
+        {
+            throw new StoreOpenException(
+                "This store has used Store.Objects or Store.SealBodies. Every message that was sealed is lost for good "
+                + "without the master key. Nothing was changed. If the key cannot be found, add --lose-mail.");
         }
 
         await SecretRows.DiscardAsync(session, key);

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Immutable;
 using MailCluster.Actors;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes.Folders;
@@ -252,18 +251,20 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     }
 
     private void Ask<TAnswer>(Func<ValueTask<TAnswer?>> question)
-        where TAnswer : class => turns.Ask(OrNullAsync(question), answer =>
+        where TAnswer : class => turns.Ask(OrNullAsync(question), AnswerOrFail);
+
+    private void AnswerOrFail<TAnswer>(TAnswer? answer)
+        where TAnswer : class
+    {
+        if (answer is null)
         {
-            if (answer is null)
-            {
-                session.Unavailable(_effects.List);
-                EndStep();
-            }
-            else
-            {
-                Answer(answer);
-            }
-        });
+            session.Unavailable(_effects.List);
+            EndStep();
+            return;
+        }
+
+        Answer(answer);
+    }
 
     private async ValueTask<TAnswer?> OrNullAsync<TAnswer>(Func<ValueTask<TAnswer?>> question)
         where TAnswer : class
@@ -427,9 +428,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
         var isAppend = change.Value is MailboxChange.Put { Messages: [var first, ..] }
             && first.Body == _messages.FirstOrDefault()?.Body;
-        ImmutableArray<StoreOperation.InsertBody> bodies = !isAppend ? []
-            : [.. _messages.Select(static message => new StoreOperation.InsertBody(
-                message.Body, message.Head, message.StoredOctets, message.Chunks))];
+        var bodies = isAppend ? await AppendedBodies.FinishAsync(services.Bodies, _messages).ConfigureAwait(false) : [];
         MailboxChanged changed;
         try
         {
@@ -467,7 +466,8 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
             responses.Release();
             _fetch = null;
-            Answer(new Fetched(responses.Gone, responses.IsAnyUnknown, responses.Downgraded));
+            AnswerOrFail(responses.IsAnyUnavailable
+                ? null : new Fetched(responses.Gone, responses.IsAnyUnknown, responses.Downgraded));
         });
     }
 

@@ -18,6 +18,9 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
     /// <summary>The size of one read. It also bounds the memory of a RETR, apart from the pipe.</summary>
     private const int ReadOctets = 64 * 1024;
 
+    /// <summary>TOP first reads only what needs no object, leaving room for a downgraded header.</summary>
+    private const int TopOctets = ISealedBodies.InlineOctets - 1024;
+
     private DotStuffer _stuffer = new(entry.EndsLinesInCrLf);
     private TopLimiter _limiter = new(bodyLines);
     private ReadOnlyMemory<byte> _piece;
@@ -38,14 +41,22 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
             }
 
             _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min(ReadOctets, Math.Max(entry.Octets, 512u)));
+            var isTopOfObject = bodyLines is not null && bodies.MayBeObject(entry.Octets);
             var count = await bodies.ReadMessageAsync(
-                snapshot.Mailbox, entry.Number, entry.Body, _buffer, CancellationToken.None).ConfigureAwait(false);
+                snapshot.Mailbox, entry.Number, entry.Body, isTopOfObject ? _buffer.AsMemory(0, TopOctets) : _buffer,
+                CancellationToken.None).ConfigureAwait(false);
             if (count < 0)
             {
                 return SendVerdict.Gone;
             }
 
             Take(_buffer.AsMemory(0, count));
+            if (isTopOfObject && !_limiter.IsDone)
+            {
+                // An object that is out of reach must be found out before +OK is sent.
+                await bodies.RequireAsync(entry.Body, entry.Octets).ConfigureAwait(false);
+            }
+
             return SendVerdict.Sent;
         }
         catch (StoreUnavailableException e)

@@ -371,7 +371,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             Span = _span?.Context ?? default,
         };
         _span?.AddEvent(new("received"));
-        turns.AskForCommit(hurry => AcceptAsync(message, sorted, hurry), verdict =>
+        turns.AskForCommit(message.Chunks == 0 ? hurry => AcceptAsync(message, sorted, hurry) : FinishAsync, verdict =>
         {
             services.Overload.NoteCommit(services.Time.GetElapsedTime(whole));
             services.Metrics.MessageReceived(verdict == AcceptVerdict.Committed, body.StoredOctets);
@@ -391,6 +391,16 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             body.Dispose();
             Answer(new SmtpAnswer.Accepted(verdict, id) { Refusal = message.Refusal });
         });
+
+        async ValueTask<AcceptVerdict> FinishAsync(CancellationToken hurry)
+        {
+            var isStaged = await services.Bodies.FinishStagingAsync(message.Body, message.Head).ConfigureAwait(false);
+
+            // A slow object store must not count as a slow commit, which makes the node reject connections.
+            whole = services.Time.GetTimestamp();
+            return isStaged ? await AcceptAsync(message, sorted, hurry).ConfigureAwait(false)
+                : AcceptVerdict.Unavailable;
+        }
     }
 
     private ValueTask<AcceptVerdict> AcceptAsync(

@@ -1,0 +1,37 @@
+namespace MailCluster.Actors.Storage;
+
+internal enum ObjectStoreKind
+{
+    None,
+    S3,
+    Directory,
+}
+
+/// <summary>The settings under Store.Objects.</summary>
+internal sealed record ObjectStoreOptions(ObjectStoreKind Kind)
+{
+    public string Endpoint { get; init; } = "";
+
+    public string Bucket { get; init; } = "";
+
+    public string Region { get; init; } = "us-east-1";
+
+    public bool PathStyle { get; init; } = true;
+
+    /// <summary>If null, the credentials come from the environment.</summary>
+    public string? CredentialsFile { get; init; }
+
+    public string Directory { get; init; } = "";
+
+    public bool ReadOnly { get; init; }
+
+    /// <summary>The time limit of a request. Each MiB that it transfers adds a second.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(5);
+
+    public TimeSpan BackupRetention { get; init; } = TimeSpan.FromDays(35);
+
+    public long CacheSize { get; init; } = 1L << 30;
+
+    /// <summary>Names the bucket or the directory in messages.</summary>
+    public string Location => Kind == ObjectStoreKind.S3 ? $"{Endpoint.TrimEnd('/')}/{Bucket}" : Directory;
+}

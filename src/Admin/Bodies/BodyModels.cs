@@ -1,0 +1,33 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Frontend.Admin;
+
+internal sealed record StoreView(
+    [property: Description("none, s3 or directory")] string Kind,
+    [property: Description("The bucket or the directory")] string? Location,
+    [property: Description("True if this node writes new bodies to the object store")] bool Writable,
+    [property: Description("Why this node cannot use the object store")] string? Problem,
+    [property: Description("True if bodies in the database are compressed and encrypted too")] bool SealsBodies,
+    [property: Description("Bodies that wait in the database to become objects, up to 100,000")] long Unmoved,
+    [property: Description("Unused objects that are kept for backups, up to 100,000")] long AwaitingDeletion);
+
+internal sealed record StoreFindingView(
+    [property: Description("missing, damaged or orphaned")] string Kind,
+    [property: Description("The id of the message, as in the trace. Null for an orphan")] string? Message,
+    [property: Description("The name of the object")] string? Name,
+    string Problem,
+    [property: Description("Up to ten of the users who have the message")] IReadOnlyList<string> Mailboxes);
+
+internal sealed record StoreStepView(
+    [property: Description("Pass it as \"after\" to continue. Null when the work is done")] string? Next,
+    [property: Description("An estimate of the progress, from 0 to 1")] double Progress,
+    [property: Description("The bodies that this step moved or found intact")] long Bodies,
+    [property: Description("The original size of the bodies that this step worked on")] long Bytes,
+    IReadOnlyList<StoreFindingView> Findings);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(StoreView))]
+[JsonSerializable(typeof(StoreStepView))]
+internal sealed partial class BodyJson : JsonSerializerContext;

@@ -1,0 +1,39 @@
+using System.Diagnostics.Metrics;
+using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Options;
+using MailCluster.Storage.Bodies;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Starts the object store and the sealing of bodies, if they are configured.</summary>
+internal static class BodyServices
+{
+    /// <summary>Call it after the master key has been opened.</summary>
+    /// <exception cref="Storage.StoreOpenException">The credentials of the object store cannot be read.</exception>
+    public static async Task AddBodiesAsync(
+        this IServiceCollection services, MailClusterOptions options, IMailStore store, IMeterFactory meters,
+        ILoggerFactory loggers, TimeProvider time)
+    {
+        var settings = new BodySettings(options.Node.DataDirectory, options.Store.Objects, options.Store.SealBodies);
+        if (settings is { Objects: null, SealsAll: false })
+        {
+            services.AddSingleton(_ => Create());
+            return;
+        }
+
+        var storage = Create();
+        await storage.StartAsync(store.Committer, CancellationToken.None);
+        services.AddSingleton(_ => storage).AddHostedService<Maintenance>();
+        if (storage.Bucket is { } bucket)
+        {
+            services.AddSingleton(bucket.State).AddSingleton(storage.NewSealedObjects());
+        }
+
+        BodyStorage Create() => BodyStorage.Create((SealedBodyStore)store.Bodies, settings, meters, time, loggers);
+    }
+
+    private sealed class Maintenance(BodyStorage storage) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => storage.RunAsync(stoppingToken);
+    }
+}

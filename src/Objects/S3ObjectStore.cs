@@ -1,0 +1,212 @@
+using System.Globalization;
+using System.Net;
+using System.Security.Cryptography;
+using Amazon.Runtime;
+using Amazon.S3;
+using Amazon.S3.Model;
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Objects;
+
+/// <summary>
+/// A bucket on an S3-compatible server. The client gets its endpoint, region and credentials explicitly, so it never
+/// asks an instance metadata service. It relies on neither conditional writes nor versioning.
+/// </summary>
+internal sealed class S3ObjectStore : IObjectStore
+{
+    private const int ConnectionsMax = 64;
+    private const int OctetsPerSecondMin = 1024 * 1024;
+
+    /// <summary>The pauses before a request is repeated after 503 SlowDown or a similar failure.</summary>
+    private static readonly TimeSpan[] Backoff = [TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(400)];
+
+    private readonly ObjectStoreOptions _options;
+    private readonly AmazonS3Client _client;
+
+    public S3ObjectStore(ObjectStoreOptions options)
+    {
+        _options = options;
+        Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
+        _client = new(new S3Credentials(options.CredentialsFile), new AmazonS3Config
+        {
+            ServiceURL = options.Endpoint,
+            AuthenticationRegion = options.Region,
+            ForcePathStyle = options.PathStyle,
+            DefaultConfigurationMode = DefaultConfigurationMode.Standard,
+            IgnoreConfiguredEndpointUrls = true,
+            MaxErrorRetry = 0,
+            AllowAutoRedirect = false,
+            HttpClientFactory = new DirectClients(),
+
+            // Several servers, such as Garage, refuse the checksum trailers that the SDK sends by default.
+            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
+            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
+        });
+    }
+
+    public async Task PutAsync(string name, Stream content, CancellationToken cancellationToken)
+    {
+        content.Position = 0;
+#pragma warning disable CA5351 // Content-MD5 detects damage in transit, and every S3 server checks it.
+        var digest = Convert.ToBase64String(MD5.HashData(content));
+#pragma warning restore CA5351
+        _ = await SendAsync(
+            stop =>
+            {
+                content.Position = 0;
+                return _client.PutObjectAsync(
+                    new PutObjectRequest
+                    {
+                        BucketName = _options.Bucket, Key = name, InputStream = content, AutoCloseStream = false,
+                        ContentType = "application/octet-stream", MD5Digest = digest, UseChunkEncoding = false,
+                        DisablePayloadSigning =
+                            _options.Endpoint.StartsWith("https:", StringComparison.OrdinalIgnoreCase),
+                    },
+                    stop);
+            },
+            content.Length, cancellationToken).ConfigureAwait(false);
+    }
+
+    public Task<long?> GetAsync(
+        string name, long offset, long octets, Stream target, CancellationToken cancellationToken) => SendAsync<long?>(
+        async stop =>
+        {
+            try
+            {
+                using var response = await _client.GetObjectAsync(
+                    new() { BucketName = _options.Bucket, Key = name, ByteRange = new(offset, offset + octets - 1) },
+                    stop).ConfigureAwait(false);
+                if (response.HttpStatusCode != HttpStatusCode.PartialContent && offset > 0)
+                {
+                    throw new ObjectStoreException(ObjectFault.Unavailable, "The server ignores the Range header.");
+                }
+
+                target.Position = 0;
+                await ObjectStores.CopyAsync(response.ResponseStream, target, octets, stop).ConfigureAwait(false);
+                return response.ContentRange?.Split('/') is [_, var total]
+                    && long.TryParse(total, CultureInfo.InvariantCulture, out var size) ? size : response.ContentLength;
+            }
+            catch (AmazonS3Exception refusal) when (refusal.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
+            {
+                return await FindSizeAsync(name, stop).ConfigureAwait(false);
+            }
+            catch (AmazonS3Exception refusal) when (refusal.ErrorCode == "NoSuchKey")
+            {
+                return null;
+            }
+        },
+        octets, cancellationToken);
+
+    public Task<long?> SizeAsync(string name, CancellationToken cancellationToken) =>
+        SendAsync(stop => FindSizeAsync(name, stop), 0, cancellationToken);
+
+    public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
+        SendAsync(stop => _client.DeleteObjectAsync(_options.Bucket, name, stop), 0, cancellationToken);
+
+    public async Task<IReadOnlyList<ListedObject>> ListAsync(
+        string prefix, string? after, CancellationToken cancellationToken)
+    {
+        var request = new ListObjectsV2Request
+        {
+            BucketName = _options.Bucket, Prefix = prefix, StartAfter = after, MaxKeys = ObjectStores.ListedMax,
+        };
+        while (true)
+        {
+            // A page can be empty although more objects follow.
+            var page = await SendAsync(stop => _client.ListObjectsV2Async(request, stop), 0, cancellationToken)
+                .ConfigureAwait(false);
+            if (page.S3Objects is { Count: > 0 } || page.IsTruncated != true)
+            {
+                return [.. (page.S3Objects ?? []).Select(static found => new ListedObject(found.Key, found.Size ?? 0))];
+            }
+
+            request.ContinuationToken = page.NextContinuationToken;
+        }
+    }
+
+    public void Dispose() => _client.Dispose();
+
+    private static bool MayPass(Exception failure) => failure is AmazonServiceException { StatusCode: > 0 } refusal
+        ? refusal.StatusCode is HttpStatusCode.TooManyRequests or HttpStatusCode.InternalServerError
+            or HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout
+        : failure is HttpRequestException or HttpIOException;
+
+    private static string Explain(Exception failure) => failure switch
+    {
+        AmazonServiceException { StatusCode: > 0 } refusal => string.Create(
+            CultureInfo.InvariantCulture,
+            $"The server answered {(int)refusal.StatusCode} {refusal.ErrorCode}: {refusal.Message.TrimEnd('.')}.")
+            + (refusal.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized
+                ? " Check the credentials, their permissions and the bucket's quota." : ""),
+        _ => $"{failure.GetBaseException().Message.TrimEnd('.')}.",
+    };
+
+    private async Task<long?> FindSizeAsync(string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await _client.GetObjectMetadataAsync(_options.Bucket, name, cancellationToken)
+                .ConfigureAwait(false)).ContentLength;
+        }
+        catch (AmazonS3Exception refusal) when (refusal.StatusCode == HttpStatusCode.NotFound)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Sends a request, and repeats it after a transient failure, all within one time limit.</summary>
+    private async Task<T> SendAsync<T>(
+        Func<CancellationToken, Task<T>> send, long octets, CancellationToken cancellationToken)
+    {
+        var limit = _options.Timeout + TimeSpan.FromSeconds(octets / OctetsPerSecondMin);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(limit);
+        for (var attempt = 0; ; attempt++)
+        {
+            try
+            {
+                return await send(deadline.Token).ConfigureAwait(false);
+            }
+            catch (Exception failure) when (failure is not ObjectStoreException)
+            {
+                // The SDK has no common base class for the failures of the network, of HTTP and of its XML parser.
+                cancellationToken.ThrowIfCancellationRequested();
+                if (deadline.IsCancellationRequested)
+                {
+                    throw new ObjectStoreException(
+                        ObjectFault.Unavailable,
+                        FormattableString.Invariant($"The server did not answer within {limit.TotalSeconds:0.#} s."));
+                }
+
+                if (attempt == Backoff.Length || !MayPass(failure))
+                {
+                    throw new ObjectStoreException(ObjectFault.Unavailable, Explain(failure), failure);
+                }
+            }
+
+            await Task.Delay(Backoff[attempt], TimeProvider.System, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Connects to the endpoint itself, without a proxy, and follows changes of its address.</summary>
+    private sealed class DirectClients : HttpClientFactory
+    {
+        public override HttpClient CreateHttpClient(IClientConfig clientConfig) => new(new SocketsHttpHandler
+        {
+            UseProxy = false,
+            AllowAutoRedirect = false,
+            MaxConnectionsPerServer = ConnectionsMax,
+            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
+            ConnectTimeout = TimeSpan.FromSeconds(10),
+        })
+        {
+            Timeout = Timeout.InfiniteTimeSpan,
+        };
+
+        public override bool UseSDKHttpClientCaching(IClientConfig clientConfig) => true;
+
+        public override bool DisposeHttpClientsAfterUse(IClientConfig clientConfig) => false;
+
+        public override string GetConfigUniqueString(IClientConfig clientConfig) => nameof(DirectClients);
+    }
+}

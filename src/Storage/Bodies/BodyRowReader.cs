@@ -1,0 +1,174 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Objects;
+using MailCluster.Shared;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Storage.Bodies;
+
+/// <summary>
+/// Reads bodies in any form, with one query for a small one. A body can change its form between two queries, so a read
+/// that misses a chunk or a frame starts once more from the row.
+/// </summary>
+internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvider time, ILogger log)
+{
+    /// <summary>The opened descriptors of the large bodies that are being read, at about 17 KiB each.</summary>
+    private readonly BoundedCache<long, (SealedBody Body, string Name)> _open = new(256, TimeSpan.FromMinutes(1), time);
+
+    public FrameReader Frames => frames;
+
+    public async ValueTask<int> ReadAsync(
+        long body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(offset);
+        try
+        {
+            if (offset > 0 && _open.TryGet(body, out var open))
+            {
+                return await frames.ReadAsync(open.Body, open.Name, offset, destination, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+        }
+        catch (ObjectStoreException)
+        {
+            _open.Remove(body);
+        }
+
+        return await ReadAsync(
+            await FindAsync(body, offset, destination.Length, cancellationToken).ConfigureAwait(false), offset,
+            destination, cancellationToken).ConfigureAwait(false);
+    }
+
+    public async ValueTask<int> ReadMessageAsync(
+        MailboxId mailbox, MessageNumber number, BodyId body, Memory<byte> destination,
+        CancellationToken cancellationToken) =>
+        await rows.FindOfMessageAsync(mailbox.Value, number.Value, body.Value, destination.Length, cancellationToken)
+            .ConfigureAwait(false) is { } row
+            ? await ReadAsync(row, 0, destination, cancellationToken).ConfigureAwait(false) : -1;
+
+    /// <summary>Also stops before a body whose object cannot be read, unless that is the first body.</summary>
+    public async ValueTask<int> ReadBeginningsAsync(
+        ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken)
+    {
+        var wanted = beginnings.ToArray();
+        var found = wanted is [var one]
+            ? await rows.FindAsync(one.Body.Value, 0, one.Octets, cancellationToken).ConfigureAwait(false) is { } only
+                ? [only] : []
+            : await rows.ListAsync(
+                [.. wanted.Select(static each => each.Body.Value)],
+                wanted.Aggregate(0, static (most, each) => Math.Max(most, each.Octets)), cancellationToken)
+                .ConfigureAwait(false);
+        var count = 0;
+        for (; count < wanted.Length && found.FirstOrDefault(IsNext) is { } row; count++)
+        {
+            destination = destination[wanted[count].Gap..];
+            try
+            {
+                _ = await ReadAsync(row, 0, destination[..wanted[count].Octets], cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            catch (StoreUnavailableException failure) when (count > 0 && failure.InnerException is ObjectStoreException)
+            {
+                break;
+            }
+
+            destination = destination[wanted[count].Octets..];
+        }
+
+        return count;
+
+        bool IsNext(BodyRow row) => row.Id == wanted[count].Body.Value;
+    }
+
+    /// <summary>Returns false if the body is not staged in sealed form.</summary>
+    public async ValueTask<bool> TryReadStagedAsync(
+        long body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
+    {
+        if (await rows.FindStagedAsync(body, cancellationToken).ConfigureAwait(false) is not { } row
+            || offset + destination.Length > row.Octets)
+        {
+            return false;
+        }
+
+        try
+        {
+            var staged = frames.Open(body, row.Head);
+            _ = await frames.ReadAsync(
+                staged, row.Name, staged.Octets - row.Octets + offset, destination, cancellationToken)
+                .ConfigureAwait(false);
+            return true;
+        }
+        catch (ObjectStoreException failure)
+        {
+            throw Report(body, failure);
+        }
+    }
+
+    private async ValueTask<BodyRow> FindAsync(long body, long offset, int octets, CancellationToken stop) =>
+        await rows.FindAsync(body, offset, octets, stop).ConfigureAwait(false)
+            ?? throw new StoreUnavailableException($"Body {body} is not in the store.");
+
+    private async ValueTask<int> ReadAsync(
+        BodyRow row, long offset, Memory<byte> destination, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ReadRowAsync(row, offset, destination, cancellationToken).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException failure)
+        {
+            var now = failure.Fault != ObjectFault.Missing ? row
+                : await FindAsync(row.Id, offset, destination.Length, cancellationToken).ConfigureAwait(false);
+            return (now.IsSealed, now.Name) == (row.IsSealed, row.Name) ? throw Report(row.Id, failure)
+                : await ReadAsync(now, offset, destination, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<int> ReadRowAsync(
+        BodyRow row, long offset, Memory<byte> destination, CancellationToken cancellationToken)
+    {
+        if (row.IsSealed)
+        {
+            var body = frames.Open(row.Id, row.Head);
+            var count = await frames.ReadAsync(body, row.Name, offset, destination, cancellationToken)
+                .ConfigureAwait(false);
+            if (row.Name is not null && offset + count > body.Inline.Length && offset + count < body.Octets)
+            {
+                _open.Set(row.Id, (body, row.Name));
+            }
+
+            return count;
+        }
+
+        var wanted = (int)Math.Clamp(row.Octets - offset, 0, destination.Length);
+        var done = Math.Min(row.Head.Length, wanted);
+        row.Head.AsMemory(0, done).CopyTo(destination);
+        while (done < wanted)
+        {
+            var (index, within) = Math.DivRem(offset + done - row.HeadOctets, BodyLayout.ChunkOctets);
+            var part = await rows.FindChunkAsync(row.Id, (int)index + 1, (int)within, wanted - done, cancellationToken)
+                .ConfigureAwait(false);
+            if (part is not { Length: > 0 })
+            {
+                throw new ObjectStoreException(ObjectFault.Missing, "One of its chunks is missing in the database.");
+            }
+
+            part.CopyTo(destination[done..]);
+            done += part.Length;
+        }
+
+        return wanted;
+    }
+
+    private StoreUnavailableException Report(long body, ObjectStoreException failure)
+    {
+        var problem = FormattableString.Invariant($"The body of message {body:X} cannot be read. {failure.Message}");
+        frames.Metrics?.ReadFailed(failure.Fault);
+        if (failure.Fault != ObjectFault.Unavailable)
+        {
+            BodyLog.Lost(log, problem);
+        }
+
+        return new(problem, failure);
+    }
+}

@@ -1,0 +1,77 @@
+using MailCluster.Objects;
+
+namespace MailCluster.Storage.Bodies;
+
+/// <summary>Finds orphaned objects, and deletes released ones once no backup can need them.</summary>
+/// <param name="retention">The age of the oldest backup that may be restored.</param>
+internal sealed class ObjectCollector(
+    ISqlEngine engine, IObjectStore objects, BucketOwnership ownership, TimeSpan retention, TimeProvider time)
+{
+    private const int ParallelRequests = 8;
+
+    /// <summary>Deletes one batch, if this database owns the bucket. Returns the number of deleted objects.</summary>
+    public async Task<int> DeleteAsync(CancellationToken cancellationToken)
+    {
+        if ((await ListDueAsync(cancellationToken).ConfigureAwait(false)).Length == 0
+            || await ownership.RenewAsync(isReadOnly: false, cancellationToken).ConfigureAwait(false) is not null)
+        {
+            return 0;
+        }
+
+        // The list is read again, because a claim may have restarted the retention before the check succeeded.
+        var due = await ListDueAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var some in due.Chunk(ParallelRequests))
+        {
+            await Task.WhenAll(some.Select(name => objects.DeleteAsync(name, cancellationToken))).ConfigureAwait(false);
+        }
+
+        _ = await engine.WriteAsync(session => LooseObjects.ForgetAsync(session, due), cancellationToken)
+            .ConfigureAwait(false);
+        return due.Length;
+    }
+
+    /// <summary>Checks one page of the bucket.</summary>
+    /// <returns>The objects without a row, and the last name of the page, which is null at the end.</returns>
+    public async Task<(IReadOnlyList<ListedObject> Orphans, string? Last)> FindOrphansAsync(
+        string? after, CancellationToken cancellationToken)
+    {
+        var own = await ownership.IdentifyAsync(cancellationToken).ConfigureAwait(false);
+        var page = await objects.ListAsync(ObjectNames.PrefixOf(own.Store), after, cancellationToken)
+            .ConfigureAwait(false);
+        var unknown = await engine.ReadAsync(
+            session => LooseObjects.FindUnknownAsync(session, [.. page.Select(static each => each.Name)]),
+            cancellationToken).ConfigureAwait(false);
+        List<ListedObject> orphans = [];
+        foreach (var some in unknown.Chunk(ParallelRequests))
+        {
+            // An object may have been deleted, with its row, since it was listed.
+            var sizes = await Task.WhenAll(some.Select(name => objects.SizeAsync(name, cancellationToken)))
+                .ConfigureAwait(false);
+            orphans.AddRange(some.Zip(sizes).Where(static each => each.Second is not null)
+                .Select(static each => new ListedObject(each.First, each.Second!.Value)));
+        }
+
+        return (orphans, page.Count == 0 ? null : page[^1].Name);
+    }
+
+    public Task ReleaseAsync(IReadOnlyList<ListedObject> orphans, CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            async session =>
+            {
+                foreach (var orphan in orphans)
+                {
+                    _ = await LooseObjects.ReleaseOrphanAsync(session, orphan.Name, time.GetUtcNow())
+                        .ConfigureAwait(false);
+                }
+
+                return true;
+            },
+            cancellationToken);
+
+    private async Task<string[]> ListDueAsync(CancellationToken cancellationToken) =>
+    [
+        .. await engine.ReadAsync(
+            session => LooseObjects.ListReleasedAsync(session, time.GetUtcNow() - retention), cancellationToken)
+            .ConfigureAwait(false),
+    ];
+}

@@ -1,0 +1,125 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Secrets;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Storage.Bodies;
+
+/// <summary>An engine's own body store has found a sealed row, which it cannot read.</summary>
+internal sealed class SealedRowException() : Exception("The body is sealed.");
+
+/// <summary>
+/// The body store of both engines. It passes every read to the engine's own store until sealing is configured or a
+/// sealed body is found. From then on, <see cref="BodyRowReader"/> reads all bodies.
+/// </summary>
+/// <param name="plain">On PostgreSQL, where another node may start sealing, it throws for a sealed row.</param>
+internal sealed class SealedBodyStore(
+    IBodyStore plain, BodyRows rows, SecretProtector secrets, InlineSealer inline, TimeProvider time, ILogger log)
+    : IBodyStore, ISealedBodies
+{
+    private volatile BodyRowReader? _reader;
+    private volatile LocalStaging? _staging;
+
+    public bool IsInUse => _reader is not null;
+
+    public ILocalStaging? Staging => _staging;
+
+    public BodyRows Rows => rows;
+
+    public SecretProtector Secrets => secrets;
+
+    public InlineSealer Inline => inline;
+
+    /// <summary>Using it switches all reads to it.</summary>
+    public BodyRowReader Reader => _reader ?? StartReader();
+
+    public void Use(FrameReader frames, LocalStaging? staging) =>
+        (_reader, _staging) = (new(rows, frames, time, log), staging);
+
+    public BodyId NextId() => plain.NextId();
+
+    public long RemovalStamp(MailboxId mailbox) => plain.RemovalStamp(mailbox);
+
+    public ValueTask<bool> ExistsAsync(BodyId body, CancellationToken cancellationToken) =>
+        plain.ExistsAsync(body, cancellationToken);
+
+    public ValueTask<int> ReadAsync(
+        BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
+        _reader?.ReadAsync(body.Value, offset, destination, cancellationToken) ?? OrSealedAsync(
+            plain.ReadAsync(body, offset, destination, cancellationToken),
+            (body, offset, destination, cancellationToken),
+            static (store, read) => store.ReadAsync(read.body, read.offset, read.destination, read.cancellationToken));
+
+    public ValueTask<int> ReadMessageAsync(
+        MailboxId mailbox, MessageNumber number, BodyId body, Memory<byte> destination,
+        CancellationToken cancellationToken) =>
+        _reader?.ReadMessageAsync(mailbox, number, body, destination, cancellationToken) ?? OrSealedAsync(
+            plain.ReadMessageAsync(mailbox, number, body, destination, cancellationToken),
+            (mailbox, number, body, destination, cancellationToken),
+            static (store, read) => store.ReadMessageAsync(
+                read.mailbox, read.number, read.body, read.destination, read.cancellationToken));
+
+    public ValueTask<int> ReadMessagesAsync(
+        MailboxId mailbox, ReadOnlyMemory<MessageEntry> entries, Memory<byte> destination,
+        CancellationToken cancellationToken) =>
+        IsInUse ? new(0) : plain.ReadMessagesAsync(mailbox, entries, destination, cancellationToken);
+
+    public ValueTask<int> ReadBeginningsAsync(
+        ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>
+        _reader?.ReadBeginningsAsync(beginnings, destination, cancellationToken) ?? OrSealedAsync(
+            plain.ReadBeginningsAsync(beginnings, destination, cancellationToken),
+            (beginnings, destination, cancellationToken),
+            static (store, read) =>
+                store.ReadBeginningsAsync(read.beginnings, read.destination, read.cancellationToken));
+
+    public ValueTask<int> ReadToSendAsync(
+        ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>
+        rows.IsSqlite && !IsInUse
+            ? plain.ReadToSendAsync(beginnings, destination, cancellationToken)
+            : ReadBeginningsAsync(beginnings, destination, cancellationToken);
+
+    public async ValueTask ReadStagedAsync(
+        BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
+    {
+        if (_staging?.TryRead(body, offset, destination.Span) != true && (_reader is not { } reader
+            || !await reader.TryReadStagedAsync(body.Value, offset, destination, cancellationToken)
+                .ConfigureAwait(false)))
+        {
+            await plain.ReadStagedAsync(body, offset, destination, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Gives up abandoned writes, and deletes the frames that no body needs. The sweeper calls it.</summary>
+    public async Task SweepAsync(CancellationToken cancellationToken)
+    {
+        _staging?.DiscardAbandoned();
+        while (IsInUse && await rows.Engine.WriteAsync(
+            async session => await LooseObjects.ReleaseAbandonedAsync(session, time.GetUtcNow()).ConfigureAwait(false)
+                | await LooseObjects.DeleteFramesAsync(session).ConfigureAwait(false),
+            cancellationToken).ConfigureAwait(false))
+        {
+        }
+    }
+
+    private BodyRowReader StartReader() =>
+        Interlocked.CompareExchange(ref _reader, new(rows, new(rows, new(secrets)), time, log), null) ?? _reader!;
+
+    private ValueTask<int> OrSealedAsync<TRead>(
+        ValueTask<int> reading, TRead read, Func<SealedBodyStore, TRead, ValueTask<int>> again) =>
+        rows.IsSqlite ? reading : WatchAsync(reading, read, again);
+
+    private async ValueTask<int> WatchAsync<TRead>(
+        ValueTask<int> reading, TRead read, Func<SealedBodyStore, TRead, ValueTask<int>> again)
+    {
+        try
+        {
+            return await reading.ConfigureAwait(false);
+        }
+        catch (SealedRowException)
+        {
+            _ = Reader;
+            return await again(this, read).ConfigureAwait(false);
+        }
+    }
+}
