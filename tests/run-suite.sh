@@ -86,6 +86,12 @@ case $suite in
   ActorKit.Tests) run_xunit2 ;;
   Simulation) DOTNET_TieredPGO=1 MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
   seeds) DOTNET_TieredPGO=1 run_xunit Simulation -method '*What_is_promised*' ;;
+  Actors.Tests) run_xunit Actors.Tests -trait- Group=objects ;;
+  objects)
+    run_xunit Actors.Tests -trait Group=objects
+    suite_counts=("$passed" "$failed" "$skipped")
+    run_xunit Integration -trait Group=objects
+    passed=$((passed + suite_counts[0])) failed=$((failed + suite_counts[1])) skipped=$((skipped + suite_counts[2])) ;;
   Deployment) run_xunit Deployment -trait- Group=kubernetes ;;
   kubernetes) run_xunit Deployment -trait Group=kubernetes ;;
   [A-Z]*) run_xunit "$suite" ;;
@@ -99,8 +105,14 @@ case $suite in
 esac
 
 # A skipped test is a failure if its programs could have been installed. Root can install Debian's packages, and
-# micromamba the Kubernetes tools.
-can_install() { if [ "$suite" = kubernetes ]; then command -v micromamba >/dev/null; else [ "$(id -u)" = 0 ]; fi; }
+# micromamba the Kubernetes tools and Garage.
+can_install() {
+  case $suite in
+    kubernetes) command -v micromamba >/dev/null ;;
+    objects | upgrades) command -v micromamba >/dev/null && [ "$(id -u)" = 0 ] ;;
+    *) [ "$(id -u)" = 0 ] ;;
+  esac
+}
 if can_install; then failed=$((failed + skipped)) skipped=0; fi
 echo "$passed $failed $skipped" >"$results.counts"
 echo "$suite: $passed passed, $failed failed, in $SECONDS s"

@@ -269,7 +269,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(new StoreOperation.StageChunk(id, 3, chunk)));
     }
 
-    protected async Task<StoreOperation.InsertBody> StageAsync(byte[] octets, int head)
+    protected virtual async Task<StoreOperation.InsertBody> StageAsync(byte[] octets, int head)
     {
         var id = Store.Bodies.NextId();
         var chunks = 0;

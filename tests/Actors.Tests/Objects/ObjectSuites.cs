@@ -1,0 +1,17 @@
+using MailCluster.Actors.Tests.StoreConformance;
+using Xunit;
+
+namespace MailCluster.Actors.Tests.Objects;
+
+public sealed class DirectoryBodyTests() : SealedBodySuite(new(new SqliteEngine(), null));
+
+[Trait("Group", "objects")]
+public sealed class S3BodyTests(S3Fixture s3) : SealedBodySuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
+
+[Trait("Group", "objects")]
+public sealed class S3CommitTests(S3Fixture s3)
+    : CommitSuite(new SealingEngine(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
+
+[Trait("Group", "objects")]
+public sealed class S3SpoolTests(S3Fixture s3)
+    : SpoolSuite(new SealingEngine(new SqliteEngine(), s3)), IClassFixture<S3Fixture>;
