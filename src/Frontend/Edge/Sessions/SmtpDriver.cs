@@ -371,7 +371,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             Span = _span?.Context ?? default,
         };
         _span?.AddEvent(new("received"));
-        turns.AskForCommit(message.Chunks == 0 ? hurry => AcceptAsync(message, sorted, hurry) : FinishAsync, verdict =>
+        turns.AskForCommit(FinishAsync, verdict =>
         {
             services.Overload.NoteCommit(services.Time.GetElapsedTime(whole));
             services.Metrics.MessageReceived(verdict == AcceptVerdict.Committed, body.StoredOctets);
@@ -392,7 +392,10 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             Answer(new SmtpAnswer.Accepted(verdict, id) { Refusal = message.Refusal });
         });
 
-        async ValueTask<AcceptVerdict> FinishAsync(CancellationToken hurry)
+        ValueTask<AcceptVerdict> FinishAsync(CancellationToken hurry) =>
+            message.Chunks == 0 ? AcceptAsync(message, sorted, hurry) : SealAsync(hurry);
+
+        async ValueTask<AcceptVerdict> SealAsync(CancellationToken hurry)
         {
             var isStaged = await services.Bodies.FinishStagingAsync(message.Body, message.Head).ConfigureAwait(false);
 
