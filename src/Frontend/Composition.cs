@@ -150,6 +150,7 @@ internal static class Composition
         AddTrace(services, options.Trace);
         AddEdge(services, options);
         services.AddIncomingPolicy(options.Smtp);
+        services.AddSending(options);
         services.AddWebListeners();
         services.AddConsole();
         services.AddDav(options.Dav);

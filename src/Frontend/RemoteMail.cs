@@ -54,7 +54,7 @@ internal static class RemoteMail
         services.AddSingleton(mail.Queue).AddSingleton<OutboundMetrics>().AddSingleton<SenderStatusCheck>();
         services.AddSingleton(provider => new OutboundTells(provider.GetService<EntityRelay>()));
         services.AddSingleton(new SenderRewriting([ForwardingSecret(options, cluster)]))
-            .AddSingleton<ForwardedSenders>().AddSingleton<RecipientRoutes>().AddSingleton<ElsewhereRows>();
+            .AddSingleton<ForwardedSenders>();
         services.AddSingleton(provider => new SenderReports(
             provider.GetRequiredService<RecipientRoutes>(), provider.GetRequiredService<IMailStore>().Bodies,
             provider.GetRequiredService<ISpoolStore>(), hostName, mail.Queue,
@@ -94,8 +94,7 @@ internal static class RemoteMail
             Roots = authorities.Count > 0 ? authorities : null,
             ConnectionsPerHostMax = mail.Queue.TransfersPerDomain,
         });
-        services.AddSingleton<RemoteMetrics>().AddSingleton<IOutgoingMail, OutgoingMail>()
-            .AddSingleton<IRemoteTransport, SmtpTransport>();
+        services.AddSingleton<RemoteMetrics>();
         services.AddSingleton(provider => new OutboundMail(
             provider.GetRequiredService<ActorSystem>(), provider.GetRequiredService<IRemoteTransport>,
             provider.GetRequiredService<IOutboundStore>(), provider.GetRequiredService<ICommitter>(),

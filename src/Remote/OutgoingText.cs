@@ -35,7 +35,11 @@ public abstract record OutgoingText
 
     /// <param name="Kind">The BODY= type of the prepared message, which the server always supports.</param>
     /// <param name="NeedsSmtpUtf8">The message's header contains UTF-8.</param>
-    public sealed record Ready(IOctets Octets, SmtpBodyKind Kind, bool NeedsSmtpUtf8) : OutgoingText;
+    public sealed record Ready(IOctets Octets, SmtpBodyKind Kind, bool NeedsSmtpUtf8) : OutgoingText
+    {
+        /// <summary>Says whether the message has got an ARC seal. Null if none was requested.</summary>
+        internal string? Note { get; init; }
+    }
 
     /// <summary>
     /// The message cannot be converted for the server (5.6.3, 5.6.7) or is in a forwarding loop (5.4.6).

@@ -36,6 +36,9 @@ public sealed record AcceptedMessage(
     /// <summary>Spool rows for copies that are not in the envelope. They are committed with the message.</summary>
     internal ImmutableArray<SpoolRow> ExtraRows { get; init; } = [];
 
+    /// <summary>For the trace: says that a send-as grant was used or the client was hidden. Usually null.</summary>
+    internal string? Note { get; init; }
+
     /// <summary>Returns the operation that stores the body, once for all mailboxes.</summary>
     public StoreOperation.InsertBody Content() => new(Body, Head, Octets, Chunks);
 

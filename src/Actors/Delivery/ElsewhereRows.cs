@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using Microsoft.Extensions.Logging;
@@ -14,7 +16,13 @@ public sealed class ElsewhereRows(
     ISpoolStore store, OutboundTells tells, OutboundOptions options,
     OutboundMetrics metrics, TimeProvider time, ILoggerFactory log)
 {
+    /// <summary>The last error of a row that is held because of its tenant's limit.</summary>
+    internal const string HeldForTenant = "held: the sender's tenant has exceeded its recipient limit";
+
     private readonly ILogger _log = log.CreateLogger("MailCluster.Outbound");
+
+    /// <summary>The stored limits. If null, only the configured limits per user apply.</summary>
+    internal RecipientLimits? Limits { get; init; }
 
     /// <summary>
     /// Creates the rows, grouped by domain so that each group can be sent in one SMTP transaction. Junk is held for an
@@ -80,28 +88,45 @@ public sealed class ElsewhereRows(
     }
 
     /// <summary>
-    /// Returns the operation that counts the recipients, or null if the sender is not authenticated or there is no
-    /// limit.
+    /// Returns the operations that count the recipients against the limits of the user and the tenant. The store
+    /// refuses a write batch with them if a limit would be exceeded.
     /// </summary>
-    internal StoreOperation.CountSent? Count(AcceptedMessage message, ImmutableArray<SpoolRow> rows) =>
-        message.Envelope.User is { } user && !rows.IsEmpty
-        && (options.RecipientsPerUserAndHour > 0 || options.RecipientsPerUserAndDay > 0)
-            ? new(
-                user.Account, time.GetUtcNow(), rows.Length, options.RecipientsPerUserAndHour,
-                options.RecipientsPerUserAndDay)
-            : null;
+    /// <exception cref="StoreUnavailableException">The limits cannot be read.</exception>
+    internal ValueTask<ImmutableArray<StoreOperation>> CountAsync(AccountId user, TenantId tenant, int recipients)
+    {
+        var (hour, day) = (options.RecipientsPerUserAndHour, options.RecipientsPerUserAndDay);
+        return Limits?.CountAsync(user, tenant, recipients) ?? new ValueTask<ImmutableArray<StoreOperation>>(
+            hour > 0 || day > 0 ? [new StoreOperation.CountSent(user, time.GetUtcNow(), recipients, hour, day)] : []);
+    }
+
+    /// <summary>Returns the same rows, held because the store has refused these counts.</summary>
+    internal async ValueTask<ImmutableArray<SpoolRow>> HoldAsync(
+        AcceptedMessage message, ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> refused) => Hold(
+        message, rows,
+        Limits is not null && await Limits.ExplainAsync(refused, rows.Length) == SendingLimit.TenantRecipients);
 
     /// <summary>Returns the same rows, held for an administrator.</summary>
-    internal ImmutableArray<SpoolRow> Hold(AcceptedMessage message, ImmutableArray<SpoolRow> rows)
+    internal ImmutableArray<SpoolRow> Hold(
+        AcceptedMessage message, ImmutableArray<SpoolRow> rows, bool isTenantLimit = false)
     {
         metrics.Held(rows.Length);
-        OutboundLog.Held(_log, message.Envelope.User?.Address ?? "", message.Body.Value, rows.Length);
+        var user = message.Envelope.User?.Address ?? "";
+        if (isTenantLimit)
+        {
+            SendingLog.TenantHeld(_log, user, message.Body.Value, rows.Length);
+        }
+        else
+        {
+            OutboundLog.Held(_log, user, message.Body.Value, rows.Length);
+        }
+
         return
         [
-            .. rows.Select(static row => row with
+            .. rows.Select(row => row with
             {
                 NextAttempt = null,
-                LastError = "held: the sender has exceeded the recipient limit per user",
+                LastError =
+                    isTenantLimit ? HeldForTenant : "held: the sender has exceeded the recipient limit per user",
                 Remote = row.Remote! with { Marks = row.Remote.Marks | SpoolMarks.HeldByLimit },
             }),
         ];

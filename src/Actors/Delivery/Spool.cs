@@ -100,15 +100,17 @@ public sealed partial class Spool
     {
         var rows = Rows(message, mailboxes);
         var elsewhere = _elsewhere?.Of(message, _time.GetUtcNow()) ?? [];
+        var counts = !elsewhere.IsEmpty && message.Envelope.User is { } user
+            ? await _elsewhere!.CountAsync(user.Account, user.Tenant, elsewhere.Length) : [];
         var ids = rows.Select(static row => row.Id).ToImmutableArray();
         using var wait = rows.IsEmpty ? null : _waits.TryBegin(rows);
         var span = MailSpans.Begin("spool", message.Span);
-        var outcome = await CommitAsync(message, [.. rows, .. elsewhere], _elsewhere?.Count(message, elsewhere));
+        var outcome = await CommitAsync(message, [.. rows, .. elsewhere], counts);
         if (outcome == CommitOutcome.Refused && !elsewhere.IsEmpty)
         {
-            // The ids are new, so the refusal can only mean that the user is over the limit of recipients.
-            elsewhere = _elsewhere!.Hold(message, elsewhere);
-            outcome = await CommitAsync(message, [.. rows, .. elsewhere], count: null);
+            // The ids are new, so the refusal can only mean that a limit on recipients is exceeded.
+            elsewhere = await _elsewhere!.HoldAsync(message, elsewhere, counts);
+            outcome = await CommitAsync(message, [.. rows, .. elsewhere], counts: []);
         }
 
         span.End(outcome == CommitOutcome.Committed ? null : outcome.ToString());
@@ -177,16 +179,14 @@ public sealed partial class Spool
         _elsewhere?.Committed(rows);
     }
 
-    /// <param name="count">
-    /// The operation that counts the user's remote recipients, or null if they are not counted.
-    /// </param>
+    /// <param name="counts">The operations that count the remote recipients against sending limits.</param>
     private Task<CommitOutcome> CommitAsync(
-        AcceptedMessage message, ImmutableArray<SpoolRow> rows, StoreOperation.CountSent? count)
+        AcceptedMessage message, ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> counts)
     {
         var unit = new CommitUnit(1, message.Content());
         StoreOperation[] inserts =
             [.. rows.Concat(message.ExtraRows).Select(static row => new StoreOperation.InsertSpool(row))];
-        unit.Contribute(_committer, null, count is null ? inserts : [count, .. inserts]);
+        unit.Contribute(_committer, null, counts.IsEmpty ? inserts : [.. counts, .. inserts]);
         return unit.Completion;
     }
 
@@ -194,8 +194,8 @@ public sealed partial class Spool
     {
         foreach (var row in rows)
         {
-            _trace?.Add(
-                SpoolSender.EventOf(row, TraceKind.Waiting, row.LastError ?? reason) with { Source = message.Source });
+            var text = message.Note is null ? row.LastError ?? reason : $"{row.LastError ?? reason} ({message.Note})";
+            _trace?.Add(SpoolSender.EventOf(row, TraceKind.Waiting, text) with { Source = message.Source });
         }
     }
 

@@ -1,19 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Outbound;
-
-/// <summary>The dependencies that all domain actors of a node share.</summary>
-internal sealed record DomainDependencies(
-    OutboundDispatcher Courier, IOutboundStore Store, OutboundOptions Options, TransferBudget Budget,
-    TenantRate Rate, TimeProvider Time, Func<ShardId, bool> IsHome)
-{
-    /// <summary>Limits attempts at unreachable domains (probes) to half of <see cref="Budget"/>.</summary>
-    public TransferBudget Probes { get; } = new((Options.TransfersMax + 1) / 2, (Options.TransfersPerTenant + 1) / 2);
-}
 
 /// <summary>
 /// Sends the queued mail for one remote domain. It serves the tenants in turn and adapts its concurrency to the
@@ -36,6 +28,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
     private readonly string _domain;
     private readonly DomainDependencies _parts;
+    private readonly DomainLimits _limits = new();
     private readonly DomainPace _pace;
     private readonly List<TenantRows> _tenants = [];
     private readonly CancellationTokenSource _leaving = new();
@@ -55,7 +48,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     public DomainActor(string domain, DomainDependencies parts, DateTimeOffset restsUntil)
     {
         (_domain, _parts, _restsUntil) = (domain, parts, restsUntil);
-        _pace = NewPace();
+        _pace = new DomainPace(_limits);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -139,7 +132,9 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         Work();
     }
 
-    private DomainPace NewPace() => new(_parts.Options.TransfersPerDomain, _parts.Options.MessagesPerDomainAndMinute);
+    /// <summary>Mail from source pools counts against the domain's limits, and a tenant's route has its own.</summary>
+    private DomainPace PaceOf(QueueKey queue) => !_parts.Courier.HasOwnRoute(queue) ? _pace
+        : _parts.Rates.HasPool(queue.Tenant) ? new DomainPace(_limits) : new DomainPace(_limits, countsAlone: true);
 
     private void Refresh()
     {
@@ -215,6 +210,9 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             case SendEnd.Deferred:
                 rows.Pace.Ended();
                 break;
+            case SendEnd.Crowded:
+                rows.Pace.Crowded();
+                break;
             case SendEnd.Untouched:
                 rows.Pace.Ended();
                 _isPaused = true;
@@ -222,6 +220,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             case SendEnd.TooMany:
                 rows.Pace.Ended();
                 rows.RestsUntil = _parts.Time.GetUtcNow() + RatePause;
+                _parts.Rates.Delayed(SendingLimit.TenantRate, rows.TakeUnexplained(ended.Rows));
                 break;
         }
     }
@@ -291,7 +290,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
         var added = new TenantRows(queue, _parts.Options.RowsMax, _parts.Time.GetUtcNow())
         {
-            Pace = _parts.Courier.HasOwnRoute(queue) ? NewPace() : _pace,
+            Pace = PaceOf(queue),
         };
         _tenants.Add(added);
         return added;
@@ -304,9 +303,9 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             return;
         }
 
-        if (_isPaused)
+        if (_isPaused || !_parts.Rates.TryUpdate(_domain, _limits))
         {
-            GoOnAfter(Pause);
+            GoOnAfter(_isPaused ? Pause : BudgetPause);
             return;
         }
 
@@ -342,7 +341,9 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             }
             else if (rows.HasWaiting && rows.Pace.Room(now) is { Ticks: > 0 } wait)
             {
-                GoOnAfter(wait);
+                // An administrator may raise the limit meanwhile.
+                GoOnAfter(wait < RatePause ? wait : RatePause);
+                _parts.Rates.Delayed(SendingLimit.DestinationRate, rows.TakeUnexplained([]));
             }
         }
 
@@ -438,7 +439,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
                 return await _parts.Courier.DeferAsync(rows, routeFailure.Host, routeFailure.Reply);
             }
 
-            return await _parts.Rate.TryTakeAsync(queue.Tenant)
+            return await _parts.Rates.TryTakeAsync(queue.Tenant)
                 ? await _parts.Courier.SendAsync(queue, rows, leaving) : SendEnd.TooMany.Instance;
         }
         finally
@@ -480,6 +481,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
     private async Task<ImmutableArray<QueueDue>> ReadQueuesAsync()
     {
+        await _parts.Rates.ReadAsync();
         var first = new QueueKey(_domain, new TenantId(long.MinValue));
 
         // The list continues into other domains, and most domains have few tenants, so try a short page first.

@@ -5,17 +5,15 @@ namespace MailCluster.Actors.Outbound;
 /// when the servers refuse further connections or defer a message. If nothing gets through, the domain goes into
 /// backoff.
 /// </summary>
-/// <param name="most">The maximum number of concurrent transfers.</param>
-/// <param name="perMinute">The maximum number of messages per minute, or 0 for no limit.</param>
-internal sealed class DomainPace(int most, int perMinute)
+/// <param name="countsAlone">True if other transfers to the domain do not count against this pace's limits.</param>
+internal sealed class DomainPace(DomainLimits limits, bool countsAlone = false)
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
-    private int _allowed = Math.Min(2, most);
+    private readonly DomainUse _use = countsAlone ? new() : limits.Use;
+    private int _allowed = 2;
     private bool _isDoubted;
     private int _succeededSince;
-    private DateTimeOffset _minuteBegan;
-    private int _begunInMinute;
 
     public int UnderWay { get; private set; }
 
@@ -28,28 +26,28 @@ internal sealed class DomainPace(int most, int perMinute)
     /// </summary>
     public TimeSpan? Room(DateTimeOffset now)
     {
-        if (UnderWay >= (_isDoubted ? 1 : _allowed))
+        if (UnderWay >= (_isDoubted ? 1 : _allowed) || _use.UnderWay >= limits.Transfers)
         {
             return TimeSpan.Zero;
         }
 
-        return perMinute > 0 && _begunInMinute >= perMinute && now - _minuteBegan < Minute
-            ? Minute - (now - _minuteBegan)
-            : null;
+        return IsCounting(now) && _use.BegunInMinute >= limits.PerMinute ? Minute - (now - _use.MinuteBegan) : null;
     }
 
     /// <summary>Returns whether messages have been counted against the limit in the current minute.</summary>
-    public bool IsCounting(DateTimeOffset now) => perMinute > 0 && _begunInMinute > 0 && now - _minuteBegan < Minute;
+    public bool IsCounting(DateTimeOffset now) =>
+        limits.PerMinute > 0 && _use.BegunInMinute > 0 && now - _use.MinuteBegan < Minute;
 
     public void Begun(DateTimeOffset now)
     {
         UnderWay++;
-        if (now - _minuteBegan >= Minute)
+        _use.UnderWay++;
+        if (now - _use.MinuteBegan >= Minute)
         {
-            (_minuteBegan, _begunInMinute) = (now, 0);
+            (_use.MinuteBegan, _use.BegunInMinute) = (now, 0);
         }
 
-        _begunInMinute++;
+        _use.BegunInMinute++;
     }
 
     /// <summary>
@@ -57,25 +55,32 @@ internal sealed class DomainPace(int most, int perMinute)
     /// </summary>
     public void Ended()
     {
-        UnderWay--;
-        _begunInMinute = Math.Max(0, _begunInMinute - 1);
+        Release();
+        _use.BegunInMinute = Math.Max(0, _use.BegunInMinute - 1);
+    }
+
+    /// <summary>Ends a transfer that sent nothing because the server refused a further connection.</summary>
+    public void Crowded()
+    {
+        Ended();
+        _allowed = Math.Max(1, Math.Min(_allowed / 2, UnderWay));
     }
 
     /// <param name="isSlowedDown">True if the server replied 421, or deferred recipients and accepted none.</param>
     public void Answered(bool isSlowedDown)
     {
-        UnderWay--;
+        Release();
         HasAnswered = true;
         _succeededSince++;
         _isDoubted = false;
-        _allowed = isSlowedDown ? Math.Max(1, _allowed / 2) : Math.Min(_allowed + 1, most);
+        _allowed = isSlowedDown ? Math.Max(1, _allowed / 2) : Math.Min(_allowed + 1, limits.Transfers);
     }
 
     /// <summary>Ends a transfer that could not reach any server.</summary>
     /// <returns>True if nothing gets through and the domain must go into backoff.</returns>
     public bool Failed()
     {
-        UnderWay--;
+        Release();
         if (UnderWay > 0 || _succeededSince > 0)
         {
             // Other transfers are running or have just succeeded, so the server may only be limiting connections.
@@ -87,4 +92,32 @@ internal sealed class DomainPace(int most, int perMinute)
 
         return true;
     }
+
+    private void Release()
+    {
+        UnderWay--;
+        _use.UnderWay--;
+    }
+}
+
+/// <summary>The current limits for one remote domain. They can change while mail is being sent.</summary>
+internal sealed class DomainLimits
+{
+    /// <summary>The maximum number of concurrent transfers.</summary>
+    public int Transfers { get; set; }
+
+    /// <summary>The maximum number of messages per minute, or 0 for no limit.</summary>
+    public int PerMinute { get; set; }
+
+    public DomainUse Use { get; } = new();
+}
+
+/// <summary>The transfers that count against <see cref="DomainLimits"/>.</summary>
+internal sealed class DomainUse
+{
+    public int UnderWay { get; set; }
+
+    public DateTimeOffset MinuteBegan { get; set; }
+
+    public int BegunInMinute { get; set; }
 }

@@ -223,6 +223,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
 
     private async Task<LookPage> LookAsync(QueueKey? from)
     {
+        await _parts.Rates.ReadAsync();
         List<DomainTrouble> troubles = [];
         while (from is null)
         {

@@ -125,6 +125,8 @@ internal sealed class OutboundDispatcher(
 
         switch (end)
         {
+            case TransferEnd.Unreachable { IsPooled: true, MayRetry: false } ofPool:
+                return await DeferAsync(rows, ofPool.Host, ofPool.Reply);
             case TransferEnd.Unreachable unreachable:
                 metrics.Ended(unreachable.Host, TransferVerdict.Unreachable, unreachable.Reply, rows.Length);
                 foreach (var row in rows)
@@ -132,7 +134,8 @@ internal sealed class OutboundDispatcher(
                     Trace(new ReportedCopy(row, unreachable.Host, unreachable.Reply), TraceKind.Waiting);
                 }
 
-                return new SendEnd.Unreachable(unreachable.Host, unreachable.Reply);
+                return unreachable.IsPooled
+                    ? SendEnd.Crowded.Instance : new SendEnd.Unreachable(unreachable.Host, unreachable.Reply);
             case TransferEnd.Impossible impossible:
                 var refused = new RecipientEnd(RecipientFate.Refused, impossible.Reply);
                 return await SettleAsync(
@@ -238,7 +241,7 @@ internal sealed class OutboundDispatcher(
         {
             var (row, end) = (rows[i], answered.Recipients[i]);
             var (host, passesReportsOn) = end.OtherHost ?? (answered.Host, answered.PassesReportsOn);
-            var copy = new ReportedCopy(row, host, end.Reply);
+            var copy = new ReportedCopy(row, host, end.Reply) { Note = answered.Note };
             var isOver = end.Fate == RecipientFate.Deferred && now - row.Queued >= options.Lifetime;
             (end.Fate == RecipientFate.Taken ? taken : isOver || end.Fate == RecipientFate.Refused ? refused : deferred)
                 .Add(isOver ? copy with { Reply = Overdue(end.Reply) } : copy);
@@ -266,7 +269,7 @@ internal sealed class OutboundDispatcher(
         }
 
         return !isWritten ? SendEnd.Untouched.Instance
-            : throttle is not null && taken.Count == 0 ? new SendEnd.Throttled(throttle)
+            : throttle is not null && taken.Count == 0 && !answered.IsPooled ? new SendEnd.Throttled(throttle)
             : new SendEnd.Settled(IsSlowedDown: throttle is not null || (deferred.Count > 0 && taken.Count == 0));
     }
 
@@ -483,8 +486,8 @@ internal sealed class OutboundDispatcher(
         }
     }
 
-    private void Trace(ReportedCopy copy, TraceKind kind) =>
-        trace?.Add(Delivery.SpoolSender.EventOf(copy.Row, kind, ReasonOf(copy)));
+    private void Trace(ReportedCopy copy, TraceKind kind) => trace?.Add(Delivery.SpoolSender.EventOf(
+        copy.Row, kind, copy.Note is null ? ReasonOf(copy) : $"{ReasonOf(copy)} ({copy.Note})"));
 
     private static string ReasonOf(ReportedCopy copy) =>
         copy.Host.Length > 0 ? $"{copy.Host}: {copy.Reply}" : copy.Reply.ToString();

@@ -5,6 +5,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
@@ -64,15 +65,21 @@ public sealed class OutboundMail
         var time = NodeSetup.Of(system).Time;
         var logger = log.CreateLogger("MailCluster.Outbound");
         var failures = new FailureReports(store, committer, reports, spool.Committed, options, time, logger);
+        var remote = transport();
+        var pools = remote as PolicyTransport;
         _courier = new OutboundDispatcher(
-            transport(), store, committer, reports, failures, senders, standings, spool.Committed, homes, options, time,
+            remote, store, committer, reports, failures, senders, standings, spool.Committed, homes, options, time,
             metrics, trace, logger);
         var parts = new DomainDependencies(
-            _courier, store, options, budget, new TenantRate(limits, options.MessagesPerTenantAndMinute), time,
+            _courier, store, options, budget, new SendingRates(options, pools?.Policy, limits, trace), time,
             shard => homes.Find(shard).Kind == HomeKind.Here);
         _actor = system.ActorOf(OutboundActor.Props(parts, homes), "outbound");
         tells.Here = (queue, rows) => _actor.Tell(new OutboundProtocol.Arrived(queue, rows));
-        tells.RetriedHere = queue => _actor.Tell(new OutboundProtocol.Retry(queue));
+        tells.RetriedHere = queue =>
+        {
+            pools?.Retry(queue.Domain);
+            _actor.Tell(new OutboundProtocol.Retry(queue));
+        };
         tells.WithdrawnHere = queue => _actor.Tell(new OutboundProtocol.Withdrawn(queue));
     }
 

@@ -54,7 +54,7 @@ public sealed class OutboundMetrics
             "Recipients who may get a message twice because its successful delivery could not be recorded.");
         _held = _meter.CreateCounter<long>(
             "mailcluster.outbound.held", "{recipient}",
-            "Recipients whose mail was held because the sender exceeded the sending limit per user.");
+            "Recipients whose mail was held because the sender or the tenant exceeded a sending limit.");
         _reports = _meter.CreateCounter<long>(
             "mailcluster.outbound.reports", "{report}", "Bounces and other DSNs created, by action.")
             .WithSeries(("action", Actions));

@@ -106,6 +106,12 @@ public sealed record OutboundOptions
     /// </summary>
     public TimeSpan IdleTime { get; init; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>Whether the Received field of an authenticated user's mail leaves out the client.</summary>
+    internal bool HidesClientAddress { get; init; }
+
+    /// <summary>Whether forwarded mail gets an ARC seal (RFC 8617).</summary>
+    internal bool SealsForwardedMail { get; init; } = true;
+
     /// <param name="failures">At least 1.</param>
     public TimeSpan BackoffAfter(int failures)
     {

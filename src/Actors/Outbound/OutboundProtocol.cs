@@ -110,6 +110,12 @@ internal abstract record SendEnd
 
     public sealed record Unreachable(string Host, RemoteReply Reply) : SendEnd;
 
+    /// <summary>The server refused a further connection from a source pool. The rows are unchanged.</summary>
+    public sealed record Crowded : SendEnd
+    {
+        public static readonly Crowded Instance = new();
+    }
+
     /// <summary>The rows are unchanged, because the store failed or no server was contacted.</summary>
     public sealed record Untouched : SendEnd
     {

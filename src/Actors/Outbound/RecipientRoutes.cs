@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
@@ -21,6 +22,9 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
 {
     private static readonly RecipientVerdict ForeignSender = new RecipientVerdict.ForeignSender();
     private static readonly RecipientVerdict Unknown = new RecipientVerdict.Unknown();
+
+    /// <summary>The source of send-as grants. If null, there are none.</summary>
+    internal SendingPolicy? Policy { get; init; }
 
     public async ValueTask<RecipientVerdict> ResolveAsync(
         SmtpPath path, SmtpPath from, SendingParty party, CancellationToken cancellationToken)
@@ -83,6 +87,10 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     public async ValueTask<bool> IsOwnAsync(string address, SaslIdentity user, CancellationToken cancellationToken) =>
         PathOf(address) is { IsNull: false } path && await IsOwnAsync(path, user, cancellationToken);
 
+    /// <summary>Returns whether an address that the user may use is allowed only by a send-as grant.</summary>
+    internal async ValueTask<bool> NeedsGrantAsync(string address, SaslIdentity user, CancellationToken cancel) =>
+        PathOf(address) is { } path && !await LeadsToAsync(path, user, cancel);
+
     /// <summary>Parses an address as it is written in SMTP; null if it lacks a local part or a domain.</summary>
     internal static SmtpPath? PathOf(string address) => address.LastIndexOf('@') is > 0 and var at
         ? new SmtpPath(Unquoted(address[..at]), address[(at + 1)..]) : null;
@@ -106,15 +114,18 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
 
     /// <summary>
     /// Returns whether the user may use this envelope sender. The null sender, the user's own address with or without a
-    /// tag, and any alias that delivers to the user's mailbox are allowed.
+    /// tag, any alias that delivers to the user's mailbox, and the addresses of the user's grants are allowed.
     /// </summary>
     private async ValueTask<bool> IsOwnAsync(
         SmtpPath from, SaslIdentity user, CancellationToken cancellationToken) =>
-        from.IsNull
-        || (from.Domain is not null
-            && await directory.ResolveAsync(from.LocalPart, from.Domain, cancellationToken)
-                is RecipientVerdict.Local { Mailboxes: var mailboxes }
-            && mailboxes.Contains(user.Account.Mailbox));
+        from.IsNull || await LeadsToAsync(from, user, cancellationToken)
+        || (Policy is not null && await Policy.IsGrantedAsync(from, user, cancellationToken));
+
+    private async ValueTask<bool> LeadsToAsync(SmtpPath from, SaslIdentity user, CancellationToken cancellationToken) =>
+        from.Domain is not null
+        && await directory.ResolveAsync(from.LocalPart, from.Domain, cancellationToken)
+            is RecipientVerdict.Local { Mailboxes: var mailboxes }
+        && mailboxes.Contains(user.Account.Mailbox);
 
     /// <summary>
     /// Marks the remote copies as forwarded, so that they are not signed as our own mail. Anyone can send to an SRS

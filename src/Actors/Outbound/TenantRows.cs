@@ -20,6 +20,7 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
     private readonly HashSet<SpoolId> _ended = [];
     private bool _isStale;
     private long _highestRead;
+    private long _highestExplained;
     private DateTimeOffset _knownSince = created;
     private bool _discardsRead;
 
@@ -109,6 +110,14 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
         }
 
         return rows.DrainToImmutable();
+    }
+
+    /// <summary>Returns the given and the waiting rows, without those that an earlier call has returned.</summary>
+    public List<SpoolRow> TakeUnexplained(ImmutableArray<SpoolRow> returned)
+    {
+        List<SpoolRow> rows = [.. returned.Concat(_waiting).Where(row => row.Id.Value > _highestExplained)];
+        _highestExplained = rows.Count == 0 ? _highestExplained : rows.Max(static row => row.Id.Value);
+        return rows;
     }
 
     /// <summary>Forgets rows whose transfer has ended. The store has either their results or their old state.</summary>

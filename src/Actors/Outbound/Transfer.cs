@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Sending;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
@@ -36,6 +37,15 @@ public sealed record Transfer(
 {
     /// <inheritdoc cref="Storage.SpoolMarks.Relayed"/>
     internal bool IsRelayed { get; init; }
+
+    /// <summary>The addresses to send from, or null for the node's default address.</summary>
+    internal SourcePool? Pool { get; init; }
+
+    /// <summary>The domain whose key adds an ARC seal, or null if the message is not sealed.</summary>
+    internal string? ArcDomain { get; init; }
+
+    /// <summary>The destination's limit on connections. It applies to a host if it exceeds the configured one.</summary>
+    internal int ConnectionsMax { get; init; }
 }
 
 /// <param name="Address">The address as written in SMTP.</param>
@@ -96,6 +106,9 @@ public abstract record TransferEnd
     {
     }
 
+    /// <summary>True if the transfer had a source pool. Its failure must not put the domain into backoff.</summary>
+    internal bool IsPooled { get; init; }
+
     /// <summary>
     /// A server replied for each recipient. The results are in the order of the transfer's recipients.
     /// </summary>
@@ -104,13 +117,21 @@ public abstract record TransferEnd
     /// True if the server offers DSN and is therefore responsible for reporting success (RFC 3461 §5.2.1).
     /// </param>
     public sealed record Answered(string Host, ImmutableArray<RecipientEnd> Recipients, bool PassesReportsOn)
-        : TransferEnd;
+        : TransferEnd
+    {
+        /// <summary>The source address and the ARC seal, for the trace. Null if there is neither.</summary>
+        internal string? Note { get; init; }
+    }
 
     /// <summary>
     /// No server of the domain could be reached, or none accepts mail now. All mail for the domain is deferred.
     /// </summary>
     /// <param name="Host">The server that the reply refers to, or empty if no server was found.</param>
-    public sealed record Unreachable(string Host, RemoteReply Reply) : TransferEnd;
+    public sealed record Unreachable(string Host, RemoteReply Reply) : TransferEnd
+    {
+        /// <summary>The same pool has just succeeded, so the server may only be limiting connections.</summary>
+        internal bool MayRetry { get; init; }
+    }
 
     /// <summary>
     /// No server was contacted, because this node has no free connection or is shutting down. This does not count as a

@@ -34,16 +34,14 @@ internal sealed class CollectionMailer(
         }
 
         var remoteCount = messages.Sum(static each => each.Remote.Length);
-        ImmutableArray<StoreOperation> counts = remoteCount > 0
-            && elsewhere.Count(messages[0].Message, [.. messages.SelectMany(static each => each.Remote)]) is { } count
-            ? [count] : [];
+        var counts = remoteCount == 0 ? [] : await elsewhere.CountAsync(user.Account, user.Tenant, remoteCount);
         var isHeld = isOverLimit && !counts.IsEmpty;
         var (operations, rows) = (new List<StoreOperation>(isHeld ? [] : counts), new List<SpoolRow>());
         foreach (var (message, remote) in messages)
         {
             operations.Add(message.Content());
             rows.AddRange(spool.Rows(message, message.Mailboxes()));
-            rows.AddRange(isHeld && !remote.IsEmpty ? elsewhere.Hold(message, remote) : remote);
+            rows.AddRange(isHeld && !remote.IsEmpty ? await elsewhere.HoldAsync(message, remote, counts) : remote);
         }
 
         return new([.. operations, .. rows.Select(static row => new StoreOperation.InsertSpool(row))], () =>

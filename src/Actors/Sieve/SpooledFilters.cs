@@ -90,11 +90,13 @@ internal sealed class SpooledFilters(
     {
         var rows = plan.Rows.ToImmutableArray();
         var remote = rows.RemoveAll(static row => row.Remote is null);
-        ImmutableArray<StoreOperation> counts = elsewhere.Count(SentBy(plan), remote) is { } count ? [count] : [];
+        var counts = remote.IsEmpty
+            ? [] : await elsewhere.CountAsync(new(plan.Mailbox.Id.Value), plan.Mailbox.Tenant, remote.Length);
         var (end, isRefusedByStore) = await CommitAsync(plan, rows, counts, guard, patience);
         if (isRefusedByStore && !counts.IsEmpty)
         {
-            rows = [.. rows.Where(static row => row.Remote is null), .. elsewhere.Hold(SentBy(plan), remote)];
+            var held = await elsewhere.HoldAsync(SentBy(plan), remote, counts);
+            rows = [.. rows.Where(static row => row.Remote is null), .. held];
             plan.Report.Add(SieveEffect.Failed, "mail to remote addresses is held: a sending limit is reached");
             (end, _) = await CommitAsync(plan, rows, [], guard, patience);
         }

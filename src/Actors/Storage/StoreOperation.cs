@@ -223,6 +223,7 @@ public abstract record StoreOperation
     /// Adds to a user's count of remote recipients. The write batch is refused if the count would exceed
     /// <paramref name="PerHour"/> in this clock hour, or <paramref name="PerDay"/> in this hour plus the 23 before it.
     /// </summary>
+    /// <param name="User">A user, or the counter of a tenant (<see cref="Sending.RecipientLimits.CounterOf"/>).</param>
     /// <param name="PerHour">0 means no limit.</param>
     /// <param name="PerDay">0 means no limit.</param>
     public sealed record CountSent(AccountId User, DateTimeOffset Now, int Recipients, int PerHour, int PerDay)

@@ -89,6 +89,13 @@ internal sealed class AdminClient : IDisposable
             await SendAsync(new HttpRequestMessage(HttpMethod.Post, Url(path)), Patience, cancellationToken);
     }
 
+    /// <summary>Puts a request that has neither a body nor a response body.</summary>
+    public async Task PutAsync(string path, CancellationToken cancellationToken)
+    {
+        using var answer =
+            await SendAsync(new HttpRequestMessage(HttpMethod.Put, Url(path)), Patience, cancellationToken);
+    }
+
     public async Task SendAsync<T>(
         HttpMethod method, string path, T body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
     {

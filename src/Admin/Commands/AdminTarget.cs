@@ -108,7 +108,7 @@ internal sealed class AdminTarget
         token.Length > 0 && !token.AsSpan().ContainsAnyExceptInRange(' ', '~') ? token : throw new CommandException(
             ExitCode.NotAllowed, $"{source} does not hold an admin token. A token is one line of ASCII text.");
 
-    private static string UrlOf(IPEndPoint endpoint)
+    public static string UrlOf(IPEndPoint endpoint)
     {
         var address = endpoint.Address.Equals(IPAddress.Any) ? IPAddress.Loopback
             : endpoint.Address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback

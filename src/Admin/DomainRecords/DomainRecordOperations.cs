@@ -1,3 +1,4 @@
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;
@@ -8,7 +9,7 @@ namespace MailCluster.Frontend.Admin;
 /// <summary>Manages the DKIM keys of a domain and checks the DNS records that it should publish.</summary>
 internal sealed class DomainRecordOperations(
     CallerDirectory lookup, ISigningKeyStore store, DomainRecords records, MailHosts hosts, DkimKeyring keyring,
-    DomainSettingStore settings, PublicEndpoints endpoints, CertificateOperations certificates)
+    DomainSettingStore settings, PublicEndpoints endpoints, CertificateOperations certificates, SendingPolicy sending)
 {
     /// <summary>
     /// Compares the domain's DNS records with the expected ones. It also creates the domain's first DKIM keys, and
@@ -34,8 +35,9 @@ internal sealed class DomainRecordOperations(
         }
 
         var chosen = await settings.FindAsync(owned.Name, cancellationToken);
+        var senders = hosts.WithPoolsOf(owned.Name, owned.Tenant, await sending.GetAsync());
         var found = await records.CheckAsync(
-            domain, hosts with { StsId = endpoints.StsPolicyOf(chosen.MtaStsMode).Id },
+            domain, senders with { StsId = endpoints.StsPolicyOf(chosen.MtaStsMode).Id },
             chosen.ToPublish(await store.ListAsync(domain, cancellationToken)), cancellationToken);
         if (mayChange)
         {

@@ -32,9 +32,14 @@ internal static class QueueReason
 
         if ((remote.Marks & SpoolMarks.HeldByLimit) != 0)
         {
-            return $"It is held because {row.Envelope.AuthenticatedUser} has exceeded the sending limit "
-                + "(Outbound.MaxRecipientsPerUserAndHour, …AndDay). 'mailcluster queue release' releases it, "
-                + "'mailcluster queue remove' deletes it.";
+            var user = row.Envelope.AuthenticatedUser ?? remote.ForwardedBy;
+            return (row.LastError == Actors.Delivery.ElsewhereRows.HeldForTenant
+                    ? $"It is held because the tenant of {user} has exceeded its sending limit "
+                        + "('mailcluster sending show --tenant'). "
+                    : $"It is held because {user} has exceeded the sending limit "
+                        + "('mailcluster sending show --user'; by default Outbound.MaxRecipientsPerUserAndHour, "
+                        + "…AndDay). ")
+                + "'mailcluster queue release' releases it, 'mailcluster queue remove' deletes it.";
         }
 
         if (!isOn)

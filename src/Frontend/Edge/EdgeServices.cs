@@ -6,6 +6,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sieve;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Cluster;
@@ -26,6 +27,7 @@ internal sealed class EdgeServices(
     IMailStore store,
     AccountDirectory directory,
     RecipientRoutes recipients,
+    SendingPolicy sending,
     MailboxQuotas quotas,
     Logins logins,
     LoginWatch loginWatch,
@@ -58,6 +60,8 @@ internal sealed class EdgeServices(
 
     /// <summary>Resolves recipients to local mailboxes and remote addresses.</summary>
     public RecipientRoutes Recipients => recipients;
+
+    public SendingPolicy Sending => sending;
 
     public ClientNames ClientNames => clientNames;
 

@@ -32,6 +32,9 @@ public sealed record RemoteMailOptions
 
     public ImmutableArray<IPNetwork> AllowedNetworks { get; init; } = [];
 
+    /// <summary>If not empty, the node uses only the pool addresses in these networks.</summary>
+    internal ImmutableArray<IPNetwork> SourceNetworks { get; init; } = [];
+
     public FamilyOrder Families { get; init; }
 
     public int Port { get; init; } = 25;
@@ -65,6 +68,9 @@ public sealed record RemoteMailOptions
             "Private or reserved networks to which mail may be delivered, such as \"10.0.0.0/8\". The list is empty by "
             + "default, because otherwise any domain owner could point an MX record at your internal hosts. This "
             + "restriction does not apply to the hosts in Routes."),
+        SourceNetworks = reader.Networks("SourceNetworks", [],
+            "Limits the addresses of source pools that this node sends from to these networks. If the list is empty, "
+            + "the node uses every pool address that it has."),
         Families = reader.Choice("AddressFamilies", FamilyOrder.V6First,
             "Which IP versions are used for delivery. V6First and V4First alternate between a host's IPv6 and IPv4 "
             + "addresses. V4Only and V6Only use one version, which helps if this node's other address has no PTR "
@@ -118,6 +124,12 @@ public sealed record RemoteMailOptions
                 "MaxRecipientsPerUserAndDay", preset.RecipientsPerUserAndDay, 1, int.MaxValue,
                     "Like MaxRecipientsPerUserAndHour, but counted over 24 hours.")
                 ?? 0,
+            HidesClientAddress = reader.Flag("HideClientAddress", false,
+                "Leaves the address and EHLO name of a logged-in client out of the Received header. The trace keeps "
+                + "the address. `mailcluster sending set` overrides this for the host or for one tenant."),
+            SealsForwardedMail = reader.Flag("ArcSealing", true,
+                "Adds an ARC seal (RFC 8617) to forwarded mail, with the RSA key of the forwarding domain. "
+                + "`mailcluster sending set` overrides this for the host or for one tenant."),
         };
         if (options.MaxBackoff < options.MinBackoff)
         {

@@ -19,11 +19,11 @@ internal sealed record ArcVerdict(OriginResult Code, string Reason, ImmutableArr
 internal static partial class ArcCheck
 {
     /// <summary>The limit of RFC 8617 §4.2.1.</summary>
-    private const int SetsMax = 50;
+    public const int SetsMax = 50;
 
-    private const string ResultsName = "arc-authentication-results";
-    private const string SignatureName = "arc-message-signature";
-    private const string SealName = "arc-seal";
+    public const string ResultsName = "arc-authentication-results";
+    public const string SignatureName = "arc-message-signature";
+    public const string SealName = "arc-seal";
 
     /// <summary>White space and comments (RFC 5322 §3.2.2), without nesting.</summary>
     private const string Cfws = @"(?>\s|\((?>[^()\\]|\\.)*\))*";
@@ -75,6 +75,15 @@ internal static partial class ArcCheck
             : await VerifySealsAsync(results, signatures, seals, sealTags, keys).ConfigureAwait(false);
     }
 
+    /// <summary>Returns the highest instance in the header, and whether its seal says cv=fail (§5.1).</summary>
+    public static (int Instance, bool HasFailed) EndOf(MessageHead head)
+    {
+        var highest = head.Fields.Where(static x => x.Name is ResultsName or SignatureName or SealName)
+            .Select(InstanceOf).DefaultIfEmpty().Max();
+        return (highest, head.Named(SealName).Any(x => InstanceOf(x) == highest
+            && string.Equals(TagsOf(x)?.GetValueOrDefault("cv"), "fail", StringComparison.OrdinalIgnoreCase)));
+    }
+
     /// <summary>Each seal covers all sets up to its own, including itself with an empty b= (§5.1.1).</summary>
     private static async ValueTask<ArcVerdict> VerifySealsAsync(
         HeaderField[] results, HeaderField[] signatures, HeaderField[] seals, Dictionary<string, string>[] tags,
@@ -123,7 +132,7 @@ internal static partial class ArcCheck
     /// Returns the i= value, or 0 if there is none. It must come first in ARC-Authentication-Results, but can be
     /// anywhere in the other fields (§4.1).
     /// </summary>
-    private static int InstanceOf(HeaderField field)
+    public static int InstanceOf(HeaderField field)
     {
         var text = field.Name == ResultsName ? Instance().Match(field.Text).Groups[1].Value
             : TagsOf(field)?.GetValueOrDefault("i");

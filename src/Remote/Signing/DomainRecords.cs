@@ -24,7 +24,8 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
         ArgumentNullException.ThrowIfNull(hosts);
         domain = DomainName.ToAscii(domain);
         var (addresses, _) = await AddressesAsync(hosts.Names, cancellationToken).ConfigureAwait(false);
-        var senders = hosts.Addresses.IsDefaultOrEmpty ? addresses : hosts.Addresses;
+        var senders = hosts.PoolAddresses.AddRange(
+            hosts.SendsFromPoolsOnly ? [] : hosts.Addresses.IsDefaultOrEmpty ? addresses : hosts.Addresses);
         var records = ImmutableArray.CreateBuilder<PublishedRecord>();
         records.Add(await ExchangersAsync(domain, hosts.Names, addresses, cancellationToken).ConfigureAwait(false));
         records.Add(await SpfAsync(domain, hosts, senders, cancellationToken).ConfigureAwait(false));
@@ -112,10 +113,9 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
             .. answer.Records.IsDefault ? [] : answer.Records.Where(
                 static text => !SpfSelection.Of([text], SpfScope.Spf).IsEmpty),
         ];
-        var own = hosts.Addresses.IsDefaultOrEmpty
-            ? hosts.Names.Select(static name => $"a:{name}")
-            : hosts.Addresses.Select(static each =>
-                (each.AddressFamily == AddressFamily.InterNetwork ? "ip4:" : "ip6:") + each);
+        var own = (hosts.Addresses.IsDefaultOrEmpty
+            ? hosts.Names.Select(static name => $"a:{name}") : hosts.Addresses.Select(MechanismOf))
+            .Concat(hosts.PoolAddresses.Select(MechanismOf));
         var record = new PublishedRecord(
             domain, "TXT", $"v=spf1 {string.Join(' ', own)} ~all", string.Join(" | ", found), RecordState.Right,
             "The SPF record allows this server to send mail for the domain.");
@@ -156,6 +156,9 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
 
         return record;
     }
+
+    private static string MechanismOf(IPAddress address) =>
+        (address.AddressFamily == AddressFamily.InterNetwork ? "ip4:" : "ip6:") + address;
 
     internal async ValueTask<PublishedRecord> CheckKeyAsync(SigningKey key, CancellationToken cancellationToken)
     {

@@ -38,17 +38,30 @@ internal static class HeaderSignature
     /// <summary>Returns one DKIM-Signature field per key. All of them cover the same data.</summary>
     public static byte[] Write(
         MessageHeader header, ReadOnlySpan<byte> bodyHash, IEnumerable<SigningDomain.Key> keys, string domain,
-        DateTimeOffset now)
+        DateTimeOffset now) => Write("DKIM-Signature: v=1", Open, header, bodyHash, keys, domain, now);
+
+    /// <summary>Returns an ARC-Message-Signature field, which also covers DKIM signatures (RFC 8617 §4.1.2).</summary>
+    public static byte[] WriteArc(
+        MessageHeader header, ReadOnlySpan<byte> bodyHash, SigningDomain.Key key, string domain, DateTimeOffset now,
+        int instance) => Write(
+        string.Create(CultureInfo.InvariantCulture, $"ARC-Message-Signature: i={instance}"),
+        [.. Open, "dkim-signature"], header, bodyHash, [key], domain, now);
+
+    /// <param name="start">The field's name and its first tag.</param>
+    /// <param name="open">The fields that are not oversigned.</param>
+    private static byte[] Write(
+        string start, string[] open, MessageHeader header, ReadOnlySpan<byte> bodyHash,
+        IEnumerable<SigningDomain.Key> keys, string domain, DateTimeOffset now)
     {
         var signed = new ArrayBufferWriter<byte>(2048);
         var names = new StringBuilder();
-        Sign(header, signed, names);
+        Sign(header, open, signed, names);
         var headerOctets = signed.WrittenCount;
         var output = new StringBuilder();
         foreach (var key in keys)
         {
             var field = new StringBuilder();
-            field.Append(CultureInfo.InvariantCulture, $"DKIM-Signature: v=1; a={key.Algorithm}; c=relaxed/relaxed;")
+            field.Append(CultureInfo.InvariantCulture, $"{start}; a={key.Algorithm}; c=relaxed/relaxed;")
                 .Append(CultureInfo.InvariantCulture, $"\r\n\td={domain};")
                 .Append(CultureInfo.InvariantCulture, $"\r\n\ts={key.Selector}; t={now.ToUnixTimeSeconds()};")
                 .Append("\r\n\th=").Append(names)
@@ -64,7 +77,7 @@ internal static class HeaderSignature
         return Encoding.ASCII.GetBytes(output.ToString());
     }
 
-    private static void Sign(MessageHeader header, ArrayBufferWriter<byte> signed, StringBuilder names)
+    private static void Sign(MessageHeader header, string[] open, ArrayBufferWriter<byte> signed, StringBuilder names)
     {
         var column = 0;
         foreach (var name in Closed)
@@ -78,7 +91,7 @@ internal static class HeaderSignature
             Add(name, count == 0 ? 0 : count + 1);
         }
 
-        foreach (var name in Open)
+        foreach (var name in open)
         {
             Add(name, Sign(header, name, signed));
         }
@@ -116,7 +129,7 @@ internal static class HeaderSignature
         return count;
     }
 
-    private static void AppendFolded(StringBuilder output, string base64)
+    public static void AppendFolded(StringBuilder output, string base64)
     {
         const int FirstLineMax = LineCharactersMax - 4;
         output.Append(base64.AsSpan(0, Math.Min(FirstLineMax, base64.Length)));

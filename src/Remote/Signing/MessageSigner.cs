@@ -12,7 +12,11 @@ namespace MailCluster.Remote.Signing;
 /// <param name="DeliveredTo">The result of <see cref="ForwardLoop.Read"/>.</param>
 internal sealed record SignedMessage(
     int Start, ReadOnlyMemory<byte> Signatures, bool HasNonAsciiHeader, bool HasNonAsciiBody,
-    ImmutableArray<string> DeliveredTo);
+    ImmutableArray<string> DeliveredTo)
+{
+    /// <summary>Says whether an ARC seal is among the signatures. Null if none was requested.</summary>
+    public string? Note { get; init; }
+}
 
 /// <summary>Signs a message exactly as it will be sent, in one pass and in bounded memory.</summary>
 internal sealed class MessageSigner(SigningDomains domains, TimeProvider time)
@@ -24,9 +28,13 @@ internal sealed class MessageSigner(SigningDomains domains, TimeProvider time)
     /// </summary>
     private const int HeaderOctetsMax = 4 * 1024 * 1024;
 
+    /// <summary>If null, no message is sealed.</summary>
+    public ArcSealer? Sealer { get; set; }
+
+    /// <param name="received">The message as it is stored, before any repair or conversion.</param>
     /// <param name="readsBody">Scans the body for 8-bit data even if the message is not signed.</param>
     public async Task<SignedMessage> SignAsync(
-        IOctets message, MessageSource source, bool readsBody, CancellationToken cancellationToken)
+        IOctets message, IOctets received, MessageSource source, bool readsBody, CancellationToken cancellationToken)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(BufferOctets);
         try
@@ -55,20 +63,38 @@ internal sealed class MessageSigner(SigningDomains domains, TimeProvider time)
 
             var deliveredTo = ForwardLoop.Read(header);
             var domain = await domains.FindAsync(header, source, cancellationToken).ConfigureAwait(false);
-            if (domain is null && !readsBody)
+            var request = Sealer is null ? null : source.Seal;
+            var sealer = request is null ? null
+                : await domains.FindSealerAsync(request, cancellationToken).ConfigureAwait(false);
+            var seal = request is not null && sealer is null ? Sealer!.WithoutKey(request) : null;
+            if (domain is null && sealer is null && !readsBody)
             {
-                return new SignedMessage(
-                    header.Start, default, header.HasNonAscii, HasNonAsciiBody: false, deliveredTo);
+                return new SignedMessage(header.Start, default, header.HasNonAscii, HasNonAsciiBody: false, deliveredTo)
+                {
+                    Note = seal?.Note,
+                };
             }
 
             using var body = new CanonicalBody(isRelaxed: true, [new BodyScope(IsRelaxed: true, OctetsMax: null)]);
             var hasNonAscii = await ReadBodyAsync(
                 message, buffer.AsMemory(header.BodyAt, filled - header.BodyAt), filled, body, cancellationToken)
                 .ConfigureAwait(false);
+            var hash = body.End().Single().Hash.Hash;
             var signatures = domain is null ? []
-                : HeaderSignature.Write(
-                    header, body.End().Single().Hash.Hash, domain.Keys, domain.Name, time.GetUtcNow());
-            return new SignedMessage(header.Start, signatures, header.HasNonAscii, hasNonAscii, deliveredTo);
+                : HeaderSignature.Write(header, hash, domain.Keys, domain.Name, time.GetUtcNow());
+            if (sealer is not null)
+            {
+                byte[] sent = [.. signatures, .. buffer.AsSpan(header.Start..header.BodyAt)];
+                seal = await Sealer!.SealAsync(
+                    request!, sealer, received, MessageHeader.Read(sent, isWhole: true)!, hash, cancellationToken)
+                    .ConfigureAwait(false);
+                signatures = [.. seal.Fields, .. signatures];
+            }
+
+            return new SignedMessage(header.Start, signatures, header.HasNonAscii, hasNonAscii, deliveredTo)
+            {
+                Note = seal?.Note,
+            };
         }
         finally
         {

@@ -9,4 +9,8 @@ namespace MailCluster.Remote.Signing;
 /// <param name="Sender">The envelope sender with which the message is sent.</param>
 /// <param name="IsForwarded">The message was sent to an alias or an SRS address, which anybody can do.</param>
 /// <param name="SubmittedBy">The address of the authenticated user who submitted the message, or null.</param>
-internal readonly record struct MessageSource(TenantId Tenant, string Sender, bool IsForwarded, string? SubmittedBy);
+internal readonly record struct MessageSource(TenantId Tenant, string Sender, bool IsForwarded, string? SubmittedBy)
+{
+    /// <summary>Null if the message gets no ARC seal.</summary>
+    public SealRequest? Seal { get; init; }
+}

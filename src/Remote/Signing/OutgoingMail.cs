@@ -45,6 +45,13 @@ public sealed class OutgoingMail : IOutgoingMail
         _signed = new BriefCache<Form, Prepared>(SignedMax, SignedLifetime, time);
     }
 
+    /// <summary>Adds ARC seals to the transfers that ask for one. If null, no message is sealed.</summary>
+    internal ArcSealer? Sealer
+    {
+        get => _signer.Sealer;
+        init => _signer.Sealer = value;
+    }
+
     public async ValueTask<OutgoingText> PrepareAsync(
         Transfer transfer, PeerAbilities abilities, CancellationToken cancellationToken)
     {
@@ -57,13 +64,12 @@ public sealed class OutgoingMail : IOutgoingMail
         var isBinary = transfer.Kind == SmtpBodyKind.BinaryMime || (transfer.Traits & MessageTraits.Binary) != 0;
 
         // Forwarded mail without a tenant is not signed. Anybody can send to a relay domain, with any From address.
-        var source = transfer.IsRelayed ? new MessageSource(default, transfer.Sender, true, null) : new MessageSource(
-            transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null, transfer.SubmittedBy);
+        var source = transfer.IsRelayed ? new MessageSource(default, transfer.Sender, true, null) : SourceOf(transfer);
         var form = new Form(transfer.Body, transfer.Octets, source, !abilities.TakesEightBit, isBinary);
-        IOctets stored = new StoredOctets(_bodies, transfer.Body, transfer.Octets);
-        var (normalization, signed) = await _signed.GetAsync(form, _ => SignAsync(stored, form), cancellationToken)
+        IOctets received = new StoredOctets(_bodies, transfer.Body, transfer.Octets);
+        var (normalization, signed) = await _signed.GetAsync(form, _ => SignAsync(received, form), cancellationToken)
             .ConfigureAwait(false);
-        stored = NormalizedOctets.Apply(stored, normalization);
+        var stored = NormalizedOctets.Apply(received, normalization);
         if (transfer.ForwardedBy is { } alias && signed.DeliveredTo.Contains(DomainName.FoldAddress(alias)))
         {
             return ForwardLoop.Found;
@@ -96,7 +102,8 @@ public sealed class OutgoingMail : IOutgoingMail
 
         if (octets != stored)
         {
-            signed = await _signer.SignAsync(octets, source, readsBody: true, cancellationToken).ConfigureAwait(false);
+            signed = await _signer.SignAsync(octets, received, source, readsBody: true, cancellationToken)
+                .ConfigureAwait(false);
         }
 
         // 8-bit data can remain where no encoding is possible, such as in a multipart preamble.
@@ -113,7 +120,10 @@ public sealed class OutgoingMail : IOutgoingMail
                 ? (byte[])[.. ForwardLoop.Field(forwardedBy), .. reading.Signatures.Span] : reading.Signatures;
             return new(
                 new PrecededOctets(first, message, reading.Start), kind,
-                isUtf8 && abilities.TakesSmtpUtf8 && reading.HasNonAsciiHeader);
+                isUtf8 && abilities.TakesSmtpUtf8 && reading.HasNonAsciiHeader)
+            {
+                Note = reading.Note,
+            };
         }
     }
 
@@ -129,12 +139,22 @@ public sealed class OutgoingMail : IOutgoingMail
             IsTlsOptional: at >= 0 && System.Text.Ascii.EqualsIgnoreCase(header.ValueOf(at).Trim(" \t\r\n"u8), "No"u8));
     }
 
+    private static MessageSource SourceOf(Transfer transfer) =>
+        new(transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null, transfer.SubmittedBy)
+        {
+            Seal = transfer is { ArcDomain: { } domain, ForwardedBy: { } alias }
+                ? new SealRequest(
+                    domain, DomainName.ToAscii(alias[(alias.LastIndexOf('@') + 1)..]),
+                    transfer.Traits.HasFlag(MessageTraits.SenderChecked))
+                : null,
+        };
+
     private async Task<Prepared> SignAsync(IOctets stored, Form form)
     {
         var normalization = await NormalizedOctets.PlanAsync(stored, form.IsBinary, CancellationToken.None)
             .ConfigureAwait(false);
         return new(normalization, await _signer.SignAsync(
-            NormalizedOctets.Apply(stored, normalization), form.Source, form.ReadsBody, CancellationToken.None)
+            NormalizedOctets.Apply(stored, normalization), stored, form.Source, form.ReadsBody, CancellationToken.None)
             .ConfigureAwait(false));
     }
 

@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
+using MailCluster.Actors.Sending;
+using MailCluster.Shared;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Remote.Signing;
 
@@ -38,6 +41,24 @@ public sealed record MailHosts(ImmutableArray<string> Names, ImmutableArray<IPAd
 
     /// <summary>The id of the MTA-STS policy that the web listener serves for the domain.</summary>
     internal string? StsId { get; init; }
+
+    /// <summary>The addresses of the source pools that send and forward the domain's mail.</summary>
+    internal ImmutableArray<IPAddress> PoolAddresses { get; init; } = [];
+
+    /// <summary>True if a pool sends all of the domain's mail, so that SPF need not allow the hosts themselves.</summary>
+    internal bool SendsFromPoolsOnly { get; init; }
+
+    internal MailHosts WithPoolsOf(string domain, TenantId tenant, SendingRules rules)
+    {
+        domain = DomainName.ToAscii(domain);
+        var (pool, forwards) = (rules.PoolOf(tenant, domain, false), rules.PoolOf(tenant, domain, true));
+        return this with
+        {
+            PoolAddresses =
+                [.. (pool?.Addresses ?? []).Concat(forwards?.Addresses ?? []).Select(one => one.Address).Distinct()],
+            SendsFromPoolsOnly = pool is not null,
+        };
+    }
 }
 
 /// <param name="Name">The SRV service name: "submissions", "imaps" or "pop3s" (RFC 8314 §7).</param>

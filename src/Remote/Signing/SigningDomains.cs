@@ -60,6 +60,22 @@ internal sealed class SigningDomains(
                 is { Keys.IsEmpty: false } envelope ? envelope : null;
     }
 
+    /// <summary>Returns the domain that seals a forwarded message, or null if none has a suitable key.</summary>
+    /// <exception cref="StoreUnavailableException">The domain or its keys cannot be read now.</exception>
+    public async ValueTask<SigningDomain?> FindSealerAsync(SealRequest request, CancellationToken cancellationToken)
+    {
+        foreach (var name in (string[])[request.Domain, request.Forwarder])
+        {
+            var domain = await LookUpAsync(name, default, cancellationToken).ConfigureAwait(false);
+            if (ArcSealer.KeyOf(domain) is not null)
+            {
+                return domain;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Returns the domain, or null if it is unknown or belongs to another tenant.</summary>
     private async ValueTask<SigningDomain?> LookUpAsync(
         string name, TenantId tenant, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using MailCluster.Actors.Sending;
 using MailCluster.Shared.Smtp.Client;
 
 namespace MailCluster.Remote.Smtp;
@@ -26,26 +27,40 @@ internal sealed class ConnectionOpener(
     public async ValueTask<(RemoteConnection? Connection, HostFault? Fault)> OpenAsync(
         RemoteHost host, HostKey key, IPAddress address, CancellationToken cancellationToken)
     {
-        var opened = await TryAsync(host, key, address, mayEncrypt: true, cancellationToken).ConfigureAwait(false);
+        var source = key.Pool is null ? null : NextSource(key.Pool, address.AddressFamily);
+        if (key.Pool is not null && source is null)
+        {
+            return (null, HostFault.NoSource);
+        }
+
+        var opened = await TryAsync(host, key, address, source, mayEncrypt: true, cancellationToken)
+            .ConfigureAwait(false);
         if (opened.Fault?.Reason != HostFailure.Tls || key.Tls is not TlsDemand.Opportunistic || host.IsTlsFromStart)
         {
             return opened;
         }
 
-        var plain = await TryAsync(host, key, address, mayEncrypt: false, cancellationToken).ConfigureAwait(false);
+        var plain = await TryAsync(host, key, address, source, mayEncrypt: false, cancellationToken)
+            .ConfigureAwait(false);
         plain.Connection?.IsDowngraded = true;
         return plain.Fault is { Reply.Code: 0 } && opened.Fault.Reply.Code != 0 ? opened : plain;
     }
 
+    /// <summary>Chooses one of the pool's addresses of this family, or returns null if it has none.</summary>
+    private static SourceAddress? NextSource(SourcePool pool, AddressFamily family) =>
+        pool.Addresses.RemoveAll(one => one.Address.AddressFamily != family) is { IsEmpty: false } usable
+            ? usable[Random.Shared.Next(usable.Length)] : null;
+
     private async ValueTask<(RemoteConnection? Connection, HostFault? Fault)> TryAsync(
-        RemoteHost host, HostKey key, IPAddress address, bool mayEncrypt, CancellationToken cancellationToken)
+        RemoteHost host, HostKey key, IPAddress address, SourceAddress? source, bool mayEncrypt,
+        CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var began = clock.GetTimestamp();
         RemoteConnection connection;
         try
         {
-            connection = new RemoteConnection(key, address.AddressFamily, clock);
+            connection = new RemoteConnection(key, address.AddressFamily, clock) { Source = source };
         }
         catch (SocketException)
         {
@@ -87,8 +102,12 @@ internal sealed class ConnectionOpener(
         }
         catch (SocketException e) when (e.SocketErrorCode != SocketError.OperationAborted)
         {
-            return e.SocketErrorCode is SocketError.NetworkUnreachable or SocketError.AddressNotAvailable
-                ? HostFault.NoNetwork : HostFault.Refused;
+            return e.SocketErrorCode switch
+            {
+                SocketError.AddressNotAvailable when connection.Source is not null => HostFault.NoSource,
+                SocketError.NetworkUnreachable or SocketError.AddressNotAvailable => HostFault.NoNetwork,
+                _ => HostFault.Refused,
+            };
         }
         catch (Exception e) when (RemoteConnection.IsBreak(e))
         {
@@ -124,7 +143,7 @@ internal sealed class ConnectionOpener(
 
     private async ValueTask<HostFault?> GreetAsync(RemoteConnection connection, bool isUnderNewTls)
     {
-        var opening = new ClientOpening(options.HostName);
+        var opening = new ClientOpening(connection.Source?.HeloName ?? options.HostName);
         var step = isUnderNewTls ? opening.SayHello(connection.Output) : OpeningStep.Reply;
         while (step == OpeningStep.Reply)
         {

@@ -68,12 +68,13 @@ internal sealed class ConnectionSlots : IAsyncDisposable
                 _hosts.Add(key.Place, host = new HostSlots());
             }
 
+            host.Most = Math.Max(host.Most, Math.Max(_options.ConnectionsPerHostMax, key.ConnectionsMax));
             if (host.TryTakeIdle(key, out var kept))
             {
                 return ValueTask.FromResult(new Place(SlotGrant.Kept, kept));
             }
 
-            if (host.Taken < _options.ConnectionsPerHostMax && _taken < _options.ConnectionsMax)
+            if (host.Taken < host.Most && _taken < _options.ConnectionsMax)
             {
                 host.Taken++;
                 _taken++;
@@ -86,7 +87,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
                 return ValueTask.FromResult(new Place(SlotGrant.Busy, null));
             }
 
-            unwanted = host.Taken >= _options.ConnectionsPerHostMax ? host.TakeOldestIdle() : TakeOldestIdle();
+            unwanted = host.Taken >= host.Most ? host.TakeOldestIdle() : TakeOldestIdle();
             waiter = new Waiter(key, _clock.GetTimestamp());
             host.Waiters.Enqueue(waiter);
             _waiting++;
@@ -321,7 +322,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
 
     private bool TryGrantEmpty(HostSlots host)
     {
-        while (host.Taken < _options.ConnectionsPerHostMax && _taken < _options.ConnectionsMax
+        while (host.Taken < host.Most && _taken < _options.ConnectionsMax
             && NextWaiter(host) is not null)
         {
             if (Grant(host, new Place(SlotGrant.Empty, null)))
@@ -342,7 +343,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
     private void GrantOldest()
     {
         var oldest = _hosts.Values
-            .Where(host => host.Taken < _options.ConnectionsPerHostMax && NextWaiter(host) is not null)
+            .Where(host => host.Taken < host.Most && NextWaiter(host) is not null)
             .MinBy(static host => host.Waiters.Peek().Since);
         if (oldest is not null)
         {
@@ -371,6 +372,9 @@ internal sealed class ConnectionSlots : IAsyncDisposable
     {
         /// <summary>The number of slots in use, including idle connections.</summary>
         public int Taken { get; set; }
+
+        /// <summary>The highest limit among the deliveries that have used the host since it was last idle.</summary>
+        public int Most { get; set; }
 
         /// <summary>The idle connections, the longest idle first.</summary>
         public List<RemoteConnection> Idle { get; } = [];

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Sending;
 using MailCluster.Shared.Smtp.Client;
 
 namespace MailCluster.Remote.Smtp;
@@ -20,6 +21,10 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
     /// <summary>An immediate local failure, as on a machine without IPv6. It says nothing about the host.</summary>
     public static readonly HostFault NoNetwork =
         new(HostFailure.Refused, new HostReply(0, "4.4.1", "The host's network is unreachable"));
+
+    /// <summary>Like <see cref="NoNetwork"/>, a local failure.</summary>
+    public static readonly HostFault NoSource = new(HostFailure.Refused, new HostReply(
+        0, SourcePool.NoAddressStatus, "The source pool has no usable address of the host's IP version"));
 
     public static readonly HostFault NoTls =
         new(HostFailure.Tls, new HostReply(0, "4.7.10", "TLS is required, but the host does not offer it"));
@@ -55,7 +60,8 @@ internal sealed record HostFault(HostFailure Reason, HostReply Reply)
 
     /// <summary>Whether this fault explains a failed delivery better than an earlier one.</summary>
     public bool Supersedes([NotNullWhen(false)] HostFault? earlier) =>
-        earlier is null || Detail > earlier.Detail || (Detail == earlier.Detail && Reply.Code == 0);
+        earlier is null || Detail > earlier.Detail
+        || (Detail == earlier.Detail && Reply.Code == 0 && !ReferenceEquals(this, NoSource));
 
     public static HostFault Of(ReplyFault fault) => new(HostFailure.Protocol, new HostReply(0, "4.5.0", fault switch
     {

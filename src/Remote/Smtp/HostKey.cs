@@ -1,3 +1,5 @@
+using MailCluster.Actors.Sending;
+
 namespace MailCluster.Remote.Smtp;
 
 /// <summary>
@@ -14,10 +16,16 @@ internal readonly struct HostKey(RemoteHost host, TlsDemand tls) : IEquatable<Ho
 
     public TlsDemand Tls { get; } = tls;
 
+    /// <summary>The addresses to connect from, all of which this node has. Null for its default address.</summary>
+    public SourcePool? Pool { get; init; }
+
+    /// <summary>Raises the limit on connections to the host. It is not part of the key.</summary>
+    public int ConnectionsMax { get; init; }
+
     public bool Equals(HostKey other) =>
         Place.Port == other.Place.Port && _isTlsFromStart == other._isTlsFromStart
         && string.Equals(Place.Name, other.Place.Name, StringComparison.Ordinal)
-        && _login == other._login && IsSame(Tls, other.Tls);
+        && _login == other._login && Pool == other.Pool && IsSame(Tls, other.Tls);
 
     public override bool Equals(object? obj) => obj is HostKey other && Equals(other);
 

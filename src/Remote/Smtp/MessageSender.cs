@@ -79,13 +79,20 @@ internal sealed class MessageSender(
             var run = new Run(
                 connection, new ClientTransaction(EnvelopeOf(transfer, ready, needsUtf8), host), ready.Octets,
                 octets.AsMemory(0, piece), count);
-            return await RunAsync(run, transfer, cancellationToken).ConfigureAwait(false);
+            var sent = await RunAsync(run, transfer, cancellationToken).ConfigureAwait(false);
+            return sent.End is not null && NoteOf(connection, ready) is { } note
+                ? sent with { End = sent.End with { Note = note } } : sent;
         }
         finally
         {
             ArrayPool<byte>.Shared.Return(octets);
         }
     }
+
+    /// <inheritdoc cref="TransferEnd.Answered.Note"/>
+    private static string? NoteOf(RemoteConnection connection, OutgoingText.Ready ready) =>
+        connection.Source is not { } source ? ready.Note
+        : $"from {source.Address} in pool {connection.Key.Pool!.Name}{(ready.Note is null ? "" : ", ")}{ready.Note}";
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<SendEnd> RunAsync(

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using MailCluster.Actors.Sending;
 using MailCluster.Shared.Smtp.Client;
 
 namespace MailCluster.Remote.Smtp;
@@ -22,6 +23,9 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
     private volatile bool _isCancelled;
 
     public HostKey Key { get; } = key;
+
+    /// <summary>The address to connect from, or null to let the system choose.</summary>
+    public SourceAddress? Source { get; init; }
 
     /// <summary>The commands that the next flush sends.</summary>
     public ArrayBufferWriter<byte> Output { get; } = new(1024);
@@ -77,6 +81,11 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
 
     public async ValueTask ConnectAsync(IPAddress address, int port)
     {
+        if (Source is not null)
+        {
+            _socket.Bind(new IPEndPoint(Source.Address, 0));
+        }
+
         await _socket.ConnectAsync(new IPEndPoint(address, port)).ConfigureAwait(false);
         Address = address;
         _stream = new NetworkStream(_socket, ownsSocket: true);

@@ -104,7 +104,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
                 continue;
             }
 
-            var key = new HostKey(host, demand);
+            var key = new HostKey(host, demand) { Pool = transfer.Pool, ConnectionsMax = transfer.ConnectionsMax };
             var place = await _places.TakeAsync(key, cancellationToken).ConfigureAwait(false);
             if (place.Grant is SlotGrant.Busy or SlotGrant.Draining)
             {
@@ -169,6 +169,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     {
         var connection = place.Connection;
         HostFault? fault = null;
+        var unusable = HostFault.NoNetwork;
         try
         {
             if (connection is not null && attempt.MayTry(host, connection.Address!))
@@ -194,6 +195,12 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
                     .ConfigureAwait(false);
                 failed ??= (await SendAllAsync(connection!, host, attempt, cancellationToken).ConfigureAwait(false))
                     .Fault;
+                if (ReferenceEquals(failed, HostFault.NoSource))
+                {
+                    unusable = failed;
+                    continue;
+                }
+
                 _dead.Tried(address, host.Port, failed);
                 if (ReferenceEquals(failed, HostFault.NoNetwork))
                 {
@@ -212,7 +219,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
                 }
             }
 
-            return fault ?? HostFault.NoNetwork;
+            return fault ?? unusable;
         }
         finally
         {

@@ -22,6 +22,12 @@ public enum MessageTraits
     /// </summary>
     Junk = 4,
 
+    /// <summary>
+    /// This server has checked the sender, so the Authentication-Results fields with its name are its own. The flag is
+    /// not kept after delivery.
+    /// </summary>
+    SenderChecked = 16,
+
     /// <summary>The spooled message has a text/calendar part. The flag is not kept after delivery.</summary>
     Scheduling = 32,
 

@@ -10,7 +10,11 @@ namespace MailCluster.Shared.Smtp;
 /// <param name="QueueId">The queue id, which must consist of atom characters.</param>
 /// <param name="Tls">The TLS parameters; null if the connection is unencrypted.</param>
 public readonly record struct TraceFacts(
-    string HostName, string RemoteAddress, string QueueId, SmtpTls? Tls, DateTimeOffset Now);
+    string HostName, string RemoteAddress, string QueueId, SmtpTls? Tls, DateTimeOffset Now)
+{
+    /// <summary>Leaves out the client's address, and its EHLO name, which often contains an address too.</summary>
+    internal bool HidesClient { get; init; }
+}
 
 /// <summary>
 /// Writes the fields that are prepended to a message: Return-Path and Received (RFC 5321 §4.4), and a missing Date or
@@ -29,8 +33,10 @@ public static class TraceHeaders
         text.Append("Return-Path: <").Append(AddressOf(transaction.From)).Append(">\r\n");
 
         var folded = new Folded(text, "Received:");
-        folded.Add($"from {transaction.Helo}");
-        folded.Add($"({Literal(facts.RemoteAddress)})");
+
+        // The "from" clause is mandatory (RFC 5321 §4.4), so a hidden client gets a reserved name (RFC 2606 §2).
+        folded.Add(facts.HidesClient ? "from hidden.invalid" : $"from {transaction.Helo}");
+        folded.Add(facts.HidesClient ? "(authenticated client)" : $"({Literal(facts.RemoteAddress)})");
         folded.Add($"by {facts.HostName}");
         folded.Add("(MailCluster)");
         folded.Add($"with {transaction.Protocol}");

@@ -149,6 +149,10 @@ internal static class CommitSql
     // commits (PostgreSQL, "Read Committed Isolation Level", §13.2.1).
     public const string HoldSenders = "SELECT FROM account WHERE id = ANY ($1) ORDER BY id FOR NO KEY UPDATE";
 
+    // A tenant's counter has a negative id and no row to lock. Tenants are always locked after the accounts.
+    public const string HoldSendingTenants =
+        "SELECT pg_advisory_xact_lock(id) FROM (SELECT id FROM unnest($1::bigint[]) id WHERE id < 0 ORDER BY id) t";
+
     public const string CountSent =
         "WITH u AS (SELECT unnest($1::bigint[]) AS account, unnest($2::bigint[]) AS hour, "
         + "unnest($3::bigint[]) AS recipients, unnest($4::bigint[]) AS hour_most, unnest($5::bigint[]) AS day_most), "

@@ -73,6 +73,8 @@ internal sealed class CommitStatements : IDisposable
                 List(c.RaiseNumber))),
             (() => c.Discard.Count > 0, Command(CommitSql.Discard, List(c.Discard))),
             (() => c.SentAccount.Count > 0, Command(CommitSql.HoldSenders, List(c.SentAccount))),
+            (() => c.SentAccount.Exists(static id => id < 0), Command(
+                CommitSql.HoldSendingTenants, List(c.SentAccount))),
             (() => c.SentAccount.Count > 0, Command(
                 CommitSql.CountSent, List(c.SentAccount), List(c.SentHour), List(c.SentRecipients),
                 List(c.SentHourMost), List(c.SentDayMost))),

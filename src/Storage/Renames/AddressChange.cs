@@ -69,6 +69,7 @@ internal sealed class AddressChange(
         }
 
         await RetargetRemovedAsync(session).ConfigureAwait(false);
+        await RegrantAsync(session).ConfigureAwait(false);
         return changed.Length;
     }
 
@@ -121,6 +122,26 @@ internal sealed class AddressChange(
                 row.IsNull(2) ? null : Map(row.Text(2)), row.IsNull(3) ? null : Map(row.Text(3)))),
             tenant.Value, pattern).ConfigureAwait(false);
         return [.. rows.Where(static row => row.Change != default)];
+    }
+
+    /// <summary>Changes the send-as grants of the tenant's users, including removed ones.</summary>
+    private async ValueTask RegrantAsync(ISqlSession session)
+    {
+        var grants = await session.ListAsync(
+            "SELECT g.account, g.address FROM send_as g JOIN account a ON a.id = g.account "
+            + $"WHERE a.tenant IN ($1, $3) AND {MayMatch("g.address")}",
+            static row => (row.Number(0), row.Text(1)), tenant.Value, pattern, -tenant.Value).ConfigureAwait(false);
+        foreach (var (account, before) in grants)
+        {
+            if (Map(before) is { } after)
+            {
+                _ = await session.RunAsync("DELETE FROM send_as WHERE account = $1 AND address = $2", account, before)
+                    .ConfigureAwait(false);
+                _ = await session.RunAsync(
+                    "INSERT INTO send_as (account, address, is_external) VALUES ($1, $2, 0) ON CONFLICT DO NOTHING",
+                    account, DomainName.FoldAddress(after)).ConfigureAwait(false);
+            }
+        }
     }
 
     // The engines fold only ASCII reliably, so every other address is left to Map.

@@ -129,6 +129,11 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
             _ = await session.RunAsync(
                 "UPDATE alias SET from_directory = 0 WHERE domain = $1 AND from_directory = 1", domain.Id.Value)
                 .ConfigureAwait(false);
+
+            // The domain's pools may be the old tenant's own addresses.
+            _ = await session.RunAsync(
+                $"DELETE FROM domain_setting WHERE domain = $1 AND {SendingStore.NamesPool}", domain.Id.Value)
+                .ConfigureAwait(false);
         }
 
         _ = await session.RunAsync(

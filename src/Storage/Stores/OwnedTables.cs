@@ -56,6 +56,8 @@ internal static class OwnedTables
         new("sieve_script", "name"),
         new("sieve_mark", "hash"),
         new("sent_recipients", "hour", Owner: "account"),
+        new("account_sending", "name", Owner: "account"),
+        new("send_as", "address", Owner: "account"),
         new("second_factor", "id", Owner: "owner"),
         new("recent_login", "protocol", Owner: "account"),
         new("published_calendar", "collection"),
@@ -83,7 +85,7 @@ internal static class OwnedTables
     public static readonly IReadOnlyList<string> OfTenant =
     [
         "administrator", "api_token", "domain_claim", "tenant_directory", "sieve_script", "tenant_sender",
-        "tenant_quarantine",
+        "tenant_quarantine", "tenant_sending",
     ];
 
     /// <summary>Tables that have a mailbox or domain column, but whose rows are not deleted with their owner.</summary>

@@ -20,6 +20,8 @@ internal static class Navigation
         new("Service", "Cluster", "server", "/cluster", ReadsHost),
         new("Service", "Queue", "queue", "/queue", ReadsHost),
         new("Service", "Junk control", "shield", "/junk-control", ReadsHost),
+        new("Service", "Outgoing mail", "send", "/sending", ReadsHost),
+        new("Service", "Source pools", "globe", "/pools", ReadsHost),
         new("Service", "Top sources", "pulse", "/sources", ReadsHost),
         new("Service", "Restore", "restore", "/restores", ReadsHost),
 
@@ -43,6 +45,7 @@ internal static class Navigation
         new("Mailbox", "Out of office", "calendar", "/user/reply", IsUser),
         new("Mailbox", "Senders", "shield", "/user/senders", IsUser),
         new("Mailbox", "Calendars", "calendar", "/user/calendars", IsUser),
+        new("Mailbox", "Sending", "send", "/user/sending", IsUser),
         new("Mailbox", "Client settings", "settings", "/user/clients", IsUser),
         new("Mailbox", "Export", "download", "/user/export", IsUser),
 
@@ -64,6 +67,7 @@ internal static class Navigation
         new("Out of office", "/reply", Permission.ReadMailbox),
         new("Senders", "/senders", Permission.ReadMailbox),
         new("Calendars", "/calendars", Permission.ReadMailbox),
+        new("Sending", "/sending", Permission.ReadMailbox),
         new("Removed mail", "/removed", Permission.ReadMailbox),
         new("Logins", "/logins", Permission.ReadMailbox),
         new("Client settings", "/clients", Permission.ReadMailbox),
@@ -78,6 +82,7 @@ internal static class Navigation
         new("DKIM keys", "/keys", Permission.ReadTenant),
         new("MTA-STS", "/mta-sts", Permission.ReadTenant),
         new("Relay", "/relay", Permission.ReadTenant),
+        new("Sending", "/sending", Permission.ReadTenant),
         new("Settings", "/settings", Permission.ReadTenant),
         new("Removed users", "/removed", Permission.ReadTenant),
         new("Rename or move", "/rename", Permission.ChangeHost),
@@ -87,6 +92,7 @@ internal static class Navigation
     [
         new("Overview", "", Permission.ReadTenant),
         new("Limits", "/limits", Permission.ChangeHost),
+        new("Sending", "/sending", Permission.ReadTenant),
         new("Security", "/security", Permission.ReadTenant),
         new("Senders", "/senders", Permission.ReadTenant),
         new("Quarantine", "/quarantine", Permission.ReadTenant),

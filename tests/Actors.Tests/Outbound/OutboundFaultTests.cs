@@ -192,7 +192,7 @@ public sealed class OutboundFaultTests : IDisposable
     [Fact]
     public void One_deferral_halves_the_pace()
     {
-        var pace = new DomainPace(most: 20, perMinute: 0);
+        var pace = new DomainPace(new DomainLimits { Transfers = 20 });
         for (var i = 0; i <= 20; i++)
         {
             pace.Begun(default);

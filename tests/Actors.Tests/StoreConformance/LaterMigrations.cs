@@ -20,7 +20,8 @@ internal static class LaterMigrations
         + "DROP FUNCTION end_web_sessions CASCADE; ";
 
     private const string UndoSendingPolicy =
-        "";
+        "DROP TABLE source_address; DROP TABLE tenant_sending; DROP TABLE account_sending; "
+        + "DROP TABLE destination_sending; DROP TABLE send_as; ";
 
     private const string UndoIncomingPolicy =
         "DROP TABLE greylist; DROP TABLE tenant_sender; DROP TABLE user_sender; DROP TABLE tenant_quarantine; "

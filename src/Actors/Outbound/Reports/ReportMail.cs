@@ -9,6 +9,9 @@ namespace MailCluster.Actors.Outbound.Reports;
 internal sealed record ReportedCopy(SpoolRow Row, string Host, RemoteReply Reply)
 {
     public ReportWishes Wishes => Row.Envelope.Wishes;
+
+    /// <inheritdoc cref="TransferEnd.Answered.Note"/>
+    public string? Note { get; init; }
 }
 
 /// <summary>A DSN that is ready to be committed together with the result that it reports.</summary>

@@ -107,6 +107,7 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
             },
             new DnsMetrics(services.GetRequiredService<IMeterFactory>()), time);
         report.Add(ReverseDnsCheck.Name, await ReverseDnsCheck.RunAsync(context, dns, cancellationToken));
+        report.Add(PoolCheck.Name, await new PoolCheck(context, dns).RunAsync(database.Store, cancellationToken));
         await new DomainCheck(context, dns, report).RunAsync(
             masterKey.CanReadSecrets ? database.Store : null, domains, cancellationToken);
         report.Add(

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Dns;
@@ -29,6 +30,7 @@ internal sealed class DomainCheck(DoctorContext context, IDnsLookup dns, DoctorR
     private readonly DomainRecords _records = new(dns, context.Time);
     private readonly MailHosts _hosts = RemoteMail.HostsOf(context.Options);
     private readonly PublicEndpoints _endpoints = PublicServices.Of(context.Options);
+    private SendingRules _sending = new();
     private int _checked;
     private int _correct;
     private int _failuresInRow;
@@ -46,6 +48,8 @@ internal sealed class DomainCheck(DoctorContext context, IDnsLookup dns, DoctorR
 
         try
         {
+            using var settings = new SendingStore(store);
+            _sending = await settings.ReadRulesAsync(cancellationToken);
             await (only.Length == 0
                 ? CheckAllAsync(store, cancellationToken) : CheckNamedAsync(store, only, cancellationToken));
         }
@@ -136,8 +140,11 @@ internal sealed class DomainCheck(DoctorContext context, IDnsLookup dns, DoctorR
         Volatile.Write(ref _failuresInRow, 0);
         var chosen = await new DomainSettingStore(store).FindAsync(domain, cancellationToken);
         var keys = chosen.ToPublish(await store.ListKeysAsync(domain, cancellationToken));
+        var hosts = _sending.Pools.Count > 0
+            && await store.ReadAsync(session => session.FindDomainAsync(domain), cancellationToken) is { } hosted
+                ? _hosts.WithPoolsOf(domain, hosted.Tenant, _sending) : _hosts;
         var records = await _records.CheckAsync(
-            domain, _hosts with { StsId = _endpoints.StsPolicyOf(chosen.MtaStsMode).Id }, keys, cancellationToken);
+            domain, hosts with { StsId = _endpoints.StsPolicyOf(chosen.MtaStsMode).Id }, keys, cancellationToken);
         var command = context.Hints.Command($"domain dns {domain}");
         List<Finding> findings = [.. records.Select(record => Judge(record, keys, command)).OfType<Finding>()];
         if (keys.IsEmpty)

@@ -69,7 +69,7 @@ internal static class ReverseDnsCheck
     public static bool IsUsed(DoctorContext context, IPAddress address) => context.Options.Outbound.Families
         != (address.AddressFamily == AddressFamily.InterNetwork ? FamilyOrder.V6Only : FamilyOrder.V4Only);
 
-    private static Finding Judge(string host, IPAddress address, DnsAnswer<string> names, FindingStatus severity)
+    public static Finding Judge(string host, IPAddress address, DnsAnswer<string> names, FindingStatus severity)
     {
         var subject = address.ToString();
         var fix = $"Ask the provider of this address to set its PTR record to {host}."

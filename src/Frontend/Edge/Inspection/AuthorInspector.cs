@@ -1,4 +1,5 @@
 using MailCluster.Actors.Outbound;
+using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Smtp;
 
@@ -7,7 +8,8 @@ namespace MailCluster.Frontend.Edge.Inspection;
 /// <summary>
 /// Rejects a user's outbound mail if the From header names someone else, because our DKIM signature would vouch for it.
 /// </summary>
-internal sealed class AuthorInspector(RecipientRoutes routes) : IMessageInspector
+/// <param name="sending">Is told of the address for which the user needed a send-as grant.</param>
+internal sealed class AuthorInspector(RecipientRoutes routes, SubmissionPolicy? sending = null) : IMessageInspector
 {
     private static readonly InspectionVerdict.Refuse NotYours =
         new(new SmtpReply(550, "5.7.1", "The address in From: is not one of yours"));
@@ -29,6 +31,15 @@ internal sealed class AuthorInspector(RecipientRoutes routes) : IMessageInspecto
             if (!await routes.IsOwnAsync(author, message.Envelope.User!, cancellationToken).ConfigureAwait(false))
             {
                 return NotYours;
+            }
+        }
+
+        foreach (var address in authors.Append(TraceHeaders.AddressOf(message.Envelope.From)))
+        {
+            if (sending is { SentAs: null }
+                && await routes.NeedsGrantAsync(address, message.Envelope.User!, cancellationToken).ConfigureAwait(false))
+            {
+                sending.SentAs = address;
             }
         }
 

@@ -39,6 +39,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     private BodySpool? _body;
     private SubmissionFilter? _submission;
     private InvitationAuthor? _invitation;
+    private SubmissionPolicy? _sending;
     private Task<ClientName>? _clientName;
     private Activity? _span;
 
@@ -247,6 +248,8 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     {
         try
         {
+            _sending = session.User is null ? null : _sending ?? new(services.Sending);
+            await (_sending?.BeginAsync(session.User!) ?? default).ConfigureAwait(false);
             var verdict = await ResolveAsync(asked.Path, asked.From, asked.DeclaredOctets).ConfigureAwait(false);
             var isStranger = session.User is null && !binding.MayRelay(turns.Connection.Remote.Address);
             if (verdict is RecipientVerdict.Local local
@@ -287,7 +290,10 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         var trace = new ArrayBufferWriter<byte>(512);
         TraceHeaders.Write(trace, transaction, new TraceFacts(
             binding.Session.HostName, EdgeText.Of(turns.Connection.Remote.Address), QueueId(staging.Body), session.Tls,
-            services.Time.GetUtcNow()));
+            services.Time.GetUtcNow())
+        {
+            HidesClient = _sending is { HidesClient: true },
+        });
 
         // Mail from other servers keeps its header, which their signatures cover.
         var isFromStranger = IsFromStranger(transaction);
@@ -310,7 +316,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         body.CompleteHeader(_submission is null ? [] : MissingFields(body, _submission.Resent, transaction));
         _submission = null;
         var inspectors = AuthorInspector.AppliesTo(Party(), transaction)
-            ? binding.Inspectors.Insert(0, new AuthorInspector(services.Recipients)) : binding.Inspectors;
+            ? binding.Inspectors.Insert(0, new AuthorInspector(services.Recipients, _sending)) : binding.Inspectors;
         _invitation = body.Headers.HasCalendarPart && services.AppliesInvitations ? new(services.Recipients) : null;
         inspectors = _invitation is null || transaction.User is null ? inspectors : inspectors.Add(_invitation);
         if (_client is not null)
@@ -364,11 +370,14 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     private void Commit(BodySpool body, SmtpTransaction transaction, JunkSorting? sorted = null)
     {
         var whole = services.Time.GetTimestamp();
+        var checks = binding.AuthservId is not null && IsFromStranger(transaction) ? MessageTraits.SenderChecked : 0;
         var message = new AcceptedMessage(
             body.Body, body.Head, body.StoredOctets, body.Chunks, body.WireOctets, transaction,
-            body.Traits | (_invitation?.Traits ?? MessageTraits.None), EdgeText.Of(turns.Connection.Remote.Address))
+            body.Traits | checks | (_invitation?.Traits ?? MessageTraits.None),
+            EdgeText.Of(turns.Connection.Remote.Address))
         {
             Span = _span?.Context ?? default,
+            Note = _sending?.Note,
         };
         _span?.AddEvent(new("received"));
         turns.AskForCommit(FinishAsync, verdict =>
@@ -378,6 +387,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             if (verdict == AcceptVerdict.Committed)
             {
                 Messages++;
+                _sending?.Accepted();
                 _refusals.Note(transaction);
             }
             else

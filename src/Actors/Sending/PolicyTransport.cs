@@ -1,0 +1,85 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Outbound;
+using MailCluster.Shared;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Actors.Sending;
+
+/// <summary>
+/// Applies the sending settings to each transfer. Mail with a source pool is sent by this node if it has one of the
+/// pool's addresses, and otherwise by a node that does (decision 61).
+/// </summary>
+/// <param name="others">Null on a single node.</param>
+internal sealed class PolicyTransport(
+    IRemoteTransport smtp, SendingPolicy policy, LocalAddresses addresses, TransferDelegator? others,
+    OutboundOptions options, TimeProvider time, ILogger log) : IRemoteTransport
+{
+    private const int PoolsMax = 2000;
+
+    private readonly PoolBackoff _backoff = new(options.MinBackoff, time, log);
+
+    // Limits the warning to one in ten minutes for each pool.
+    private readonly BoundedCache<string, bool> _warned = new(PoolsMax, TimeSpan.FromMinutes(10), time);
+
+    public SendingPolicy Policy => policy;
+
+    public async Task<TransferEnd> SendAsync(Transfer transfer, CancellationToken cancellationToken)
+    {
+        transfer = await policy.ApplyAsync(transfer, cancellationToken);
+        return transfer.Pool is { } pool
+            ? await SendFromAsync(pool, transfer, cancellationToken) with { IsPooled = true }
+            : await smtp.SendAsync(transfer, cancellationToken);
+    }
+
+    /// <summary>A tenant with a pool does not wait while a domain refuses the node's default address.</summary>
+    public bool HasOwnRoute(QueueKey queue) =>
+        smtp.HasOwnRoute(queue) || policy.Current.TenantsWithPool.Contains(queue.Tenant);
+
+    /// <summary>Ends the backoff of all pools at a domain, because an operator has requested a retry.</summary>
+    public void Retry(string domain) => _backoff.Clear(domain);
+
+    /// <summary>True if the node had no address that it could use, for example none of the server's family.</summary>
+    private static bool LacksAddress(TransferEnd? end) =>
+        end is null or TransferEnd.Unreachable { Reply: { Code: 0, Status: SourcePool.NoAddressStatus } };
+
+    private async ValueTask<TransferEnd> SendFromAsync(
+        SourcePool pool, Transfer transfer, CancellationToken cancellationToken)
+    {
+        if (_backoff.Find(transfer.Queue.Domain, pool) is { } failure)
+        {
+            policy.Metrics.Pooled(PoolUse.InBackoff);
+            return failure;
+        }
+
+        var use = PoolUse.Local;
+        var end = addresses.PartOf(pool) is { } own
+            ? await smtp.SendAsync(transfer with { Pool = own }, cancellationToken) : null;
+        if (LacksAddress(end) && others is not null)
+        {
+            foreach (var node in await others.FindNodesAsync(pool, cancellationToken))
+            {
+                (use, end) = (PoolUse.Delegated, await others.SendAsync(node, transfer, cancellationToken) ?? end);
+                if (!LacksAddress(end))
+                {
+                    break;
+                }
+            }
+        }
+
+        policy.Metrics.Pooled(LacksAddress(end) ? PoolUse.NoAddress : use);
+        return end is null ? NoAddress(pool) : _backoff.Note(transfer.Queue.Domain, pool, end);
+    }
+
+    private TransferEnd.Unreachable NoAddress(SourcePool pool)
+    {
+        if (!_warned.TryGet(pool.Name, out _))
+        {
+            _warned.Set(pool.Name, true);
+            SendingLog.NoAddress(log, pool.Name);
+        }
+
+        var listed = $"{pool.Addresses[0].Address}{(pool.Addresses.Length > 1 ? " and others" : "")}";
+        return new("", new(
+            0, SourcePool.NoAddressStatus, $"No running node has an address of the source pool {pool.Name} ({listed})"));
+    }
+}

@@ -1,0 +1,66 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Outbound;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Actors.Sending;
+
+/// <summary>
+/// Keeps the backoff of each source pool at each remote domain. A server may block the addresses of one pool, so such a
+/// failure must not put the whole domain into backoff.
+/// </summary>
+internal sealed class PoolBackoff(TimeSpan pause, TimeProvider time, ILogger log)
+{
+    private const int EntriesMax = 20_000;
+
+    /// <summary>After a success, this many failures are taken for a limit on connections. They are retried.</summary>
+    private const int RetriesMax = 3;
+
+    private static readonly TimeSpan SuccessLifetime = TimeSpan.FromMinutes(1);
+
+    private readonly BoundedCache<(string Domain, SourcePool Pool), int> _retriesLeft =
+        new(EntriesMax, SuccessLifetime, time);
+
+    private readonly BoundedCache<(string Domain, SourcePool Pool), TransferEnd.Unreachable> _failures =
+        new(EntriesMax, pause, time);
+
+    /// <summary>Returns the failure that put the pool into backoff, or null if it may be used.</summary>
+    public TransferEnd.Unreachable? Find(string domain, SourcePool pool) =>
+        _failures.TryGet((domain, pool), out var failure) ? failure : null;
+
+    /// <summary>Records the result of an attempt. A failure may be marked for an immediate retry.</summary>
+    public TransferEnd Note(string domain, SourcePool pool, TransferEnd end)
+    {
+        switch (end)
+        {
+            case TransferEnd.Unreachable failure:
+                return Failed(domain, pool, failure) ? failure : failure with { MayRetry = true };
+            case TransferEnd.Answered { Recipients: [{ Fate: RecipientFate.Deferred } first, ..] } answered
+                when answered.Recipients.All(static recipient => recipient.Reply.AsksForBackoff):
+                _ = Failed(domain, pool, new(answered.Host, first.Reply));
+                break;
+            case TransferEnd.Answered:
+                _retriesLeft.Set((domain, pool), RetriesMax);
+                _failures.Remove((domain, pool));
+                break;
+        }
+
+        return end;
+    }
+
+    public void Clear(string domain) => _failures.RemoveWhere(key => key.Domain == domain);
+
+    /// <returns>True if the pool is in backoff now.</returns>
+    private bool Failed(string domain, SourcePool pool, TransferEnd.Unreachable failure)
+    {
+        if (_retriesLeft.TryGet((domain, pool), out var left) && left > 0)
+        {
+            _retriesLeft.Set((domain, pool), left - 1);
+            return false;
+        }
+
+        _failures.Set((domain, pool), failure);
+        var (next, answer) = (time.GetUtcNow() + pause, failure.Reply.ToString());
+        SendingLog.PoolInBackoff(log, domain, pool.Name, next, failure.Host, answer);
+        return true;
+    }
+}

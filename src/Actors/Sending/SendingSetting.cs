@@ -1,0 +1,135 @@
+using System.Collections.Immutable;
+using System.Globalization;
+
+namespace MailCluster.Actors.Sending;
+
+/// <summary>Where a sending setting has its value from. A later level overrides an earlier one.</summary>
+internal enum SendingLevel
+{
+    Configuration,
+    Host,
+    Tenant,
+    Domain,
+    User,
+    Destination,
+}
+
+internal enum SettingKind
+{
+    /// <summary>The name of a source pool, or "none" for the node's default address.</summary>
+    Pool,
+
+    /// <summary>A positive number, or "none" for no limit.</summary>
+    Limit,
+
+    /// <summary>"on" or "off".</summary>
+    Switch,
+
+    /// <summary>A hosted domain with A-labels, or "none".</summary>
+    Domain,
+}
+
+/// <summary>The stored values of one level, by name. Null if it has none.</summary>
+internal readonly record struct SendingLayer(SendingLevel Level, IReadOnlyDictionary<string, string>? Values);
+
+/// <summary>The value that is in effect.</summary>
+/// <param name="IsTenants">The value is a limit that the tenant has lowered.</param>
+/// <param name="Ceiling">The value that would be in effect without the tenant's own limits.</param>
+internal readonly record struct SendingValue(string Text, SendingLevel From, bool IsTenants, string Ceiling)
+{
+    /// <summary>The limit, or 0 for no limit.</summary>
+    public int Number => SendingSetting.NumberOf(Text);
+
+    public bool IsOn => Text == SendingSetting.On;
+
+    /// <summary>The name of the pool or domain, or null for "none".</summary>
+    public string? Name => Text == SendingSetting.None ? null : Text;
+}
+
+/// <summary>One setting of outgoing mail. The name is stored, and is also the field's name in the API.</summary>
+/// <param name="Levels">The levels at which it can be stored.</param>
+internal sealed record SendingSetting(string Name, SettingKind Kind, params SendingLevel[] Levels)
+{
+    public const string None = "none";
+    public const string On = "on";
+    public const string Off = "off";
+
+    public static readonly SendingSetting Pool =
+        new("pool", SettingKind.Pool, SendingLevel.Host, SendingLevel.Tenant, SendingLevel.Domain);
+
+    public static readonly SendingSetting ForwardPool = new("forwardPool", SettingKind.Pool, Pool.Levels);
+
+    public static readonly SendingSetting UserPerHour =
+        new("userRecipientsPerHour", SettingKind.Limit, SendingLevel.Host, SendingLevel.Tenant, SendingLevel.User);
+
+    public static readonly SendingSetting UserPerDay =
+        new("userRecipientsPerDay", SettingKind.Limit, UserPerHour.Levels);
+
+    public static readonly SendingSetting TenantPerHour =
+        new("tenantRecipientsPerHour", SettingKind.Limit, SendingLevel.Host, SendingLevel.Tenant);
+
+    public static readonly SendingSetting TenantPerDay =
+        new("tenantRecipientsPerDay", SettingKind.Limit, TenantPerHour.Levels);
+
+    public static readonly SendingSetting TenantPerMinute =
+        new("tenantMessagesPerMinute", SettingKind.Limit, TenantPerHour.Levels);
+
+    public static readonly SendingSetting DestinationPerMinute =
+        new("destinationMessagesPerMinute", SettingKind.Limit, SendingLevel.Host, SendingLevel.Destination);
+
+    public static readonly SendingSetting DestinationConnections =
+        new("destinationConnections", SettingKind.Limit, DestinationPerMinute.Levels);
+
+    public static readonly SendingSetting HideClientAddress =
+        new("hideClientAddress", SettingKind.Switch, SendingLevel.Host, SendingLevel.Tenant);
+
+    public static readonly SendingSetting ArcSealing = new("arcSealing", SettingKind.Switch, HideClientAddress.Levels);
+
+    public static readonly SendingSetting ArcDomain = new("arcDomain", SettingKind.Domain, SendingLevel.Host);
+
+    public static readonly ImmutableArray<SendingSetting> All =
+    [
+        Pool, ForwardPool, UserPerHour, UserPerDay, TenantPerHour, TenantPerDay, TenantPerMinute, DestinationPerMinute,
+        DestinationConnections, HideClientAddress, ArcSealing, ArcDomain,
+    ];
+
+    /// <summary>
+    /// The name under which a tenant's own limit is stored. It is kept beside the host's, so that the tenant can
+    /// neither replace nor remove the host's.
+    /// </summary>
+    public string TenantsName { get; } = $"tenant.{Name}";
+
+    /// <summary>Returns a limit, or 0 for "none".</summary>
+    public static int NumberOf(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    public static string TextOf(int limit) => limit == 0 ? None : limit.ToString(CultureInfo.InvariantCulture);
+
+    public static bool Exceeds(string limit, string ceiling) =>
+        NumberOf(ceiling) is > 0 and var most && (NumberOf(limit) == 0 || NumberOf(limit) > most);
+
+    /// <summary>
+    /// Returns the value of the most specific level that has one. A tenant's limit counts only while it does not
+    /// exceed the host's.
+    /// </summary>
+    /// <param name="layers">From the most general to the most specific.</param>
+    public SendingValue Resolve(params ReadOnlySpan<SendingLayer> layers)
+    {
+        var ofHost = new SendingValue(None, SendingLevel.Configuration, IsTenants: false, None);
+        var value = ofHost;
+        foreach (var (level, values) in layers)
+        {
+            if (values?.GetValueOrDefault(Name) is { } text)
+            {
+                value = ofHost = new(text, level, IsTenants: false, text);
+            }
+
+            if (values?.GetValueOrDefault(TenantsName) is { } own)
+            {
+                value = Exceeds(own, ofHost.Text) ? ofHost : new(own, level, IsTenants: true, ofHost.Text);
+            }
+        }
+
+        return value;
+    }
+}

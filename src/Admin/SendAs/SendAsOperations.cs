@@ -1,0 +1,120 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Sending;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>Manages the grants that let a user send as addresses that do not lead to the user's mailbox.</summary>
+internal sealed class SendAsOperations(CallerDirectory lookup, IDirectoryStore directory, SendingStore store)
+{
+    public async Task<Outcome<Page<SendAsView>>> ListAsync(
+        Caller caller, string address, PageRequest page, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(Permission.ReadMailbox) ?? page.Fault) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        var rows = ImmutableArray.CreateBuilder<SendAsView>();
+        foreach (var grant in (await store.ListGrantsAsync(user.Id, cancellationToken))
+            .Where(grant => string.CompareOrdinal(grant.Address, page.After) > 0)
+            .OrderBy(static grant => grant.Address, StringComparer.Ordinal).Take(page.RowsToRead))
+        {
+            rows.Add(await ViewAsync(user, grant, cancellationToken));
+        }
+
+        return page.Of(rows.ToImmutable(), static row => row, static row => row.Address);
+    }
+
+    public async Task<Outcome<SendAsView>> FindAsync(
+        Caller caller, string address, string sender, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadMailbox) is { } denied ? denied
+        : await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user
+            ? Refusal.NotFound("user", address)
+        : await FindGrantAsync(user, sender, cancellationToken) is not { } grant ? Refusal.NotFound("grant", sender)
+        : await ViewAsync(user, grant, cancellationToken);
+
+    /// <summary>
+    /// The address must be in a domain of the user's tenant. The host may also grant one whose domain is not hosted.
+    /// </summary>
+    public async Task<Refusal?> AddAsync(
+        Caller caller, string address, string sender, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        if (!MailAddressText.TrySplitNew(sender.Trim(), mayBeCatchAll: true, out _, out var name, out var fault))
+        {
+            return Refusal.Invalid("The sender address", $"Use an address or *@domain: {fault}.");
+        }
+
+        var domain = await directory.FindDomainAsync(name, cancellationToken);
+        if (domain is null ? !caller.IsHost : domain.Tenant != user.Tenant)
+        {
+            return Refusal.Invalid("The sender address", $"{name} is not a domain of the user's tenant.");
+        }
+
+        var grant = new SendAsGrant(DomainName.FoldAddress(sender.Trim()), IsExternal: domain is null);
+        if (grant == await FindGrantAsync(user, sender, cancellationToken))
+        {
+            return null;
+        }
+
+        using var audit = caller.Audit("send-as.add", user).Set("address", null, grant.Address);
+        return Refusal.From(
+            await store.AddGrantAsync(user.Id, grant, cancellationToken), "user", address,
+            $"A user can have {SendingStore.GrantsPerUserMax} grants. Use *@domain for a whole domain.");
+    }
+
+    public async Task<Refusal?> RemoveAsync(
+        Caller caller, string address, string sender, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        if (await FindGrantAsync(user, sender, cancellationToken) is not { } grant)
+        {
+            return Refusal.NotFound("grant", sender);
+        }
+
+        using var audit = caller.Audit("send-as.remove", user).Set("address", grant.Address, null);
+        return Refusal.From(await store.RemoveGrantAsync(user.Id, grant.Address, cancellationToken), "grant", sender);
+    }
+
+    private async Task<SendAsGrant?> FindGrantAsync(
+        AccountRecord user, string sender, CancellationToken cancellationToken)
+    {
+        var folded = DomainName.FoldAddress(sender.Trim());
+        return (await store.ListGrantsAsync(user.Id, cancellationToken)).FirstOrDefault(one => one.Address == folded);
+    }
+
+    private async Task<SendAsView> ViewAsync(AccountRecord user, SendAsGrant grant, CancellationToken cancellationToken)
+    {
+        var name = grant.Address[(grant.Address.LastIndexOf('@') + 1)..];
+        return new(
+            grant.Address,
+            await directory.FindDomainAsync(name, cancellationToken) is { } domain
+                ? domain.Tenant == user.Tenant : grant.IsExternal);
+    }
+}

@@ -1,0 +1,42 @@
+using MailCluster.Actors.Sending;
+using MailCluster.Shared.Sasl;
+
+namespace MailCluster.Frontend.Edge.Sessions;
+
+/// <summary>
+/// Holds what the sending settings mean for the current message of a logged-in user. Other sessions have no instance.
+/// </summary>
+internal sealed class SubmissionPolicy(SendingPolicy policy)
+{
+    public bool HidesClient { get; private set; }
+
+    /// <summary>The first sender or author address that needed a send-as grant, or null.</summary>
+    public string? SentAs { get; set; }
+
+    /// <summary>The text for the trace, or null if there is nothing to say.</summary>
+    public string? Note => (SentAs, HidesClient) switch
+    {
+        (null, false) => null,
+        (null, true) => "client address hidden",
+        (_, false) => $"sent as {SentAs} by a grant",
+        _ => $"sent as {SentAs} by a grant, client address hidden",
+    };
+
+    /// <summary>Call it at RCPT, because the Received field is written when the data begins.</summary>
+    /// <exception cref="Actors.Storage.StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask BeginAsync(SaslIdentity user) =>
+        (HidesClient, SentAs) = (await policy.HidesClientAsync(user.Tenant).ConfigureAwait(false), null);
+
+    public void Accepted()
+    {
+        if (HidesClient)
+        {
+            policy.Metrics.ClientHidden();
+        }
+
+        if (SentAs is not null)
+        {
+            policy.Metrics.SentByGrant();
+        }
+    }
+}

@@ -1,0 +1,101 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Sending;
+using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Options;
+using MailCluster.Remote;
+using MailCluster.Remote.Dns;
+using MailCluster.Remote.Signing;
+using MailCluster.Remote.Smtp;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Registers the services for source pools, stored sending limits, send-as grants and ARC seals.</summary>
+internal static class SendingServices
+{
+    /// <summary>Call it after the listeners are registered, so that delegated transfers end before the drain.</summary>
+    public static void AddSending(this IServiceCollection services, MailClusterOptions options)
+    {
+        services.AddSingleton<SendingMetrics>().AddSingleton<SendingStore>().AddSingleton<SendingPolicy>();
+        services.AddSingleton<ISendingStore>(static provider => provider.GetRequiredService<SendingStore>());
+        services.AddSingleton<RecipientLimits>().AddSingleton<PoolNodes>().AddSingleton<SmtpTransport>();
+        services.AddSingleton(provider => new LocalAddresses(
+            options.Outbound.SourceNetworks, provider.GetRequiredService<TimeProvider>()));
+        services.AddKeyedSingleton<INodeAnswerer, SourceAddressAnswerer>(SourceAddressAnswerer.Kind);
+        services.AddSingleton(provider => new ArcSealer(
+            options.Smtp.SenderChecks.Name ?? options.Outbound.HostName ?? options.Node.Name,
+            provider.GetRequiredService<IDnsLookup>(), provider.GetRequiredService<SendingMetrics>(),
+            provider.GetRequiredService<TimeProvider>()));
+        services.AddSingleton(Routes).AddSingleton(Rows).AddSingleton<IOutgoingMail>(Outgoing)
+            .AddSingleton<IRemoteTransport>(Transport);
+        if (options.Outbound.IsOn && options.Store.Kind == StoreKind.PostgreSql)
+        {
+            services.AddHostedService(static provider => new DelegationDrain(new DelegatedTransfers(
+                provider.GetRequiredService<EntityRelay>(), provider.GetRequiredService<SmtpTransport>(),
+                provider.GetRequiredService<LocalAddresses>(),
+                provider.GetRequiredService<OutboundOptions>().TransfersMax, LogOf(provider))));
+        }
+    }
+
+    private static ILogger LogOf(IServiceProvider provider) =>
+        provider.GetRequiredService<ILoggerFactory>().CreateLogger("MailCluster.Outbound");
+
+    private static RecipientRoutes Routes(IServiceProvider provider) => new(
+        provider.GetRequiredService<AccountDirectory>(), provider.GetRequiredService<ForwardedSenders>(),
+        provider.GetRequiredService<TimeProvider>())
+    {
+        Policy = provider.GetRequiredService<SendingPolicy>(),
+    };
+
+    private static ElsewhereRows Rows(IServiceProvider provider) => new(
+        provider.GetRequiredService<ISpoolStore>(), provider.GetRequiredService<OutboundTells>(),
+        provider.GetRequiredService<OutboundOptions>(), provider.GetRequiredService<OutboundMetrics>(),
+        provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILoggerFactory>())
+    {
+        Limits = provider.GetRequiredService<RecipientLimits>(),
+    };
+
+    private static OutgoingMail Outgoing(IServiceProvider provider) => new(
+        provider.GetRequiredService<IBodyStore>(), provider.GetRequiredService<ISigningKeyStore>(),
+        provider.GetRequiredService<IDirectoryStore>(), provider.GetRequiredService<TimeProvider>(),
+        provider.GetRequiredService<ILoggerFactory>())
+    {
+        Sealer = provider.GetRequiredService<ArcSealer>(),
+    };
+
+    private static PolicyTransport Transport(IServiceProvider provider)
+    {
+        var (policy, log) = (provider.GetRequiredService<SendingPolicy>(), LogOf(provider));
+        var others = provider.GetService<EntityRelay>() is { } relay
+            ? new TransferDelegator(relay, provider.GetRequiredService<PoolNodes>(), policy.Metrics, log) : null;
+        return new(
+            provider.GetRequiredService<SmtpTransport>(), policy, provider.GetRequiredService<LocalAddresses>(), others,
+            provider.GetRequiredService<OutboundOptions>(), provider.GetRequiredService<TimeProvider>(), log);
+    }
+
+    /// <summary>
+    /// Ends the transfers that this node runs for others while it can still report their results. Otherwise their
+    /// messages would be sent twice.
+    /// </summary>
+    private sealed class DelegationDrain(DelegatedTransfers transfers) : IHostedLifecycleService
+    {
+        private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10);
+
+        public async Task StoppingAsync(CancellationToken cancellationToken) => await transfers.StopAsync()
+            .WaitAsync(WaitMax, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

@@ -1,0 +1,162 @@
+using System.Buffers;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using MailCluster.Actors.Sending;
+using MailCluster.Remote.Dns;
+using MailCluster.Remote.Origin;
+
+namespace MailCluster.Remote.Signing;
+
+/// <summary>What is needed to seal one forwarded message.</summary>
+/// <param name="Domain">The domain that should seal, with A-labels.</param>
+/// <param name="Forwarder">The forwarding domain, which seals if <paramref name="Domain"/> has no key.</param>
+/// <param name="IsChecked">The Authentication-Results fields with this server's name are its own.</param>
+internal sealed record SealRequest(string Domain, string Forwarder, bool IsChecked);
+
+/// <param name="Fields">The ARC set to prepend. Empty if the message was not sealed.</param>
+/// <param name="Note">For the trace.</param>
+internal sealed record ArcSeal(byte[] Fields, string Note);
+
+/// <summary>Adds an ARC set to a forwarded message (RFC 8617 §5.1).</summary>
+/// <param name="authservId">This server's name in Authentication-Results fields.</param>
+internal sealed class ArcSealer(string authservId, IDnsLookup dns, SendingMetrics metrics, TimeProvider time)
+{
+    private const int HeaderOctetsMax = 1024 * 1024;
+
+    /// <summary>The time for the key lookups of a chain that was not validated on arrival.</summary>
+    private static readonly TimeSpan LookupTimeMax = TimeSpan.FromSeconds(20);
+
+    /// <summary>Returns the key that can seal. Validators expect RSA, because RFC 8617 names no other algorithm.</summary>
+    public static SigningDomain.Key? KeyOf(SigningDomain? domain) =>
+        domain?.Keys.FirstOrDefault(static key => key.Algorithm == SigningKeys.Rsa);
+
+    public ArcSeal WithoutKey(SealRequest request) =>
+        Skipped(SealResult.NoKey, $"{request.Forwarder} has no active RSA key");
+
+    /// <param name="received">The message as it was stored. Repairs and conversions would break its chain.</param>
+    /// <param name="header">The header that is sent, including our DKIM signatures (§5.1, step 1).</param>
+    /// <param name="bodyHash">The hash of the body that is sent, in relaxed form.</param>
+    public async ValueTask<ArcSeal> SealAsync(
+        SealRequest request, SigningDomain domain, IOctets received, MessageHeader header, byte[] bodyHash,
+        CancellationToken cancellationToken)
+    {
+        if (await MessageHead.ReadAsync(received, HeaderOctetsMax, cancellationToken).ConfigureAwait(false)
+            is not { } head)
+        {
+            return Skipped(SealResult.ChainEnded, "the header is too long");
+        }
+
+        var (highest, hasFailed) = ArcCheck.EndOf(head);
+        if (hasFailed || highest >= ArcCheck.SetsMax)
+        {
+            return Skipped(SealResult.ChainEnded, hasFailed ? "its chain had already failed" : "its chain is full");
+        }
+
+        List<string> results = [.. request.IsChecked ? OwnResults(head) : []];
+        var status = StatusIn(results);
+        if (status is null)
+        {
+            status = await ValidateAsync(head, received, cancellationToken).ConfigureAwait(false);
+            results.Add($"arc={NameOf(status.Value)}");
+        }
+
+        // A milter or a Sieve script may have added or removed a set after the check.
+        var earlier = status == SealResult.Pass ? SetsOf(header, highest) : [];
+        if (earlier is null || (status == SealResult.None) != (highest == 0))
+        {
+            (status, earlier) = (SealResult.Fail, []);
+        }
+
+        var fields = Write(highest + 1, status.Value, results, earlier, domain, header, bodyHash);
+        metrics.Sealed(status.Value);
+        return new(fields, $"ARC seal {highest + 1} by {domain.Name}, cv={NameOf(status.Value)}");
+    }
+
+    private static string NameOf(SealResult status) => status.ToString().ToLowerInvariant();
+
+    /// <summary>Finds the result of our own check, which ResultsField writes on a line of its own.</summary>
+    private static SealResult? StatusIn(List<string> results) => results
+        .SelectMany(static text => text.Split("\r\n\t"))
+        .FirstOrDefault(static line => line.StartsWith("arc=", StringComparison.Ordinal))?.Split(' ', ';')[0] switch
+        {
+            null => null,
+            "arc=none" => SealResult.None,
+            "arc=pass" => SealResult.Pass,
+            _ => SealResult.Fail,
+        };
+
+    /// <summary>Returns the earlier sets in the order in which a seal covers them (§5.1.1); null if incomplete.</summary>
+    private static byte[]? SetsOf(MessageHeader header, int count)
+    {
+        string[] names = [ArcCheck.ResultsName, ArcCheck.SignatureName, ArcCheck.SealName];
+        var fields = new HeaderField?[count * names.Length];
+        for (var i = 0; i < header.Count; i++)
+        {
+            var name = Encoding.Latin1.GetString(MessageHeader.NameOf(header[i])).ToLowerInvariant();
+            if (Array.IndexOf(names, name) is >= 0 and var kind)
+            {
+                var field = new HeaderField(name, header[i].ToArray(), header[i].IndexOf((byte)':') + 1);
+                var at = ((ArcCheck.InstanceOf(field) - 1) * names.Length) + kind;
+                if (at < 0 || at >= fields.Length || fields[at] is not null)
+                {
+                    return null;
+                }
+
+                fields[at] = field;
+            }
+        }
+
+        return fields.Contains(null)
+            ? null : [.. fields.SelectMany(static field => SignedHeader.Relaxed(field!.Octets.Span))];
+    }
+
+    /// <summary>Returns our own results, without the authserv-id. There is one AAR for all of them (§4.1.1).</summary>
+    private IEnumerable<string> OwnResults(MessageHead head) => head.Named("authentication-results")
+        .Select(static field => field.Value.Split(';', 2, StringSplitOptions.TrimEntries))
+        .Where(parts => parts is [var name, not ("" or "none")]
+            && name.Trim('"').Equals(authservId, StringComparison.OrdinalIgnoreCase))
+        .Select(static parts => parts[1].TrimEnd(';')).Where(static text => System.Text.Ascii.IsValid(text));
+
+    private async ValueTask<SealResult> ValidateAsync(
+        MessageHead head, IOctets received, CancellationToken cancellationToken)
+    {
+        using var lookups = new CancellationTokenSource(LookupTimeMax, time);
+        using var keys = new DkimKeys(dns, lookups.Token);
+        return (await ArcCheck.CheckAsync(head, received, keys, cancellationToken).ConfigureAwait(false)).Code switch
+        {
+            OriginResult.None => SealResult.None,
+            OriginResult.Pass => SealResult.Pass,
+            _ => SealResult.Fail,
+        };
+    }
+
+    /// <param name="earlier">Empty for a failed chain, whose seal covers only the new set (§5.1.2).</param>
+    private byte[] Write(
+        int instance, SealResult status, List<string> results, byte[] earlier, SigningDomain domain,
+        MessageHeader header, byte[] bodyHash)
+    {
+        var (key, now) = (KeyOf(domain)!, time.GetUtcNow());
+        var recorded = string.Create(
+            CultureInfo.InvariantCulture,
+            $"ARC-Authentication-Results: i={instance}; {authservId};\r\n\t{string.Join(";\r\n\t", results)}\r\n");
+        var signature = HeaderSignature.WriteArc(header, bodyHash, key, domain.Name, now, instance);
+        var seal = new StringBuilder()
+            .Append(CultureInfo.InvariantCulture, $"ARC-Seal: i={instance}; a={key.Algorithm}; cv={NameOf(status)};")
+            .Append(CultureInfo.InvariantCulture, $"\r\n\td={domain.Name};")
+            .Append(CultureInfo.InvariantCulture, $"\r\n\ts={key.Selector}; t={now.ToUnixTimeSeconds()};\r\n\tb=");
+        var covered = new ArrayBufferWriter<byte>();
+        covered.Write(earlier);
+        covered.Write(SignedHeader.Relaxed(Encoding.UTF8.GetBytes(recorded)));
+        covered.Write(SignedHeader.Relaxed(signature));
+        MessageHeader.WriteRelaxed(Encoding.ASCII.GetBytes(seal.ToString()), covered);
+        HeaderSignature.AppendFolded(seal, Convert.ToBase64String(key.Sign(SHA256.HashData(covered.WrittenSpan))));
+        return [.. Encoding.ASCII.GetBytes($"{seal}\r\n"), .. signature, .. Encoding.UTF8.GetBytes(recorded)];
+    }
+
+    private ArcSeal Skipped(SealResult result, string why)
+    {
+        metrics.Sealed(result);
+        return new([], $"no ARC seal: {why}");
+    }
+}

@@ -1,0 +1,190 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Sending;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>The host, tenant, domain, user or destination to which sending settings belong.</summary>
+/// <param name="Key">The id (0 for the host), or the name of a destination.</param>
+internal readonly record struct SendingOwner(SendingLevel Level, object Key)
+{
+    public static SendingOwner Host { get; } = new(SendingLevel.Host, 0L);
+
+    /// <summary>The table of the settings, and its column for the owner.</summary>
+    public (string Table, string Column) Place => Level switch
+    {
+        SendingLevel.Domain => ("domain_setting", "domain"),
+        SendingLevel.User => ("account_sending", "account"),
+        SendingLevel.Destination => ("destination_sending", "destination"),
+        _ => ("tenant_sending", "tenant"),
+    };
+}
+
+/// <summary>Stores sending settings and send-as grants. All nodes are notified of a change.</summary>
+internal sealed class SendingStore : ISendingStore, IDisposable
+{
+    /// <summary>Every node holds all destinations in memory.</summary>
+    public const int DestinationsMax = 10_000;
+
+    public const int GrantsPerUserMax = 1000;
+
+    /// <summary>Matches the rows that assign a pool.</summary>
+    public const string NamesPool = "name IN ('pool', 'forwardPool')";
+
+    public static readonly ChangeNotice Notice = new(null, Limits: true);
+
+    private readonly ISqlEngine _engine;
+
+    public SendingStore(ISqlEngine engine)
+    {
+        _engine = engine;
+        engine.LimitsChanged += OnLimitsChanged;
+        engine.DirectoryChanged += OnDirectoryChanged;
+    }
+
+    public event Action<string>? Changed;
+
+    public ValueTask<SendingRules> ReadRulesAsync(CancellationToken cancellationToken) =>
+        _engine.ReadAsync(ReadRulesAsync, cancellationToken);
+
+    public ValueTask<Dictionary<string, string>> ReadUserAsync(AccountId user, CancellationToken cancellationToken) =>
+        ReadAsync(new(SendingLevel.User, user.Value), cancellationToken);
+
+    public async ValueTask<Dictionary<string, string>> ReadAsync(SendingOwner of, CancellationToken cancellationToken) =>
+        (await _engine.ReadAsync(
+            session => session.ListAsync(
+                $"SELECT name, value FROM {of.Place.Table} WHERE {of.Place.Column} = $1",
+                static row => (row.Text(0), row.Text(1)), of.Key),
+            cancellationToken).ConfigureAwait(false)).ToDictionary();
+
+    /// <summary>Stores the values in one transaction. A null value removes the setting.</summary>
+    /// <returns>NotFound if the owner or a pool is gone, and Conflict if there are too many destinations.</returns>
+    public Task<DirectoryChange> SetAsync(
+        SendingOwner of, IReadOnlyDictionary<string, string?> values, CancellationToken cancellationToken) =>
+        _engine.ChangeAsync(Notice, session => SetAsync(session, of, values), cancellationToken);
+
+    public ValueTask<ImmutableArray<SendAsGrant>> ListGrantsAsync(
+        AccountId user, CancellationToken cancellationToken) => _engine.ReadAsync(
+        session => session.ListAsync(
+            "SELECT address, is_external FROM send_as WHERE account = $1 ORDER BY address",
+            static row => new SendAsGrant(row.Text(0), row.Number(1) != 0), user.Value),
+        cancellationToken);
+
+    /// <returns>NotFound if the user is gone, and Conflict if the user has too many grants.</returns>
+    public Task<DirectoryChange> AddGrantAsync(AccountId user, SendAsGrant grant, CancellationToken cancellationToken) =>
+        _engine.ChangeAsync(
+            Notice,
+            async session =>
+            {
+                if (await session.NumberAsync(
+                    "SELECT count(*) FROM send_as WHERE account = $1 AND address <> $2", user.Value, grant.Address)
+                    .ConfigureAwait(false) >= GrantsPerUserMax)
+                {
+                    return DirectoryChange.Conflict;
+                }
+
+                return await session.ChangeRowAsync(
+                    "INSERT INTO send_as (account, address, is_external) SELECT id, $2, $3 FROM account WHERE id = $1 "
+                    + "ON CONFLICT (account, address) DO UPDATE SET is_external = excluded.is_external",
+                    user.Value, grant.Address, grant.IsExternal ? 1L : 0L).ConfigureAwait(false);
+            },
+            cancellationToken);
+
+    public Task<DirectoryChange> RemoveGrantAsync(AccountId user, string address, CancellationToken cancellationToken) =>
+        _engine.ChangeAsync(
+            Notice,
+            session => session.ChangeRowAsync(
+                "DELETE FROM send_as WHERE account = $1 AND address = $2", user.Value, address),
+            cancellationToken);
+
+    public void Dispose()
+    {
+        _engine.LimitsChanged -= OnLimitsChanged;
+        _engine.DirectoryChanged -= OnDirectoryChanged;
+    }
+
+    private static async ValueTask<SendingRules> ReadRulesAsync(ISqlSession session)
+    {
+        var pools = await SourcePoolStore.ReadAllAsync(session).ConfigureAwait(false);
+        var ofTenants = await session.ListAsync(
+            "SELECT tenant, name, value FROM tenant_sending",
+            static row => (Owner: new TenantId(row.Number(0)), Name: row.Text(1), Value: row.Text(2)))
+            .ConfigureAwait(false);
+        var ofDomains = pools.IsEmpty ? [] : await session.ListAsync(
+            "SELECT d.name, d.tenant, s.name, s.value FROM domain_setting s JOIN domain d ON d.id = s.domain "
+            + $"WHERE s.{NamesPool}",
+            static row => (Owner: (Name: DomainName.ToAscii(row.Text(0)), Tenant: new TenantId(row.Number(1))),
+                Name: row.Text(2), Value: row.Text(3))).ConfigureAwait(false);
+        var ofDestinations = await session.ListAsync(
+            "SELECT destination, name, value FROM destination_sending",
+            static row => (row.Text(0), row.Text(1), row.Text(2))).ConfigureAwait(false);
+        return new SendingRules
+        {
+            Pools = pools.ToDictionary(static pool => pool.Name),
+            Tenants = ByOwner(ofTenants),
+            Domains = ByOwner(ofDomains).DistinctBy(static domain => domain.Key.Name).ToDictionary(
+                static domain => domain.Key.Name, static domain => new DomainValues(domain.Key.Tenant, domain.Value)),
+            Destinations = ByOwner(ofDestinations),
+            TenantsWithPool =
+            [
+                .. ofTenants.Concat(ofDomains.Select(static row => (Owner: row.Owner.Tenant, row.Name, row.Value)))
+                    .Where(static row => row.Owner != default && row.Name == SendingSetting.Pool.Name
+                        && row.Value != SendingSetting.None)
+                    .Select(static row => row.Owner),
+            ],
+            HasUserValues =
+                await session.NumberAsync("SELECT account FROM account_sending LIMIT 1").ConfigureAwait(false) is not null,
+        };
+    }
+
+    private static Dictionary<T, Dictionary<string, string>> ByOwner<T>(
+        ImmutableArray<(T Owner, string Name, string Value)> rows)
+        where T : notnull => rows.GroupBy(static row => row.Owner, static row => (row.Name, row.Value)).ToDictionary(
+        static owner => owner.Key, static owner => owner.DistinctBy(static row => row.Name).ToDictionary());
+
+    private static async ValueTask<DirectoryChange> SetAsync(
+        ISqlSession session, SendingOwner of, IReadOnlyDictionary<string, string?> values)
+    {
+        var (table, column) = of.Place;
+        if (of.Level is not (SendingLevel.Host or SendingLevel.Destination)
+            && await session.NumberAsync($"SELECT id FROM {column} WHERE id = $1", of.Key).ConfigureAwait(false) is null)
+        {
+            return DirectoryChange.NotFound;
+        }
+
+        foreach (var setting in (SendingSetting[])[SendingSetting.Pool, SendingSetting.ForwardPool])
+        {
+            if (values.GetValueOrDefault(setting.Name) is { } pool and not SendingSetting.None
+                && !await SourcePoolStore.ExistsAsync(session, pool).ConfigureAwait(false))
+            {
+                return DirectoryChange.NotFound;
+            }
+        }
+
+        if (of.Level == SendingLevel.Destination && values.Values.Any(static value => value is not null)
+            && await session.NumberAsync(
+                "SELECT count(DISTINCT destination) FROM destination_sending WHERE destination <> $1", of.Key)
+                .ConfigureAwait(false) >= DestinationsMax)
+        {
+            return DirectoryChange.Conflict;
+        }
+
+        foreach (var (name, value) in values)
+        {
+            _ = await (value is null
+                ? session.RunAsync($"DELETE FROM {table} WHERE {column} = $1 AND name = $2", of.Key, name)
+                : session.RunAsync(
+                    $"INSERT INTO {table} ({column}, name, value) VALUES ($1, $2, $3) "
+                    + $"ON CONFLICT ({column}, name) DO UPDATE SET value = excluded.value",
+                    of.Key, name, value)).ConfigureAwait(false);
+        }
+
+        return DirectoryChange.Done;
+    }
+
+    private void OnLimitsChanged() => Changed?.Invoke("");
+
+    private void OnDirectoryChanged(string domain) => Changed?.Invoke(domain);
+}
