@@ -53,7 +53,7 @@ needs() {
     calendars)
       echo "${basics[@]}" vdirsyncer:vdirsyncer khal:khal /usr/lib/python3/dist-packages/caldav:python3-caldav
       echo thunderbird:thunderbird krb5kdc:krb5-kdc kadmin.local:krb5-admin-server kinit:krb5-user ;;
-    sending) echo "${basics[@]}" ;;
+    sending) echo "${basics[@]}" dkimverify:python3-dkim /usr/lib/python3/dist-packages/authres:python3-authres ;;
     objects) echo "${basics[@]}" ;;
     load | packages | upgrades) echo "${basics[@]}" ;;
   esac

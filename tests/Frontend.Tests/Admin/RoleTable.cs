@@ -192,6 +192,7 @@ internal static class RoleTable
         .. PolicyRoles.Rows,
         .. ManagementRoles.Rows,
         .. Collections.CollectionRoles.Rows,
+        .. SendingRoles.Rows,
         .. s_access,
         .. Directories.DirectoryRoles.Rows,
     ];

@@ -16,6 +16,11 @@ namespace MailCluster.Integration.Support;
 internal sealed record ReceivedMail(string Sender, ImmutableArray<string> Recipients, byte[] Octets, long At)
 {
     public string Text => Encoding.Latin1.GetString(Octets);
+
+    /// <summary>The IP address from which the message was sent.</summary>
+    public string Client { get; init; } = "";
+
+    public string Helo { get; init; } = "";
 }
 
 /// <summary>Decides whether a simulated server refuses a command.</summary>
@@ -44,6 +49,9 @@ internal sealed class Receiver : IDisposable
     public ImmutableArray<ReceivedMail> Taken => [.. _taken];
 
     public int Connections => Volatile.Read(ref _connections);
+
+    /// <summary>An IP address that gets 554 instead of the greeting.</summary>
+    public string? BlockedClient { get; set; }
 
     /// <summary>Waits for a message and checks that it is the only one.</summary>
     public ReceivedMail Single()
@@ -83,7 +91,14 @@ internal sealed class Receiver : IDisposable
             try
             {
                 NetworkStream stream = client.GetStream();
-                await new Session(this, PipeReader.Create(stream), stream, end).RunAsync();
+                string address = ((IPEndPoint)client.Client.RemoteEndPoint!).Address.ToString();
+                if (address == BlockedClient)
+                {
+                    await stream.WriteAsync(Encoding.ASCII.GetBytes($"554 5.7.1 {address} is blocked\r\n"), end);
+                    return;
+                }
+
+                await new Session(this, address, PipeReader.Create(stream), stream, end).RunAsync();
             }
             catch (Exception e) when (e is OperationCanceledException or IOException or ObjectDisposedException)
             {
@@ -92,8 +107,9 @@ internal sealed class Receiver : IDisposable
         }
     }
 
-    private sealed class Session(Receiver host, PipeReader input, Stream output, CancellationToken end)
+    private sealed class Session(Receiver host, string client, PipeReader input, Stream output, CancellationToken end)
     {
+        private string _helo = "";
         private string _sender = "";
         private ImmutableArray<string> _recipients = [];
 
@@ -127,6 +143,9 @@ internal sealed class Receiver : IDisposable
         {
             switch (verb)
             {
+                case "EHLO":
+                    _helo = command[verb.Length..].Trim();
+                    break;
                 case "MAIL":
                     (_sender, _recipients) = (PathOf(command), []);
                     break;
@@ -167,7 +186,10 @@ internal sealed class Receiver : IDisposable
                 byte[] line = await LineAsync() ?? throw new EndOfStreamException();
                 if (line is [(byte)'.'])
                 {
-                    ReceivedMail mail = new(_sender, _recipients, octets.ToArray(), Stopwatch.GetTimestamp());
+                    ReceivedMail mail = new(_sender, _recipients, octets.ToArray(), Stopwatch.GetTimestamp())
+                    {
+                        Client = client, Helo = _helo,
+                    };
                     return await SayAsync(".", "250 2.0.0 taken", () => host._taken.Enqueue(mail));
                 }
 

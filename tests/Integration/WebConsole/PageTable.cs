@@ -37,6 +37,7 @@ internal static partial class PageTable
         .. LoginPages,
         .. DkimPages,
         .. PolicyPages,
+        .. SendingPages,
         .. ServicePages,
         .. DirectoryPages,
         .. UserPages,
