@@ -243,3 +243,18 @@ tests:
             exp_annotations:
               summary: "The LDAP sync of 2 tenants has failed or stopped"
               description: "New and disabled users are not copied. Run `mailcluster directory show` for the tenant to see why."
+
+  - name: a source pool has no node
+    interval: 1m
+    input_series:
+      - series: 'mailcluster_outbound_pool_attempts_total{job="mailcluster", instance="node1:8080", result="no_address"}'
+        values: 0x10 1x10
+    alert_rule_test:
+      - { eval_time: 9m, alertname: MailClusterPoolWithoutNode, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: MailClusterPoolWithoutNode
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: Outbound mail was deferred because no node has an address of its source pool
+              description: "Run `mailcluster pool list` to find the pool, and see docs/sending.md for what to do."

@@ -70,6 +70,13 @@ groups:
         annotations:
           summary: Outbound mail is on hold because a user has exceeded the recipient limit
           description: "The user's password may have been stolen. Run `mailcluster queue list --held` to find the user, and see docs/outbound.md for what to do."
+      - alert: MailClusterPoolWithoutNode
+        # Deferred mail is retried at least every two hours.
+        expr: sum(increase(mailcluster_outbound_pool_attempts_total{result="no_address"}[2h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Outbound mail was deferred because no node has an address of its source pool
+          description: "Run `mailcluster pool list` to find the pool, and see docs/sending.md for what to do."
       - alert: MailClusterNothingLeaves
         # Failed attempts distinguish an outage from a quiet night. An unreachable host is retried within two hours.
         expr: >-
