@@ -8,7 +8,7 @@ using MailCluster.Shared.Tracing;
 
 namespace MailCluster.Actors.Outbound;
 
-/// <summary>Applies the limits on the rate of a tenant's mail and of the mail to one domain, across all nodes.</summary>
+/// <summary>Applies the rate limits of tenants and of remote domains, across all nodes.</summary>
 /// <param name="policy">The stored limits. If null, the configured ones apply.</param>
 internal sealed class SendingRates(
     OutboundOptions options, SendingPolicy? policy, SourceLimits? limits, MailTrace? trace)

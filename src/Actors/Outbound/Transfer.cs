@@ -44,7 +44,7 @@ public sealed record Transfer(
     /// <summary>The domain whose key adds an ARC seal, or null if the message is not sealed.</summary>
     internal string? ArcDomain { get; init; }
 
-    /// <summary>The destination's limit on connections. It applies to a host if it exceeds the configured one.</summary>
+    /// <summary>The destination's limit on connections, which may raise the limit for each host.</summary>
     internal int ConnectionsMax { get; init; }
 }
 

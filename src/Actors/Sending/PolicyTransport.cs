@@ -80,6 +80,7 @@ internal sealed class PolicyTransport(
 
         var listed = $"{pool.Addresses[0].Address}{(pool.Addresses.Length > 1 ? " and others" : "")}";
         return new("", new(
-            0, SourcePool.NoAddressStatus, $"No running node has an address of the source pool {pool.Name} ({listed})"));
+            0, SourcePool.NoAddressStatus,
+            $"No running node has an address of the source pool {pool.Name} ({listed})"));
     }
 }

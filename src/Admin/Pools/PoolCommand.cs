@@ -35,7 +35,7 @@ internal static class PoolCommand
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
-        var command = new Command("list", "Lists the pools, their users, and the nodes that have each address") { json };
+        var command = new Command("list", "Lists the pools and the nodes that have each address") { json };
         command.SetExamples("pool list");
         command.SetAction(async (arguments, cancellationToken) =>
         {

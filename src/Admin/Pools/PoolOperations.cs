@@ -156,8 +156,8 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
         return
         [
             .. from pool in pools
-               let addresses = pool.Addresses.Select(one =>
-                   new PoolAddressView(one.Address.ToString(), one.HeloName, [.. having[one.Address.ToString()]])).ToList()
+               let addresses = pool.Addresses.Select(one => new PoolAddressView(
+                   one.Address.ToString(), one.HeloName, [.. having[one.Address.ToString()]])).ToList()
                select new PoolView(
                    pool.Name, addresses, [.. uses[pool.Name].Take(UsersShownMax)], uses[pool.Name].Count(),
                    ProblemOf(addresses, silent)),

@@ -120,7 +120,8 @@ internal sealed class SendingOperations(
             _ => false,
         })
         {
-            return Refusal.Invalid(what, $"There is no {(setting.Kind == SettingKind.Pool ? "pool" : "domain")} {value}.");
+            return Refusal.Invalid(
+                what, $"There is no {(setting.Kind == SettingKind.Pool ? "pool" : "domain")} {value}.");
         }
 
         var ceiling = setting.Resolve(layers).Ceiling;

@@ -69,8 +69,8 @@ internal static class SendingText
         {
             SettingKind.Switch => text is "on" or "true" or "yes" ? SendingSetting.On
                 : text is "off" or "false" or "no" ? SendingSetting.Off : null,
-            SettingKind.Limit => !LimitText.TryNumber(text, isConnections ? ConnectionsMax : int.MaxValue, out var limit)
-                ? null
+            SettingKind.Limit =>
+                !LimitText.TryNumber(text, isConnections ? ConnectionsMax : int.MaxValue, out var limit) ? null
                 : limit != Shared.Mailboxes.MailboxLimits.None ? SendingSetting.TextOf((int)limit!)
                 : isConnections ? null : SendingSetting.None,
             SettingKind.Domain => MailAddressText.DomainFault(text) is null ? DomainName.ToAscii(text) : null,

@@ -27,7 +27,7 @@ internal sealed class ArcSealer(string authservId, IDnsLookup dns, SendingMetric
     /// <summary>The time for the key lookups of a chain that was not validated on arrival.</summary>
     private static readonly TimeSpan LookupTimeMax = TimeSpan.FromSeconds(20);
 
-    /// <summary>Returns the key that can seal. Validators expect RSA, because RFC 8617 names no other algorithm.</summary>
+    /// <summary>Returns the key that can seal. Validators do not generally support Ed25519 for ARC.</summary>
     public static SigningDomain.Key? KeyOf(SigningDomain? domain) =>
         domain?.Keys.FirstOrDefault(static key => key.Algorithm == SigningKeys.Rsa);
 
@@ -86,7 +86,7 @@ internal sealed class ArcSealer(string authservId, IDnsLookup dns, SendingMetric
             _ => SealResult.Fail,
         };
 
-    /// <summary>Returns the earlier sets in the order in which a seal covers them (§5.1.1); null if incomplete.</summary>
+    /// <summary>Returns the earlier sets as a seal covers them (§5.1.1), or null if they are incomplete.</summary>
     private static byte[]? SetsOf(MessageHeader header, int count)
     {
         string[] names = [ArcCheck.ResultsName, ArcCheck.SignatureName, ArcCheck.SealName];

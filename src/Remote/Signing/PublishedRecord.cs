@@ -45,7 +45,7 @@ public sealed record MailHosts(ImmutableArray<string> Names, ImmutableArray<IPAd
     /// <summary>The addresses of the source pools that send and forward the domain's mail.</summary>
     internal ImmutableArray<IPAddress> PoolAddresses { get; init; } = [];
 
-    /// <summary>True if a pool sends all of the domain's mail, so that SPF need not allow the hosts themselves.</summary>
+    /// <summary>True if a pool sends all of the domain's mail, so SPF need not allow the hosts.</summary>
     internal bool SendsFromPoolsOnly { get; init; }
 
     internal MailHosts WithPoolsOf(string domain, TenantId tenant, SendingRules rules)

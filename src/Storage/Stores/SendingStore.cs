@@ -52,7 +52,8 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     public ValueTask<Dictionary<string, string>> ReadUserAsync(AccountId user, CancellationToken cancellationToken) =>
         ReadAsync(new(SendingLevel.User, user.Value), cancellationToken);
 
-    public async ValueTask<Dictionary<string, string>> ReadAsync(SendingOwner of, CancellationToken cancellationToken) =>
+    public async ValueTask<Dictionary<string, string>> ReadAsync(
+        SendingOwner of, CancellationToken cancellationToken) =>
         (await _engine.ReadAsync(
             session => session.ListAsync(
                 $"SELECT name, value FROM {of.Place.Table} WHERE {of.Place.Column} = $1",
@@ -73,7 +74,8 @@ internal sealed class SendingStore : ISendingStore, IDisposable
         cancellationToken);
 
     /// <returns>NotFound if the user is gone, and Conflict if the user has too many grants.</returns>
-    public Task<DirectoryChange> AddGrantAsync(AccountId user, SendAsGrant grant, CancellationToken cancellationToken) =>
+    public Task<DirectoryChange> AddGrantAsync(
+        AccountId user, SendAsGrant grant, CancellationToken cancellationToken) =>
         _engine.ChangeAsync(
             Notice,
             async session =>
@@ -92,7 +94,8 @@ internal sealed class SendingStore : ISendingStore, IDisposable
             },
             cancellationToken);
 
-    public Task<DirectoryChange> RemoveGrantAsync(AccountId user, string address, CancellationToken cancellationToken) =>
+    public Task<DirectoryChange> RemoveGrantAsync(
+        AccountId user, string address, CancellationToken cancellationToken) =>
         _engine.ChangeAsync(
             Notice,
             session => session.ChangeRowAsync(
@@ -134,8 +137,8 @@ internal sealed class SendingStore : ISendingStore, IDisposable
                         && row.Value != SendingSetting.None)
                     .Select(static row => row.Owner),
             ],
-            HasUserValues =
-                await session.NumberAsync("SELECT account FROM account_sending LIMIT 1").ConfigureAwait(false) is not null,
+            HasUserValues = await session.NumberAsync("SELECT account FROM account_sending LIMIT 1")
+                .ConfigureAwait(false) is not null,
         };
     }
 
@@ -149,7 +152,8 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     {
         var (table, column) = of.Place;
         if (of.Level is not (SendingLevel.Host or SendingLevel.Destination)
-            && await session.NumberAsync($"SELECT id FROM {column} WHERE id = $1", of.Key).ConfigureAwait(false) is null)
+            && await session.NumberAsync($"SELECT id FROM {column} WHERE id = $1", of.Key)
+                .ConfigureAwait(false) is null)
         {
             return DirectoryChange.NotFound;
         }

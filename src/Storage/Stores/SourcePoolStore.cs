@@ -35,7 +35,8 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
     }
 
     public static async ValueTask<bool> ExistsAsync(ISqlSession session, string pool) =>
-        await session.NumberAsync("SELECT count(*) FROM source_address WHERE pool = $1", pool).ConfigureAwait(false) > 0;
+        await session.NumberAsync("SELECT count(*) FROM source_address WHERE pool = $1", pool)
+            .ConfigureAwait(false) > 0;
 
     /// <summary>Lists all pools by name.</summary>
     public ValueTask<ImmutableArray<SourcePool>> ListAsync(CancellationToken cancellationToken) =>
@@ -79,7 +80,8 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
             }
 
             // A removed domain keeps its settings. If it is restored, it must not get a later pool of the same name.
-            _ = await session.RunAsync($"DELETE FROM domain_setting WHERE {SendingStore.NamesPool} AND value = $1", pool)
+            _ = await session.RunAsync(
+                $"DELETE FROM domain_setting WHERE {SendingStore.NamesPool} AND value = $1", pool)
                 .ConfigureAwait(false);
             return await session.ChangeRowAsync("DELETE FROM source_address WHERE pool = $1", pool)
                 .ConfigureAwait(false);

@@ -16,7 +16,8 @@ public sealed class ArcSealTests(OutgoingNode fixture) : IClassFixture<OutgoingN
         + "Date: Mon, 5 Jan 2026 10:00:00 +0000\r\nMessage-ID: <1@first.test>\r\n\r\nbody  text \r\n\r\n";
 
     private static readonly RSA Key = RSA.Create(2048);
-    private static readonly string Record = $"v=DKIM1; k=rsa; p={Convert.ToBase64String(Key.ExportSubjectPublicKeyInfo())}";
+    private static readonly string Record =
+        $"v=DKIM1; k=rsa; p={Convert.ToBase64String(Key.ExportSubjectPublicKeyInfo())}";
 
     private NodeApi Api => fixture.Api;
 
@@ -29,7 +30,8 @@ public sealed class ArcSealTests(OutgoingNode fixture) : IClassFixture<OutgoingN
         Api.Receive($"away@start-{listener}.test", Forged + Message, listener);
 
         string text = far.Single().Text;
-        Assert.StartsWith("arc=pass sets=1 dkim=pass", Verify(text, $"start-{listener}.test"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "arc=pass sets=1 dkim=pass", Verify(text, $"start-{listener}.test"), StringComparison.Ordinal);
         string recorded = text[text.IndexOf("ARC-Authentication-Results:", StringComparison.Ordinal)..
             text.IndexOf("DKIM-Signature:", StringComparison.Ordinal)];
         Assert.Contains(results, recorded, StringComparison.Ordinal);
@@ -83,7 +85,8 @@ public sealed class ArcSealTests(OutgoingNode fixture) : IClassFixture<OutgoingN
         ReceivedMail mail = far.Single();
         Assert.Contains("Subject: edited", mail.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("bank.test", mail.Text, StringComparison.Ordinal);
-        Assert.StartsWith("arc=pass sets=2", Verify(mail.Text, "sieve.test", "list.sieve.test"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "arc=pass sets=2", Verify(mail.Text, "sieve.test", "list.sieve.test"), StringComparison.Ordinal);
         Assert.Equal("127.0.0.21", mail.Client);
     }
 
@@ -92,7 +95,8 @@ public sealed class ArcSealTests(OutgoingNode fixture) : IClassFixture<OutgoingN
     {
         Receiver far = Forwarder("provider");
         Api.AddDomain("keyless.test");
-        Api.Call("POST", "aliases", new { address = "away@keyless.test", targets = (string[])["to@far-provider.test"] });
+        Api.Call(
+            "POST", "aliases", new { address = "away@keyless.test", targets = (string[])["to@far-provider.test"] });
         Assert.DoesNotContain("ARC-Seal", Forward(1), StringComparison.Ordinal);
         Api.AwaitTrace("away@keyless.test", "no ARC seal: keyless.test has no active RSA key");
         Assert.Equal(1, Api.Metric("arc_seals_total{result=\"no_key\"}"));

@@ -101,7 +101,8 @@ internal sealed class NodeApi(Node node, string token)
     public void AwaitTrace(string address, string text)
     {
         string Trace() => string.Join(
-            '\n', Call("GET", $"trace?address={address}")!["items"]!.AsArray().Select(item => (string?)item!["reason"]));
+            '\n', Call("GET", $"trace?address={address}")!["items"]!.AsArray()
+                .Select(item => (string?)item!["reason"]));
         Until.True(() => Trace().Contains(text, StringComparison.Ordinal), $"the trace says: {text}", state: Trace);
     }
 

@@ -32,7 +32,8 @@ public sealed class SenderControlTests(OutgoingNode fixture) : IClassFixture<Out
         Assert.Contains(
             "the tenant of bob@limit.test", Node.Admin("queue", "why", (string)Api.Queue("far.test")[1]!["id"]!),
             StringComparison.Ordinal);
-        Assert.Contains("5 in 24 hours", Node.Admin("sending", "show", "--tenant", "limit.test"), StringComparison.Ordinal);
+        Assert.Contains(
+            "5 in 24 hours", Node.Admin("sending", "show", "--tenant", "limit.test"), StringComparison.Ordinal);
         Assert.Equal(1, Api.Metric("limited_total{limit=\"user_recipients\"}"));
         Assert.Equal(1, Api.Metric("limited_total{limit=\"tenant_recipients\"}"));
     }
@@ -116,7 +117,8 @@ public sealed class SenderControlTests(OutgoingNode fixture) : IClassFixture<Out
         Api.AddDomain("private.test", "rival.test");
         Refused("ann@private.test");
         Assert.Equal(
-            "*@brand.test\tin effect\nann@private.test\tnot in effect\n", Node.Admin("send-as", "list", "ann@office.test"));
+            "*@brand.test\tin effect\nann@private.test\tnot in effect\n",
+            Node.Admin("send-as", "list", "ann@office.test"));
 
         void Refused(string sender)
         {
@@ -149,7 +151,8 @@ public sealed class SenderControlTests(OutgoingNode fixture) : IClassFixture<Out
         Until.True(() => far.Taken.Length == 3, "all messages have arrived");
         Assert.All(far.Taken, mail => Assert.Equal(
             mail.Recipients[0] != "shy@hidden.test", mail.Text.Contains("127.0.0.1", StringComparison.Ordinal)));
-        Assert.Single(far.Taken, mail => mail.Text.Contains("Received: from hidden.invalid (", StringComparison.Ordinal));
+        Assert.Single(
+            far.Taken, mail => mail.Text.Contains("Received: from hidden.invalid (", StringComparison.Ordinal));
         Api.AwaitTrace("ann@shy.test", "client address hidden");
         Assert.Contains("127.0.0.1", Api.Try("GET", "trace?address=ann@shy.test").Body, StringComparison.Ordinal);
         Assert.Equal(1, Api.Metric("hidden_clients_total"));

@@ -44,7 +44,8 @@ public sealed class SourcePoolTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Api.AwaitTrace("ann@shop.test", "(from 127.0.0.12 in pool shop)");
         Assert.Contains("domain shop.test", Node.Admin("pool", "list"), StringComparison.Ordinal);
         Assert.Equal(409, Api.Try("DELETE", "pools/shop").Status);
-        Assert.Equal(403, Api.AsTenant("plain.test").Try("PATCH", "sending/tenants/plain.test", new { pool = "shop" }).Status);
+        Assert.Equal(
+            403, Api.AsTenant("plain.test").Try("PATCH", "sending/tenants/plain.test", new { pool = "shop" }).Status);
 
         fixture.Hosts.Dns.AddText("shop.test", "v=spf1 ip4:127.0.0.12 -all");
         JsonNode spf = Api.Call("POST", "domains/shop.test/dns")!["records"]![1]!;
@@ -98,7 +99,8 @@ public sealed class SourcePoolTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Api.Submit($"ann@{passes}.{waits}.test", $"second@blocks-{waits}.test");
         Assert.StartsWith("second@", far.Single().Recipients[0], StringComparison.Ordinal);
         Assert.Equal(
-            waits == "plain", Node.Log.Contains($"Delivery to blocks-{waits}.test is deferred", StringComparison.Ordinal));
+            waits == "plain",
+            Node.Log.Contains($"Delivery to blocks-{waits}.test is deferred", StringComparison.Ordinal));
 
         far.BlockedClient = null;
         Until.True(() => far.Taken.Length == 2, "the first message is sent when the block ends");
@@ -115,7 +117,8 @@ public sealed class SourcePoolTests(OutgoingNode fixture) : IClassFixture<Outgoi
     [InlineData("none", "127.0.0.9", "out.a.test", "are reserved")]
     public void An_invalid_pool_is_refused_with_the_cause(string name, string address, string heloName, string cause)
     {
-        (int status, string body) = Api.Try("PUT", $"pools/{name}", new { addresses = new[] { new { address, heloName } } });
+        (int status, string body) =
+            Api.Try("PUT", $"pools/{name}", new { addresses = new[] { new { address, heloName } } });
         Assert.Equal(400, status);
         Assert.Contains(cause, body, StringComparison.Ordinal);
     }

@@ -59,7 +59,8 @@ internal sealed class PoolCheck(DoctorContext context, IDnsLookup dns)
         if (has is null)
         {
             return Finding.Skipped(
-                subject, "Only a running node can ask the others for their addresses.", $"Start a node, and run: {list}");
+                subject, "Only a running node can ask the others for their addresses.",
+                $"Start a node, and run: {list}");
         }
 
         var missing = pool.Addresses.Select(static one => one.Address).Where(address => !has(address)).ToList();

@@ -37,7 +37,8 @@ internal sealed class AuthorInspector(RecipientRoutes routes, SubmissionPolicy? 
         foreach (var address in authors.Append(TraceHeaders.AddressOf(message.Envelope.From)))
         {
             if (sending is { SentAs: null }
-                && await routes.NeedsGrantAsync(address, message.Envelope.User!, cancellationToken).ConfigureAwait(false))
+                && await routes.NeedsGrantAsync(address, message.Envelope.User!, cancellationToken)
+                    .ConfigureAwait(false))
             {
                 sending.SentAs = address;
             }
