@@ -111,7 +111,8 @@ internal sealed class JunkSorter(
     private static IEnumerable<string> VerifiedDomains(OriginReport report) => report.Verdicts
         .Where(static verdict => verdict is { Code: OriginResult.Pass, Method: OriginMethod.Spf or OriginMethod.Dkim })
         .SelectMany(static verdict => verdict.Properties)
-        .Where(static property => property.Name is "smtp.mailfrom" or "header.d")
+        .Where(static property => property.Name == "header.d"
+            || (property.Name == "smtp.mailfrom" && property.Value.Contains('@', StringComparison.Ordinal)))
         .Select(static property => DomainName.ToAscii(property.Value[(property.Value.LastIndexOf('@') + 1)..]));
 
     private async ValueTask<(SenderMatches, ClaimedSender[])> MatchAsync(
