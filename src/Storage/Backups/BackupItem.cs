@@ -19,13 +19,15 @@ internal readonly record struct BackupEntry(BackupItem Item, Stream? Content = n
 /// <param name="Mailbox">The one address to restore, or null for the whole tenant.</param>
 /// <param name="Messages">The number of messages that follow.</param>
 internal sealed record BackupStart(
-    string History, long NextAccount, SavedTenant Tenant, string? Mailbox, long Messages);
+    string History, long NextAccount, SavedTenant Tenant, string? Mailbox, long Messages,
+    SavedPolicy? TenantPolicy = null);
 
 /// <param name="RequiresSecondFactor">1 if the tenant chose the requirement, and 2 if the host imposed it.</param>
 internal sealed record SavedTenant(
     long Id, string Name, TenantTerms Terms, MailboxLimits Limits, int RequiresSecondFactor);
 
-internal sealed record SavedDomain(long Id, string Name, MailboxLimits Limits, bool WasClaimed = false);
+internal sealed record SavedDomain(
+    long Id, string Name, MailboxLimits Limits, bool WasClaimed = false, string? Relay = null);
 
 /// <summary>The columns of the account's row that hold passwords.</summary>
 internal sealed record SavedPasswords(
@@ -36,6 +38,8 @@ internal sealed record SavedUser(
     long Id, string LocalPart, bool IsSuspended, bool HasSecondFactor, SavedPasswords Passwords, MailboxLimits Limits)
 {
     public bool IsSuspendedByHost { get; init; }
+
+    public SavedPolicy? Policy { get; init; }
 
     public SavedTarget[] Forwarding { get; init; } = [];
 

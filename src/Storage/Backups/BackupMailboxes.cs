@@ -75,6 +75,7 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
             : "1";
         return user with
         {
+            Policy = await SavedPolicy.OfUserAsync(session, schema, user.Id).ConfigureAwait(false),
             Forwarding = await SavedTargets.IdentifyAsync(
                 session, domain,
                 await session.ListAsync(

@@ -68,9 +68,11 @@ internal sealed class BackupReader : IAsyncDisposable
         var (mailboxes, isWhole) = (new BackupMailboxes(_backup, _schema), selection.Start.Mailbox is null);
         yield return new(new(Start: selection.Start));
         foreach (var domain in await ListAsync(
-            $"SELECT id, name, {_schema.Limits("domain")}, {_schema.Number("domain.was_claimed", "0")} FROM domain "
+            $"SELECT id, name, {_schema.Limits("domain")}, {_schema.Number("domain.was_claimed", "0")}, "
+            + $"{(_schema.Has("domain_setting.value") ? DirectoryReads.RelayOfDomain : "NULL")} FROM domain "
             + $"WHERE {(isWhole ? "tenant" : "id")} = $1 ORDER BY id",
-            static row => new SavedDomain(row.Number(0), row.Text(1), Limits(row, 2), row.Number(5) != 0),
+            static row => new SavedDomain(
+                row.Number(0), row.Text(1), Limits(row, 2), row.Number(5) != 0, row.IsNull(6) ? null : row.Text(6)),
             cancellationToken, isWhole ? selection.Start.Tenant.Id : selection.Domain).ConfigureAwait(false))
         {
             yield return new(new(Domain: domain));
@@ -160,7 +162,12 @@ internal sealed class BackupReader : IAsyncDisposable
                     row.Text(0), row.Number(1), new(tenant, row.Text(3), terms, Limits(row, 10), (int)row.Number(9)),
                     mailbox, row.Number(2));
             },
-            cancellationToken, tenant, value).ConfigureAwait(false))[0];
+            cancellationToken, tenant, value).ConfigureAwait(false))[0] with
+        {
+            TenantPolicy = await _backup.ReadAsync(
+                session => SavedPolicy.OfTenantAsync(session, _schema, tenant), cancellationToken)
+                .ConfigureAwait(false),
+        };
     }
 
     /// <param name="only">The id of the one account to list, or 0 for all.</param>

@@ -114,6 +114,11 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
             await session.InsertAliasesAsync(account.Domain, [(account.LocalPart, targets)]).ConfigureAwait(false);
         }
 
+        if (user.Policy is { } policy)
+        {
+            await policy.InsertAsync(session, account.Id.Mailbox).ConfigureAwait(false);
+        }
+
         if (user.Reply is { } reply)
         {
             _ = await session.RunAsync(
@@ -137,6 +142,11 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
 
         var (saved, terms) = (start.Tenant, start.Tenant.Terms);
         var id = await session.InsertTenantAsync(saved.Name).ConfigureAwait(false);
+        if (start.TenantPolicy is { } policy)
+        {
+            await policy.InsertAsync(session, new TenantId(id)).ConfigureAwait(false);
+        }
+
         _ = await session.RunAsync(
             "UPDATE tenant SET is_suspended = $2, total_octets = $3, users_max = $4, dmarc = $5, search_index = $6, "
             + "requires_second_factor = $7 WHERE id = $1",
@@ -168,6 +178,7 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
         _ = await session.RunAsync(
             "UPDATE domain SET was_claimed = $2 WHERE id = $1", added.Id.Value, saved.WasClaimed ? 1L : 0L)
             .ConfigureAwait(false);
+        _ = await DomainSettingStore.SetRelayAsync(session, added.Id, saved.Relay).ConfigureAwait(false);
         return new(added, IsNew: true);
     }
 

@@ -9,9 +9,12 @@ namespace MailCluster.Storage.Stores;
 /// <summary>Queries of tenants, domains, accounts and aliases. Names may be given in any case.</summary>
 internal static class DirectoryReads
 {
+    public const string RelayOfDomain =
+        "(SELECT s.value FROM domain_setting s WHERE s.domain = domain.id AND s.name = 'relay')";
+
     private const string Domains =
         "SELECT id, tenant, name, (SELECT CAST(t.is_suspended AS bigint) FROM tenant t WHERE t.id = domain.tenant), "
-        + "(SELECT s.value FROM domain_setting s WHERE s.domain = domain.id AND s.name = 'relay') FROM domain ";
+        + RelayOfDomain + " FROM domain ";
 
     // An account counts as suspended while its tenant is.
     private const string Accounts =

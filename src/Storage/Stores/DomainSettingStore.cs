@@ -76,8 +76,11 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
     /// <param name="relay">The value of <see cref="DomainRecord.Relay"/>.</param>
     public Task SetRelayAsync(DomainRecord domain, string? relay, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            session => SetAsync(session, domain.Id, "relay", relay),
+            session => SetRelayAsync(session, domain.Id, relay),
             changed => changed > 0 ? new ChangeNotice(domain.Name) : default, cancellationToken);
+
+    public static ValueTask<int> SetRelayAsync(ISqlSession session, DomainId domain, string? relay) =>
+        SetAsync(session, domain, "relay", relay);
 
     /// <summary>Counts the queued copies that wait for the domain's relay hosts.</summary>
     public async ValueTask<long> CountRelayedAsync(DomainRecord domain, CancellationToken cancellationToken)

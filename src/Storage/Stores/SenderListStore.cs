@@ -103,7 +103,7 @@ internal sealed class SenderListStore(ISqlEngine engine)
     }
 
     /// <summary>The owner's column has the name of the owner's table.</summary>
-    private static (string Table, string Column, long Id) PlaceOf(ListOwner owner) =>
+    internal static (string Table, string Column, long Id) PlaceOf(ListOwner owner) =>
         owner.IsTenant ? ("tenant_sender", "tenant", -owner.Value) : ("user_sender", "mailbox", owner.Value);
 
     private static SenderEntry Read(ISqlRow row) =>

@@ -71,6 +71,10 @@ public abstract class BackupRestoreSuite(ManagedNode node)
         await node.AppendAsync($"cy@{taken}", "INBOX", ["secret"]);
         await node.AppendAsync($"ann@{d}", "Work", ["first", "other"], MessageFlags.Flagged, ["Paid"]);
         await node.OkAsync($"alias add info@{d} ann@{d}");
+        await node.OkAsync($"sender block bulk.test --tenant {d}");
+        await node.OkAsync($"sender allow news@shop.test --user ann@{d}");
+        await node.OkAsync($"quarantine set {d} --keep-for 7d");
+        await node.OkAsync($"relay set {d} 127.0.0.1:2");
         await node.OkAsync($"user suspend bob@{d}");
         await node.Service<ForwardingOperations>()
             .SetAsync(Caller.Host, $"ann@{d}", new([$"bob@{d}"], true), Cancelled);
@@ -261,6 +265,8 @@ public abstract class BackupRestoreSuite(ManagedNode node)
     private async Task<string[]> DescribeAsync(string d) =>
     [
         await node.OkAsync($"user list {d}"), await node.OkAsync($"alias list {d}"),
+        await node.OkAsync($"sender list --tenant {d}"), await node.OkAsync($"sender list --user ann@{d}"),
+        await node.OkAsync($"quarantine set {d}"), await node.OkAsync($"relay show {d}"),
         $"{(await node.Running.Node.Store.Tenants.FindAsync(d, Cancelled))!.Terms}",
         $"{(await node.Service<ReplyOperations>().FindAsync(Caller.Host, $"ann@{d}", Cancelled)).Value}",
         .. await node.DescribeAsync($"ann@{d}"),

@@ -213,6 +213,11 @@ public abstract class PolicySuite(PolicySite site)
                 .Read(site.First.Endpoint("imaps"), ann, Password)["Junk"].Messages.Count > 0,
             "junk goes to the Junk folder");
         Assert.InRange(site.Items("quarantine?tenant=full").Count, 5, 7);
+
+        site.First.Admin("user", "remove", ann, "--erase");
+        Until.True(
+            () => site.Items($"trace?address={ann}&reason=expired").Count >= 5,
+            "an erased user's quarantined mail is deleted");
     }
 
     [Fact]

@@ -23,6 +23,9 @@ internal sealed class ListOwners : IDisposable
     {
         (_store, _engine, _time) = (store, engine, time);
         engine.DirectoryChanged += Changed;
+
+        // This event also follows the restore of a user from a backup, which may bring a list.
+        engine.LimitsChanged += Drop;
     }
 
     /// <summary>The set is shared, and must not be changed.</summary>
@@ -41,7 +44,11 @@ internal sealed class ListOwners : IDisposable
         }
     }
 
-    public void Dispose() => _engine.DirectoryChanged -= Changed;
+    public void Dispose()
+    {
+        _engine.DirectoryChanged -= Changed;
+        _engine.LimitsChanged -= Drop;
+    }
 
     private async Task<HashSet<ListOwner>> LoadAsync() => [.. await _store.ListOwnersAsync(CancellationToken.None)];
 
@@ -49,10 +56,15 @@ internal sealed class ListOwners : IDisposable
     {
         if (domain.Length == 0)
         {
-            lock (_gate)
-            {
-                _owners = null;
-            }
+            Drop();
+        }
+    }
+
+    private void Drop()
+    {
+        lock (_gate)
+        {
+            _owners = null;
         }
     }
 }
