@@ -214,7 +214,7 @@ public abstract class PolicySuite(PolicySite site)
             "junk goes to the Junk folder");
         Assert.InRange(site.Items("quarantine?tenant=full").Count, 5, 7);
 
-        site.First.Admin("user", "remove", ann, "--erase");
+        site.Api("DELETE", $"users/{ann}?forGood=true");
         Until.True(
             () => site.Items($"trace?address={ann}&reason=expired").Count >= 5,
             "an erased user's quarantined mail is deleted");
