@@ -179,7 +179,7 @@ def node(state: Path, program: str) -> Iterator[list[Calendar]]:
         wait_until((state / "ready").exists, "the node")
         port = int(json.loads((state / "ready").read_text())["listeners"]["web"][0].rsplit(":", 1)[1])
         calendars = [Calendar(pid, port, f"user000{user}@example.test:pass000{user}",
-                              f"/dav/calendars/user000{user}@example.test/work/") for user in (1, 2)]
+                              f"/dav/calendars/user000{user}@example.test/office/") for user in (1, 2)]
         for calendar in calendars:
             calendar.send("MKCALENDAR", "", "", 201, {})
             calendar.connection.close()

@@ -38,15 +38,17 @@ internal static class WriteErrors
     };
 
     /// <summary>RFC 6638 §3.2.4.</summary>
-    public static DavError? Of(ScheduledWrite write, DavPath target) => write.Problem is not { } problem
-        ? Of(write.Result, target)
-        : write.ConflictingPath?.Split('/', 2) is [var calendar, var item]
-            ? Of(problem, target) with
+    public static DavError? Of(ScheduledWrite write, DavPath target) => write switch
+    {
+        { Problem: { } problem } when write.ConflictingPath?.Split('/', 2) is [var calendar, var item] =>
+            Of(problem, target) with
             {
                 Condition = new(
                     Name.CalDav(problem.Precondition), Element.Href(target.ToCollection(calendar).ToItem(item).Href)),
-            }
-        : Of(problem, target);
+            },
+        { Problem: { } problem } => Of(problem, target),
+        { Result: var result } => Of(result, target),
+    };
 
     public static DavError Of(ContentProblem problem, DavPath target) =>
         DavError.Forbidden(NameIn(target, problem.Precondition), problem.Message);

@@ -62,13 +62,12 @@ internal static class ItemMethods
         var write = content.Calendar is { } calendar
             ? await request.Services.Scheduler.PutAsync(request.User, parent.Collection, put, calendar, old?.Item)
             : new ScheduledWrite(await request.Services.Changes.ApplyAsync(request.Mailbox, put));
-        if (WriteErrors.Of(write, path) is { } failure)
+        if (write is not { Problem: null, Result: { IsDone: true, Written: [var written, ..] } })
         {
-            return failure;
+            return WriteErrors.Of(write, path);
         }
 
         // Without an ETag, the client fetches what scheduling has changed (RFC 4791 §5.3.4).
-        var written = write.Result.Written[0];
         request.Response.Headers.ETag = write.IsModified ? null : Resource.Tag(written.Version);
         AddScheduleTag(request.Response, written.ScheduleTag);
         return request.Done(written.IsNew ? StatusCodes.Status201Created : StatusCodes.Status204NoContent);

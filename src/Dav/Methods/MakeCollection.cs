@@ -44,7 +44,7 @@ internal static class MakeCollection
         }
 
         var kind = path.IsContacts ? CollectionKind.AddressBook : CollectionKind.Calendar;
-        return await request.WriteAsync(path, new CollectionWrite.Create(kind, path.Collection, update.Result))
+        return await request.WriteAsync(path, new CollectionWrite.Create(kind, path.Collection, update.Stored))
             ?? request.Done(StatusCodes.Status201Created);
     }
 

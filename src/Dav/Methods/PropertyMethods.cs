@@ -71,7 +71,7 @@ internal static class PropertyMethods
             {
                 Condition = ItemCondition.Unchanged(item),
                 ScheduleTag = item.ScheduleTag is null ? ScheduleTagChange.None : ScheduleTagChange.Keep,
-                Properties = update.Result,
+                Properties = update.Stored,
             };
         if (update.IsAccepted && await request.WriteAsync(target.Path, Write()) is { } refusal)
         {

@@ -45,7 +45,7 @@ internal sealed class PropertyUpdate
             }
         }
 
-        if (Result.Where(entry => target.Item is null || entry.Key.Contains('{', StringComparison.Ordinal))
+        if (Stored.Where(entry => target.Item is null || entry.Key.Contains('{', StringComparison.Ordinal))
             .Sum(static entry => entry.Key.Length + entry.Value.Length) > CollectionLimits.PropertiesLengthMax)
         {
             foreach (var name in _verdicts.Where(static entry => entry.Value == Accepted).ToList())
@@ -66,7 +66,7 @@ internal sealed class PropertyUpdate
     public ImmutableDictionary<string, string?> Changes => _changes.ToImmutableDictionary();
 
     /// <summary>All stored properties after the update.</summary>
-    public ImmutableDictionary<string, string> Result => DeadProperties.StoredOf(_target).RemoveRange(_changes.Keys)
+    public ImmutableDictionary<string, string> Stored => DeadProperties.StoredOf(_target).RemoveRange(_changes.Keys)
         .AddRange(_changes.Where(static entry => entry.Value is not null)!);
 
     public IEnumerable<Element> PropStats()

@@ -144,7 +144,7 @@ public sealed class DavWriteTests(DavNode node)
     public async Task Collections_are_created_moved_and_deleted_and_items_move_between_them()
     {
         using var ann = await node.NewUserAsync();
-        var (tasks, book) = ($"{ann.Home}tasks/", $"/dav/addressbooks/{ann.Address}/work/");
+        var (tasks, book) = ($"{ann.Home}tasks/", $"/dav/addressbooks/{ann.Address}/office/");
         async Task<string> MakeAsync(string method, string path, string properties) => (await ann.XmlAsync(
             method, path, method == "MKCOL" ? "mkcol" : "C:mkcalendar", $"<set><prop>{properties}</prop></set>"))
             .Outcome;
