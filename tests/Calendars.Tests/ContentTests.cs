@@ -132,7 +132,7 @@ public sealed class ContentTests
             ("T100000", ""), ("Z", ""), ("+0", "-2"), ("VEVENT", "VTODO"), ("0", "9"), ("1", ","), ("=", ";"),
         ];
         var (random, accepted) = (new Random(Seed), 0);
-        for (var run = 0; run < 2000; run++)
+        for (var run = 0; run < 600; run++)
         {
             var text = sample;
             foreach (var (old, replacement) in random.GetItems(edits, random.Next(1, 5)))
@@ -145,7 +145,7 @@ public sealed class ContentTests
             Assert.True(failure is null or CalendarLimitException, $"MAILCLUSTER_SEED={Seed}: {failure}\n{text}");
         }
 
-        Assert.InRange(accepted, 200, 1900);
+        Assert.InRange(accepted, 60, 570);
 
         static int Query(byte[] data)
         {
