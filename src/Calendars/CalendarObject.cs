@@ -17,7 +17,8 @@ internal sealed class CalendarObject(Component root)
     /// <summary>The master and the overrides, as they were when this object was created.</summary>
     public IReadOnlyList<Component> Components { get; } = [.. root.Children.Where(IsItem)];
 
-    public Component? Master => field ??= Components.FirstOrDefault(item => item.Line("RECURRENCE-ID") is null);
+    public Component? Master { get; } =
+        root.Children.FirstOrDefault(item => IsItem(item) && item.Line("RECURRENCE-ID") is null);
 
     public string Uid => Components.Count > 0 ? Components[0].Text("UID") ?? "" : "";
 

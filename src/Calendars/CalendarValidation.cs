@@ -8,7 +8,7 @@ namespace MailCluster.Calendars;
 /// </summary>
 internal static class CalendarValidation
 {
-    private const int MaxZones = 32;
+    private const int MaxZones = 16;
 
     private static readonly string[] _once =
         ["UID", "DTSTART", "DTEND", "DUE", "DURATION", "RECURRENCE-ID", "ORGANIZER", "SEQUENCE", "STATUS"];

@@ -149,6 +149,18 @@ public sealed class RecurrenceTests
     }
 
     [Fact]
+    public void A_range_without_an_end_can_be_tested_against_a_series_without_an_end()
+    {
+        const string Daily = "DTSTART:20260105T100000Z|RRULE:FREQ=DAILY";
+        var weekdays = Parse(Event($"{Daily}|EXRULE:FREQ=WEEKLY;BYDAY=SA,SU"));
+        var moved = Parse(
+            Event(Daily), Event("RECURRENCE-ID;RANGE=THISANDFUTURE:20260109T100000Z|DTSTART:20260109T150000Z"));
+
+        Assert.Equal("0109T1000 0112T1000", Starts(weekdays, Range("20260109", "20260113")));
+        Assert.All([weekdays, moved], each => Assert.True(each.Overlaps(new(Time("20300101"), DateTime.MaxValue))));
+    }
+
+    [Fact]
     public void An_expansion_has_times_in_utc_and_no_rules()
     {
         var calendar = Parse(CustomZone, Event("DTSTART;TZID=Customized Time Zone:20260322T100000"

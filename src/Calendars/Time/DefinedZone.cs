@@ -10,6 +10,7 @@ namespace MailCluster.Calendars;
 internal sealed class DefinedZone : CalendarZone
 {
     private const int MaxSize = 64 << 10;
+    private const int MaxSteps = 100_000;
     private const int MaxCachedZones = 128;
     private const int MaxCachedYears = 256;
 
@@ -65,7 +66,7 @@ internal sealed class DefinedZone : CalendarZone
 
     private static DefinedZone? Read(string hash, Component definition)
     {
-        var (zone, earliest, budget) = (new DefinedZone(), DateTime.MaxValue, new WorkBudget());
+        var (zone, earliest, budget) = (new DefinedZone(), DateTime.MaxValue, new WorkBudget(MaxSteps));
         foreach (var part in definition.Children.Where(child => child.Name is "STANDARD" or "DAYLIGHT"))
         {
             if (CalendarTime.From(part.Line("DTSTART")) is not { } start

@@ -49,8 +49,9 @@ internal sealed class Recurrence
         var id = _calendar.IdOf(component);
         if (id is null && Recurs(component))
         {
-            return Series(component, range).Where(instance => !_overrides.ContainsKey(instance.Id!.Value)
-                && (_ranges.Count == 0 || instance.Id < _ranges[0].Id));
+            var end = _ranges.Count == 0 ? DateTime.MaxValue : _ranges[0].Id;
+            return Series(component, range.End < end ? range : range with { End = end })
+                .Where(instance => instance.Id < end && !_overrides.ContainsKey(instance.Id.Value));
         }
 
         if (id is null && _overrides.ContainsKey(_calendar.ToUtc(start)))
@@ -81,7 +82,7 @@ internal sealed class Recurrence
             _ = time.IsDate || start.IsDate ? excludedDays.Add(time.Local.Date) : seen.Add(Utc(time, start));
         }
 
-        var excluded = Rules(master, "EXRULE", start, from, to).ToHashSet();
+        var hasExclusionRule = master.Line("EXRULE") is not null;
         var ruled = Rules(master, "RRULE", start, from, to)
             .Select(time => (start with { Local = time }, (string?)null));
         var times = Dates(master, "RDATE").Append((start, null)).Concat(ruled);
@@ -89,7 +90,8 @@ internal sealed class Recurrence
         {
             var time = InSeries(written, start);
             var id = _calendar.ToUtc(time);
-            if (!excludedDays.Contains(time.Local.Date) && !excluded.Contains(time.Local) && seen.Add(id))
+            if (!excludedDays.Contains(time.Local.Date) && seen.Add(id)
+                && !(hasExclusionRule && Rules(master, "EXRULE", start, time.Local, time.Local).Any()))
             {
                 var end = (period is null ? null : _calendar.EndOfPeriod(time, period)) ?? EndOf(master, time, id);
                 yield return new(master, id, id, end);
