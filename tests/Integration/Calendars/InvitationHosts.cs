@@ -20,7 +20,7 @@ public sealed class InvitationHosts : IDisposable
         {
             _hosts.Dns.AddText("spf.test", "v=spf1 ip4:127.0.0.0/8 -all");
             _hosts.Dns.AddText("_dmarc.strict.test", "v=DMARC1; p=quarantine");
-            Home = Start(_homePlace, "example.test", users: 14);
+            Home = Start(_homePlace, "example.test", users: 15);
             Other = Start(_otherPlace, "other.test", users: 0);
             Other.Admin("domain", "add", "other.test");
             Other.Admin("user", "add", "friend@other.test", "--password", "friend's");

@@ -78,6 +78,15 @@ public sealed class InvitationTests(InvitationHosts hosts) : IClassFixture<Invit
     }
 
     [Fact]
+    public void Python_caldav_invites_and_accepts_from_the_scheduling_inbox() => Assert.Equal(
+        "ACCEPTED 1\n",
+        Tool.Run(
+            "/usr/bin/python3", "-W", "ignore",
+            Path.Combine(Programs.Root, "tests/Integration/Support/caldav_invitation.py"),
+            $"https://{Home.Endpoint("web")}/dav/", Node.User(14), Node.Password(14),
+            Node.User(15), Node.Password(15)));
+
+    [Fact]
     public void Deleting_a_calendar_cancels_its_meetings_and_a_meeting_is_in_only_one_calendar()
     {
         CalendarUser organizer = new(Home, 5), attendee = new(Home, 6);
