@@ -38,8 +38,6 @@ public sealed class InvitationHosts : IDisposable
 
     internal Node Other { get; }
 
-    internal string Write(string name, string text) => _homePlace.Write(name, text);
-
     public void Dispose()
     {
         Home?.Dispose();
@@ -58,6 +56,7 @@ public sealed class InvitationHosts : IDisposable
         settings.Root["Node"]!["Name"] = $"mx10.{domain}";
         settings.Gateway["Endpoint"] = _hosts.AddHost(domain).ToString();
         settings.Gateway["SenderChecks"] = "Policy";
+        settings.Root["Sieve"] = JsonNode.Parse("""{ "Bindings": [ { "Endpoint": "127.0.0.1:0" } ] }""");
         AddWebListener(settings);
         _hosts.Connect(settings);
         settings.Root["Outbound"]!["MaxRecipientsPerUserAndHour"] = 20;
@@ -69,6 +68,7 @@ public sealed class InvitationHosts : IDisposable
         using RSA key = RSA.Create(2048);
         string record = $"v=DKIM1; k=rsa; p={Convert.ToBase64String(key.ExportSubjectPublicKeyInfo())}";
         _hosts.Dns.AddText($"test._domainkey.{domain}", record[..200], record[200..]);
-        node.Admin("domain", "key", "import", domain, "test", Write($"{domain}.pem", key.ExportPkcs8PrivateKeyPem()));
+        string file = _homePlace.Write($"{domain}.pem", key.ExportPkcs8PrivateKeyPem());
+        node.Admin("domain", "key", "import", domain, "test", file);
     }
 }

@@ -169,12 +169,12 @@ public sealed class InvitationTests(InvitationHosts hosts) : IClassFixture<Invit
     [Fact]
     public void An_invitation_that_a_filter_discards_or_files_as_junk_stays_out_of_the_calendar()
     {
-        Home.Admin("sieve", "put", Node.User(13), "--activate", hosts.Write("invitations.sieve", """
+        Activate(13, """
             require "fileinto";
             if header :is "subject" "dropped" { discard; }
             elsif header :is "subject" "spam" { fileinto "Junk"; }
             else { fileinto "Archive"; }
-            """));
+            """);
         CalendarUser user = new(Home, 13);
 
         foreach (string uid in new[] { "dropped", "spam", "filed" })
@@ -212,6 +212,31 @@ public sealed class InvitationTests(InvitationHosts hosts) : IClassFixture<Invit
             Sending.Envelope(dialogue, sender, "", Node.User(user));
             Sending.ByDots(dialogue, Encoding.Latin1.GetBytes(message));
             dialogue.Ask("QUIT", "221");
+        }
+    }
+
+    /// <summary>Installs a Sieve script through ManageSieve.</summary>
+    private void Activate(int user, string script)
+    {
+        using Dialogue dialogue = Dialogue.Connect(Home.Endpoint("sieve"));
+        ExpectOk();
+        ExpectOk("STARTTLS");
+        dialogue.UpgradeToTls();
+        ExpectOk();
+        ExpectOk($"AUTHENTICATE \"PLAIN\" \"{Submission.Words(user)}\"");
+        ExpectOk($"PUTSCRIPT \"main\" {{{script.Length}+}}\r\n{script}");
+        ExpectOk("SETACTIVE \"main\"");
+
+        void ExpectOk(string? command = null)
+        {
+            dialogue.Send(command is null ? "" : command + "\r\n");
+            string line;
+            do
+            {
+                line = dialogue.ReadLine();
+            }
+            while (line.StartsWith('"'));
+            Assert.StartsWith("OK", line, StringComparison.Ordinal);
         }
     }
 
