@@ -69,6 +69,13 @@ internal abstract class StoreInspection : ISqlEngine, IAsyncDisposable
     public async ValueTask<bool> HasOutboundMailAsync(CancellationToken cancellationToken) =>
         !(await new OutboundStore(this).ListQueuesAsync(null, 1, cancellationToken).ConfigureAwait(false)).IsEmpty;
 
+    /// <summary>Looks only at the newest bodies, because no index lists those that are objects.</summary>
+    public async ValueTask<bool> HasRecentObjectsAsync(CancellationToken cancellationToken) => await ReadAsync(
+        static session => session.NumberAsync(
+            "SELECT count(*) FROM (SELECT object FROM body ORDER BY id DESC LIMIT 10000) newest "
+            + "WHERE object NOT LIKE 'db/%'"),
+        cancellationToken).ConfigureAwait(false) > 0;
+
     public abstract ValueTask<T> ReadAsync<T>(
         Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken);
 

@@ -7,6 +7,7 @@ using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Remote.Signing;
+using MailCluster.Storage.Bodies;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Testing;
 using MailCluster.Testing.Dns;
@@ -331,6 +332,50 @@ public sealed class DoctorTests : IAsyncLifetime
         Set("Store:CommitConnections", 2);
         Assert.DoesNotContain((await DoctorAsync()).Problems,
             one => one.Message.Contains("max_connections", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task It_reports_an_object_store_that_is_absent_foreign_or_not_configured()
+    {
+        var directory = Path.Combine(_host.Root, "objects");
+        var marker = Path.Combine(directory, BucketOwnership.MarkerName);
+        Set("Store:Objects:Directory", directory);
+        (await DoctorAsync()).AssertProblem("objects", "error", "does not exist");
+
+        Directory.CreateDirectory(directory);
+        Assert.Equal("ok", Assert.Single((await DoctorAsync()).Findings, one => one.Check == "objects").Status);
+        Assert.Empty(Directory.GetFileSystemEntries(directory));
+
+        File.WriteAllText(
+            marker, """{"store":"other","history":"","database":"","generation":1,"renewed":"2026-01-01T00:00:00Z"}""");
+        (await DoctorAsync()).AssertProblem("objects", "error", "another cluster");
+
+        File.Delete(marker);
+        await using (var store = await _host.OpenStoreAsync())
+        {
+            await store.Engine.WriteAsync(
+                async session => await session.RunAsync(
+                        "INSERT INTO body (id, octets, chunks, head, object) VALUES (7, 0, -1, x'', 'a')")
+                    + await session.RunAsync("INSERT INTO unmoved_body (body, since, due) VALUES (7, 0, 0)"),
+                Cancelled);
+        }
+
+        (await DoctorAsync()).AssertProblem("objects", "warning", "1 message that could not become");
+        _settings.Remove("Store:Objects:Directory");
+        (await DoctorAsync()).AssertProblem("objects", "error", "none is configured");
+    }
+
+    [Fact]
+    public async Task It_reports_missing_credentials_and_an_s3_server_that_is_down()
+    {
+        var credentials = Path.Combine(_host.Root, "credentials");
+        Set("Store:Objects:Endpoint", $"http://{FreeEndpoint()}");
+        Set("Store:Objects:Bucket", "mail");
+        Set("Store:Objects:CredentialsFile", credentials);
+        (await DoctorAsync()).AssertProblem("objects", "error", credentials);
+
+        File.WriteAllText(credentials, "aws_access_key_id = key\naws_secret_access_key = secret\n");
+        (await DoctorAsync()).AssertProblem("objects", "error", "refused");
     }
 
     private void Set(string key, object? value) => _settings[key] = value?.ToString();

@@ -1,0 +1,93 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Options;
+using MailCluster.Objects;
+using MailCluster.Storage.Bodies;
+using MailCluster.Storage.Inspection;
+
+namespace MailCluster.Frontend.Commands.Doctor;
+
+/// <summary>
+/// Checks that the object store answers and belongs to this database. It writes no object, so a store that refuses
+/// writes shows only in the bodies that wait to be moved.
+/// </summary>
+internal sealed class ObjectStoreCheck(DoctorContext context)
+{
+    public const string Name = "objects";
+
+    /// <param name="store">Null if there is no usable store.</param>
+    public async Task<List<Finding>> RunAsync(StoreInspection? store, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (context.Options.Store.Objects is not { } options)
+            {
+                return store is not null && await store.HasRecentObjectsAsync(cancellationToken)
+                    ? [Finding.Error(
+                        "Store.Objects", "Some messages are in an object store, but none is configured.",
+                        "Give this node the same Store.Objects settings as the others, or it cannot read them.")]
+                    : [];
+            }
+
+            Finding?[] findings =
+            [
+                await CheckCredentialsFileAsync(options.CredentialsFile),
+                await CheckBucketAsync(options, store, cancellationToken),
+                store is null ? null : await CheckUnmovedAsync(store, cancellationToken),
+            ];
+            return [.. findings.OfType<Finding>()];
+        }
+        catch (StoreUnavailableException e)
+        {
+            return
+            [
+                Finding.Error(
+                    Name, $"The database failed during the check: {e.Message}", "Check it, and run doctor again."),
+            ];
+        }
+    }
+
+    /// <summary>A missing file is reported when the client is created.</summary>
+    private async Task<Finding?> CheckCredentialsFileAsync(string? file) => File.Exists(file)
+        ? await context.CheckReadableAsync(file, "Store.Objects.CredentialsFile")
+        : null;
+
+    private async Task<Finding> CheckBucketAsync(
+        ObjectStoreOptions options, StoreInspection? store, CancellationToken cancellationToken)
+    {
+        var location = options.Location;
+        try
+        {
+            using var objects = ObjectStores.Open(options);
+            _ = await objects.ListAsync(BucketOwnership.MarkerName, null, cancellationToken);
+            var sqliteDirectory = context.Options.Store.Kind == StoreKind.Sqlite
+                ? BodyStorage.DirectoryOf(context.DataDirectory) : null;
+            var problem = store is null ? null : await BucketOwnership.InspectAsync(
+                objects, read => store.ReadAsync(read, cancellationToken), sqliteDirectory, cancellationToken);
+            return options.ReadOnly
+                ? Finding.Warning(
+                    location, $"The node only reads objects, and keeps new bodies in the database. {problem}".TrimEnd(),
+                    "Turn off Store.Objects.ReadOnly, unless this is a trial restore.")
+                : problem is not null
+                    ? Finding.Error(
+                        location, problem, "Until this is corrected, new bodies are kept in the database.")
+                : Finding.Ok(location, store is null
+                    ? "The object store answers."
+                    : "The object store answers, and no other database owns it.");
+        }
+        catch (ObjectStoreException e)
+        {
+            return Finding.Error(location, e.Message, options.Kind == ObjectStoreKind.S3
+                ? "Check the server, and Endpoint, Bucket and Region under Store.Objects. If the node gets its "
+                    + "credentials from the environment, doctor needs the same variables."
+                : "Create or mount the directory, or correct Store.Objects.Directory.");
+        }
+    }
+
+    private async Task<Finding?> CheckUnmovedAsync(StoreInspection store, CancellationToken cancellationToken) =>
+        await new UnmovedBodies(store, context.Time).CountAsync(cancellationToken) is > 0 and var count
+            ? Finding.Warning(
+                Name, $"The database holds {DoctorReport.Count(count, "message")} that could not become objects.",
+                "The nodes move them once the object store accepts writes. To see the error, run: "
+                + context.Hints.Command("store status"))
+            : null;
+}
