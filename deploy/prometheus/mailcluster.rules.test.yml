@@ -258,3 +258,57 @@ tests:
             exp_annotations:
               summary: Outbound mail was deferred because no node has an address of its source pool
               description: "Run `mailcluster pool list` to find the pool, and see docs/sending.md for what to do."
+  - name: the object store fails in every way
+    interval: 1m
+    input_series:
+      - { series: 'mailcluster_objects_writable{instance="node1:8080"}', values: "1x9 0x290" }
+      - { series: 'mailcluster_objects_writable{instance="node2:8080"}', values: "1x300" }
+      - { series: 'mailcluster_objects_read_failures_total{instance="node1:8080",reason="unavailable"}', values: "0x9 1+3x20 61x269" }
+      - { series: 'mailcluster_objects_read_failures_total{instance="node1:8080",reason="damaged"}', values: "0x39 1x260" }
+      - { series: 'mailcluster_objects_request_duration_seconds_bucket{instance="node1:8080",le="1"}', values: "0+10x30 300x270" }
+      - { series: 'mailcluster_objects_request_duration_seconds_bucket{instance="node1:8080",le="5"}', values: "0+10x300" }
+      - { series: 'mailcluster_objects_request_duration_seconds_bucket{instance="node1:8080",le="+Inf"}', values: "0+10x300" }
+      - { series: 'mailcluster_objects_unmoved{instance="node1:8080"}', values: "500x300" }
+      - { series: 'mailcluster_objects_moved_total{instance="node1:8080"}', values: "0+5x30 150x270" }
+    alert_rule_test:
+      - { eval_time: 12m, alertname: MailClusterObjectStoreUnwritable, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: MailClusterObjectStoreUnwritable
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "node1:8080" }
+            exp_annotations:
+              summary: "node1:8080 cannot write to the object store"
+              description: "New bodies go into the database, which now grows about ten times as fast. No mail is refused. Run `mailcluster store status` to see the error."
+      - { eval_time: 12m, alertname: MailClusterObjectsUnreadable, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: MailClusterObjectsUnreadable
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: "node1:8080" }
+            exp_annotations:
+              summary: "node1:8080 cannot read from the object store"
+              description: "Clients get temporary errors for large messages that are not cached. Run `mailcluster store status`, and check the S3 server and the credentials."
+      - { eval_time: 30m, alertname: MailClusterObjectsLost, exp_alerts: [] }
+      - eval_time: 45m
+        alertname: MailClusterObjectsLost
+        exp_alerts:
+          - exp_labels: { severity: critical, reason: "damaged" }
+            exp_annotations:
+              summary: "The object of a stored message is damaged"
+              description: "The message cannot be read. Run `mailcluster store audit`, and restore the objects that it lists from the bucket's backup."
+      - { eval_time: 30m, alertname: MailClusterObjectStoreSlow, exp_alerts: [] }
+      - eval_time: 1h
+        alertname: MailClusterObjectStoreSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "node1:8080" }
+            exp_annotations:
+              summary: "Object store requests from node1:8080 take longer than two seconds (p90)"
+              description: "Senders and readers of large messages wait for these requests. After Store.Objects.Timeout, a new body goes into the database instead."
+      - { eval_time: 2h, alertname: MailClusterBodiesNotMoved, exp_alerts: [] }
+      - eval_time: 2h45m
+        alertname: MailClusterBodiesNotMoved
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "500 bodies are waiting in the database, and none has been moved for two hours"
+              description: "These bodies were stored while the object store was unavailable. Run `mailcluster store status` to see why they are not moved."
+      - { eval_time: 45m, alertname: MailClusterObjectsUnreadable, exp_alerts: [] }

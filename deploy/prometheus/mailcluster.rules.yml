@@ -174,3 +174,41 @@ groups:
         annotations:
           summary: "The LDAP sync of {{ $value }} tenants has failed or stopped"
           description: "New and disabled users are not copied. Run `mailcluster directory show` for the tenant to see why."
+  - name: mailcluster-objects
+    rules:
+      - alert: MailClusterObjectStoreUnwritable
+        expr: mailcluster_objects_writable == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to the object store"
+          description: "New bodies go into the database, which now grows about ten times as fast. No mail is refused. Run `mailcluster store status` to see the error."
+      - alert: MailClusterObjectsUnreadable
+        expr: sum by (instance) (rate(mailcluster_objects_read_failures_total{reason="unavailable"}[5m])) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot read from the object store"
+          description: "Clients get temporary errors for large messages that are not cached. Run `mailcluster store status`, and check the S3 server and the credentials."
+      - alert: MailClusterObjectsLost
+        expr: >-
+          sum by (reason) (increase(mailcluster_objects_read_failures_total{reason=~"missing|damaged"}[1h])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The object of a stored message is {{ $labels.reason }}"
+          description: "The message cannot be read. Run `mailcluster store audit`, and restore the objects that it lists from the bucket's backup."
+      - alert: MailClusterObjectStoreSlow
+        expr: >-
+          histogram_quantile(0.9, sum by (le, instance) (rate(mailcluster_objects_request_duration_seconds_bucket[10m]))) > 2
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Object store requests from {{ $labels.instance }} take longer than two seconds (p90)"
+          description: "Senders and readers of large messages wait for these requests. After Store.Objects.Timeout, a new body goes into the database instead."
+      - alert: MailClusterBodiesNotMoved
+        expr: max(mailcluster_objects_unmoved) > 0 and sum(increase(mailcluster_objects_moved_total[1h])) == 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} bodies are waiting in the database, and none has been moved for two hours"
+          description: "These bodies were stored while the object store was unavailable. Run `mailcluster store status` to see why they are not moved."
