@@ -41,6 +41,19 @@ masterKey:
   secretName: ""
   secretKey: master.key
 
+# An S3 bucket for large message bodies (docs/object-storage.md). It needs masterKey.secretName. Put further settings,
+# such as BackupRetention, into configuration.Store.Objects.
+objectStore:
+  # If empty, all mail is in PostgreSQL.
+  bucket: ""
+  # The URL of the S3 server. The network policy opens its port for networkPolicy.objectStore.
+  endpoint: ""
+  region: ""
+  # A secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  secretName: mailcluster-objects
+  # The size of each node's disk cache. It is on the node's volume, so raise storage.size with it.
+  cacheMiB: 256
+
 # An Ingress for the console and the API, in addition to ports 443 and 80 of the clients' service.
 ingress:
   enabled: false
@@ -94,7 +107,7 @@ resources:
   limits:
     memory: 2Gi
 
-# The volume holds the admin token, a self-signed certificate and the node's commit position. Mail is in PostgreSQL.
+# The volume holds the admin token, a self-signed certificate, the node's commit position and the cache of objects.
 storage:
   size: 1Gi
   # If empty, the cluster's default storage class is used.
@@ -128,6 +141,8 @@ networkPolicy:
       podSelector:
         matchLabels:
           k8s-app: kube-dns
+  # The S3 server, if it has a private address or another port than 443.
+  objectStore: []
   # The ingress controller, if ingress.enabled is true.
   ingressController:
     - namespaceSelector:

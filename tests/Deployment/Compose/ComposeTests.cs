@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using MailCluster.Deployment.Documents;
 using Xunit;
@@ -174,6 +175,34 @@ public sealed class ComposeTests
         Assert.All(Nodes, pair => Assert.Equal(
             "${MAILCLUSTER_MASTER_KEY:+/run/secrets/master_key}", pair.Service["environment"]![Name].Text()));
         Assert.Null(ProgramOptions.Load("{}", [new(Name, "")]).Store.MasterKeyFile);
+    }
+
+    [Fact]
+    public void The_override_file_gives_every_node_the_bucket_and_its_credentials()
+    {
+        var text = Repository.Read("deploy/compose/object-storage.yml");
+        var file = YamlText.Document(text);
+        var example = Regex.Matches(text, "(?m)^#   (MAILCLUSTER_[A-Z0-9_]+)=(.+)$")
+            .ToDictionary(match => match.Groups[1].Value, match => match.Groups[2].Value);
+        Assert.Equal([], Schema.Check(file, Schema.Root));
+
+        foreach (var (name, service) in Nodes)
+        {
+            var added = file["services"]![name]!;
+            var objects = ProgramOptions.Load(
+                Repository.Read("deploy/compose/mailcluster.json"),
+                service["environment"]!.AsObject().Concat(added["environment"]!.AsObject())
+                    .Select(pair => KeyValuePair.Create(pair.Key, Interpolate(pair.Value.Text())))).Store.Objects!;
+
+            Assert.Equal(("mail", "s3.example.net"), (objects.Bucket, new Uri(objects.Endpoint).Host));
+            var secret = Assert.Single(added["secrets"].Items()).Text();
+            Assert.Equal($"/run/secrets/{secret}", objects.CredentialsFile);
+            Assert.Equal($"./deploy/compose/secrets/{secret}", file["secrets"]![secret]!["file"].Text());
+        }
+
+        string Interpolate(string value) => Regex.Replace(
+            value, @"\$\{(\w+):[-+?](.*)\}",
+            match => example.GetValueOrDefault(match.Groups[1].Value, match.Groups[2].Value));
     }
 
     [Fact]

@@ -18,6 +18,7 @@ internal static class Chart
         tls: { secretName: "true" }
         links: { secretName: links }
         masterKey: { secretName: master }
+        objectStore: { bucket: mail, endpoint: "http://s3.storage.svc:3900", region: garage, secretName: "4711" }
         ingress:
           enabled: true
           className: nginx
@@ -41,6 +42,7 @@ internal static class Chart
         extraVolumeMounts: [{ name: keytab, mountPath: /run/keytab }]
         services: { type: ClusterIP, mxAnnotations: { idle-timeout: 1860 }, clientsAnnotations: { internal: true } }
         networkPolicy:
+          objectStore: [{ podSelector: {} }]
           extraIngress: [{ from: [{ podSelector: {} }], ports: [{ port: 15020 }] }]
           extraEgress: [{ to: [{ podSelector: {} }], ports: [{ port: 11332 }] }]
         environment:

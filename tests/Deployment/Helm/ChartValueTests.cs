@@ -112,12 +112,34 @@ public sealed class ChartValueTests
             port => Assert.Contains(port["targetPort"].Text(), manifests.Ports.Keys));
     }
 
+    [Theory]
+    [InlineData("http://s3.storage.svc:3900", "3900")]
+    [InlineData("http://[fd00::9]/", "80")]
+    [InlineData("https://s3.example.net", "443")]
+    public async Task The_node_gets_the_object_store_and_may_connect_to_it(string endpoint, string port)
+    {
+        var manifests = await Chart.RenderAsync($$"""
+            masterKey: { secretName: master }
+            objectStore: { bucket: mail, endpoint: "{{endpoint}}", region: garage, cacheMiB: 4096 }
+            networkPolicy: { objectStore: [{ podSelector: {} }], postgresql: [], nameServers: [], otherHosts: [] }
+            configuration: { Store: { Objects: { BackupRetention: "60.00:00:00" } } }
+            """);
+        var objects = manifests.Options().Store.Objects!;
+
+        Assert.Equal(
+            ("mail", endpoint.TrimEnd('/'), "garage", 4L << 30, TimeSpan.FromDays(60)),
+            (objects.Bucket, objects.Endpoint.TrimEnd('/'), objects.Region, objects.CacheSize,
+                objects.BackupRetention));
+        Assert.Equal(2, manifests.Environment().Count(pair => pair.Value == "Host=secret-mailcluster-objects"));
+        Assert.Equal(["links", port], PortsOf(Assert.Single(manifests.Of("NetworkPolicy"))["spec"]!["egress"]));
+    }
+
     /// <summary>An upgrade with --reuse-values has none of the values that a later chart added.</summary>
     [Fact]
     public async Task The_values_of_an_earlier_chart_give_a_node_without_web_listeners_and_master_key()
     {
         var options = (await Chart.RenderAsync("""
-            { masterKey: null, ingress: null, ipFamilies: null, podLabels: null, affinity: null,
+            { masterKey: null, objectStore: null, ingress: null, ipFamilies: null, podLabels: null, affinity: null,
               database: { port: null }, configuration: { Web: null, Discovery: null } }
             """)).Options();
 
@@ -155,6 +177,8 @@ public sealed class ChartValueTests
     [InlineData("environment: { NAME: { value: 1 } }", "valueFrom")]
     [InlineData("ingress: { enabled: true, hosts: [a.example.net] }", "ingress.trustedProxies")]
     [InlineData("ipFamilies: [ipv6]", "IPv6")]
+    [InlineData("objectStore: { bucket: mail, endpoint: 'https://s3.example.net' }", "masterKey.secretName")]
+    [InlineData("{ objectStore: { bucket: mail }, masterKey: { secretName: key } }", "objectStore.endpoint")]
     public async Task A_wrong_value_is_refused_by_its_name(string values, string expected)
     {
         var result = await Chart.TryAsync(values);

@@ -24,6 +24,29 @@ env:
   - name: MailCluster__Store__MasterKeyFile
     value: /run/mailcluster/master-key/{{ .Values.masterKey.secretKey | default "master.key" }}
   {{- end }}
+  {{- if (.Values.objectStore).bucket }}
+  {{- $objects := .Values.objectStore }}
+  {{- if not (or (.Values.masterKey).secretName (include "mailcluster.setting" (list . "Store" "MasterKeyFile"))) }}
+  {{- fail "objectStore.bucket needs masterKey.secretName, because objects are encrypted under the master key." }}
+  {{- end }}
+  - name: MailCluster__Store__Objects__Bucket
+    value: {{ $objects.bucket | quote }}
+  - name: MailCluster__Store__Objects__Endpoint
+    value: {{ required "objectStore.endpoint must be the URL of the S3 server." $objects.endpoint | quote }}
+  {{- with $objects.region }}
+  - name: MailCluster__Store__Objects__Region
+    value: {{ quote . }}
+  {{- end }}
+  - name: MailCluster__Store__Objects__CacheSize
+    value: {{ mul ($objects.cacheMiB | default 256) 1048576 | quote }}
+  {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
+  - name: {{ . }}
+    valueFrom:
+      secretKeyRef:
+        name: {{ $objects.secretName | default "mailcluster-objects" | quote }}
+        key: {{ . }}
+  {{- end }}
+  {{- end }}
   {{- if .Values.tls.secretName }}
   - name: MailCluster__Tls__SelfSignedFallback
     value: "false"

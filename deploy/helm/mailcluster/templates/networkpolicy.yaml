@@ -70,6 +70,13 @@ spec:
       ports:
         - port: {{ $.Values.database.port | default 5432 }}
     {{- end }}
+    {{- if and (.Values.objectStore).bucket $policy.objectStore }}
+    {{- $url := urlParse .Values.objectStore.endpoint }}
+    - to:
+        {{- toYaml $policy.objectStore | nindent 8 }}
+      ports:
+        - port: {{ regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default (eq $url.scheme "http" | ternary 80 443) }}
+    {{- end }}
     {{- with $policy.nameServers }}
     - to:
         {{- toYaml . | nindent 8 }}
