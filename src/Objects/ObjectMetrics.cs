@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using MailCluster.Actors;
 using MailCluster.Actors.Storage;
 
 namespace MailCluster.Objects;
@@ -31,7 +32,8 @@ internal sealed class ObjectMetrics
             "mailcluster.objects.transferred", "By", "Bytes of objects, by direction (sent, received).");
         _readFailures = meter.CreateCounter<long>(
             "mailcluster.objects.read.failures", "{read}",
-            "Reads of sealed bodies that failed, by reason (unavailable, missing, damaged).");
+            "Reads of sealed bodies that failed, by reason (unavailable, missing, damaged).")
+            .WithSeries(("reason", ["unavailable", "missing", "damaged"]));
         _cacheReads = meter.CreateCounter<long>(
             "mailcluster.objects.cache.reads", "{read}", "Reads from the disk cache, by result (hit, miss).");
         Fallbacks = meter.CreateCounter<long>(
