@@ -50,7 +50,7 @@ internal sealed class JunkControlOperations(
 
     private static DnsListView View(ListAnswer answer, string listed, string notListed) => new(
         answer.List.Name, answer.List.Weight,
-        answer.Result switch
+        answer.State switch
         {
             ListResult.Listed => listed,
             ListResult.NotListed => notListed,

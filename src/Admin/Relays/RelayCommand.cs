@@ -72,9 +72,9 @@ internal static class RelayCommand
             var view = await client.PostAsync(
                 $"{PathOf(text[(at + 1)..])}/test", new(at < 0 ? null : text), RelayJson.Default.RelayTestRequest,
                 RelayJson.Default.RelayTestView, cancellationToken);
-            if (view.Result != "exists")
+            if (view.State != "exists")
             {
-                throw new CommandException(ExitCode.Refused, $"{view.Recipient} is {view.Result}. {view.Detail}");
+                throw new CommandException(ExitCode.Refused, $"{view.Recipient} is {view.State}. {view.Detail}");
             }
 
             terminal.Line($"{view.Recipient} exists. {view.Detail}");

@@ -20,7 +20,7 @@ internal sealed record RelayTestRequest(
 
 internal sealed record RelayTestView(
     string Recipient,
-    [property: Description("exists, unknown, deferred or unreachable")] string Result,
+    [property: Description("exists, unknown, deferred or unreachable")] string State,
     [property: Description("The relay host's reply, or why there was none")] string Detail,
     [property: Description("The host also accepts an invented address, so recipients cannot be verified")]
     bool AcceptsAll);

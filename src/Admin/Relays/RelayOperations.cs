@@ -112,10 +112,10 @@ internal sealed class RelayOperations(
 
         var address = $"{parts[0]}@{queue.Domain}";
         var answer = await probe.AskAsync(queue, address);
-        var acceptsAll = answer.Result == ProbeResult.Exists
-            && (await probe.AskAsync(queue, $"no-such-user-{Guid.NewGuid():N}@{queue.Domain}")).Result
+        var acceptsAll = answer.State == ProbeResult.Exists
+            && (await probe.AskAsync(queue, $"no-such-user-{Guid.NewGuid():N}@{queue.Domain}")).State
                 == ProbeResult.Exists;
-        return new RelayTestView(address, answer.Result.ToString().ToLowerInvariant(), answer.Detail, acceptsAll);
+        return new RelayTestView(address, answer.State.ToString().ToLowerInvariant(), answer.Detail, acceptsAll);
     }
 
     private static QueueKey QueueOf(DomainRecord domain) => new(DomainName.ToAscii(domain.Name), domain.Tenant);

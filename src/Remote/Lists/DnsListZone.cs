@@ -19,7 +19,7 @@ internal enum ListResult
 }
 
 /// <param name="Detail">The A records of a listed client, or the problem of the list.</param>
-internal sealed record ListAnswer(DnsList List, ListResult Result, string Detail = "");
+internal sealed record ListAnswer(DnsList List, ListResult State, string Detail = "");
 
 /// <summary>Queries one DNS list. <see cref="IDnsLookup"/> caches the answers for their TTL.</summary>
 internal sealed class DnsListZone(DnsList list, IDnsLookup dns)

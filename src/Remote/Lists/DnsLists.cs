@@ -30,7 +30,7 @@ internal sealed record ClientScore(
     public string BlockLists => string.Join(", ", Blocking.Select(static list => list.Name).Distinct().Take(3));
 
     public IEnumerable<DnsList> Blocking => Answers
-        .Where(static answer => answer is { Result: ListResult.Listed, List.Weight: > 0 })
+        .Where(static answer => answer is { State: ListResult.Listed, List.Weight: > 0 })
         .Select(static answer => answer.List).OrderByDescending(static list => list.Weight);
 }
 
@@ -61,9 +61,9 @@ internal sealed class DnsLists(
         using var deadline = new CancellationTokenSource(options.Timeout, time);
         ImmutableArray<ListAnswer> answers =
             [.. await Task.WhenAll(_lists.Select(list => LookUpAsync(list, client, deadline.Token)))];
-        var score = answers.Where(static answer => answer.Result == ListResult.Listed)
+        var score = answers.Where(static answer => answer.State == ListResult.Listed)
             .Sum(static answer => answer.List.Weight);
-        var doubt = answers.Where(static answer => answer is { Result: ListResult.Unavailable, List.Weight: < 0 })
+        var doubt = answers.Where(static answer => answer is { State: ListResult.Unavailable, List.Weight: < 0 })
             .Sum(static answer => answer.List.Weight);
         var action = score + doubt >= options.RefuseScore ? ListAction.Refuse
             : score >= options.RefuseScore ? ListAction.Defer
@@ -104,13 +104,13 @@ internal sealed class DnsLists(
         if (!list.IsPaused(time.GetUtcNow()))
         {
             answer = await WithinAsync(list.Zone.LookUpAsync(client), list.NoAnswer, deadline);
-            if (list.Record(answer.Result, time.GetUtcNow()))
+            if (list.Record(answer.State, time.GetUtcNow()))
             {
                 PolicyLog.ListIgnored(log, answer.List.Name, answer.Detail);
             }
         }
 
-        metrics.LookedUp(answer.Result switch
+        metrics.LookedUp(answer.State switch
         {
             ListResult.Listed => "listed",
             ListResult.NotListed => "not_listed",

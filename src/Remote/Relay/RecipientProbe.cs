@@ -20,7 +20,7 @@ internal enum ProbeResult
 }
 
 /// <param name="Detail">The server and its reply, or the reason why there was none.</param>
-internal sealed record ProbeAnswer(ProbeResult Result, string Detail);
+internal sealed record ProbeAnswer(ProbeResult State, string Detail);
 
 /// <summary>Asks a relay host whether it accepts a recipient, with MAIL and RCPT but no message.</summary>
 /// <remarks>
@@ -70,7 +70,7 @@ internal sealed class RecipientProbe(
                 foreach (var target in host.Addresses)
                 {
                     answer = await AskAsync(host, target, address, greeted, deadline.Token);
-                    if (answer.Result != ProbeResult.Unreachable)
+                    if (answer.State != ProbeResult.Unreachable)
                     {
                         return answer;
                     }

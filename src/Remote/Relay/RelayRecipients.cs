@@ -45,8 +45,8 @@ internal sealed class RelayRecipients(
         var answer = isKnown && ExistsKeptFor - left < ExistsFreshFor ? known
             : _others.TryGet(key, out var cached) || _others.TryGet(key with { LocalPart = "" }, out cached) ? cached
             : await ProbeAsync(key, new QueueKey(name, domain.Tenant), $"{local}@{name}", helo);
-        answer = isKnown && answer.Result is ProbeResult.Deferred or ProbeResult.Unreachable ? known : answer;
-        metrics.RelayChecked(answer.Result switch
+        answer = isKnown && answer.State is ProbeResult.Deferred or ProbeResult.Unreachable ? known : answer;
+        metrics.RelayChecked(answer.State switch
         {
             ProbeResult.Exists => "exists",
             ProbeResult.Unknown => ReferenceEquals(answer, Loop) ? "loop" : "unknown",
@@ -80,7 +80,7 @@ internal sealed class RelayRecipients(
 
     private void Remember(Key key, ProbeAnswer answer)
     {
-        switch (answer.Result)
+        switch (answer.State)
         {
             case ProbeResult.Exists:
                 _existing.Set(key, answer);

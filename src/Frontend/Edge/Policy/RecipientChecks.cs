@@ -134,7 +134,7 @@ internal sealed class RecipientChecks(
             return null;
         }
 
-        return (await relays.VerifyAsync(domain, target.Address, asked.Helo)).Result switch
+        return (await relays.VerifyAsync(domain, target.Address, asked.Helo)).State switch
         {
             ProbeResult.Exists => null,
             ProbeResult.Unknown => UnknownAtRelay,
