@@ -231,16 +231,7 @@ internal static class Composition
         services.AddSingleton<LimitsMetrics>().AddSingleton(provider => new SourceLimits(
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<SourceLimitOptions>(),
             provider.GetRequiredService<LimitsMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
-        services.AddSingleton<SpoolMetrics>().AddSingleton(provider => new Spool(
-            provider.GetRequiredService<ActorSystem>(), provider.GetRequiredService<MailboxRegion>(),
-            provider.GetRequiredService<ISpoolStore>(), new SpoolOptions(),
-            provider.GetRequiredService<SpoolMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
-            provider.GetRequiredService<MailTrace>(),
-            provider.GetRequiredService<ElsewhereRows>(), provider.GetRequiredService<SenderReports>(),
-            provider.GetRequiredService<SpooledFilters>(), provider.GetRequiredService<SpooledInvitations>())
-        {
-            Quarantine = provider.GetRequiredService<Actors.Policy.QuarantineSize>(),
-        });
+        AddSpool(services);
         services.AddSingleton(new DeliveryOptions()).AddSingleton<DeliveryMetrics>();
         services.AddSingleton(provider => new MessageAcceptor(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<Spool>(),
@@ -257,6 +248,18 @@ internal static class Composition
             provider.GetRequiredService<DeliveryMetrics>(), provider.GetRequiredService<OpenFolders>()));
         services.AddSingleton(provider => provider.GetRequiredService<IMailStore>().Mailboxes);
     }
+
+    private static void AddSpool(IServiceCollection services) =>
+        services.AddSingleton<SpoolMetrics>().AddSingleton(provider => new Spool(
+            provider.GetRequiredService<ActorSystem>(), provider.GetRequiredService<MailboxRegion>(),
+            provider.GetRequiredService<ISpoolStore>(), new SpoolOptions(),
+            provider.GetRequiredService<SpoolMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
+            provider.GetRequiredService<MailTrace>(),
+            provider.GetRequiredService<ElsewhereRows>(), provider.GetRequiredService<SenderReports>(),
+            provider.GetRequiredService<SpooledFilters>(), provider.GetRequiredService<SpooledInvitations>())
+        {
+            Quarantine = provider.GetRequiredService<Actors.Policy.QuarantineSize>(),
+        });
 
     private static void AddQuotas(IServiceCollection services, StorageQuotaOptions options)
     {

@@ -62,9 +62,7 @@ public sealed class OutgoingMail : IOutgoingMail
         }
 
         var isBinary = transfer.Kind == SmtpBodyKind.BinaryMime || (transfer.Traits & MessageTraits.Binary) != 0;
-
-        // Forwarded mail without a tenant is not signed. Anybody can send to a relay domain, with any From address.
-        var source = transfer.IsRelayed ? new MessageSource(default, transfer.Sender, true, null) : SourceOf(transfer);
+        var source = SourceOf(transfer);
         var form = new Form(transfer.Body, transfer.Octets, source, !abilities.TakesEightBit, isBinary);
         IOctets received = new StoredOctets(_bodies, transfer.Body, transfer.Octets);
         var (normalization, signed) = await _signed.GetAsync(form, _ => SignAsync(received, form), cancellationToken)
@@ -112,10 +110,7 @@ public sealed class OutgoingMail : IOutgoingMail
 
         OutgoingText.Ready Ready(IOctets message, SignedMessage reading)
         {
-            var kind = isBinary && abilities.TakesBinary ? SmtpBodyKind.BinaryMime
-                : !abilities.TakesEightBit ? SmtpBodyKind.SevenBit
-                : transfer.Kind != SmtpBodyKind.SevenBit || reading.HasNonAsciiBody || reading.HasNonAsciiHeader
-                    ? SmtpBodyKind.EightBitMime : SmtpBodyKind.SevenBit;
+            var kind = KindOf(transfer, abilities, reading, isBinary);
             var first = transfer.ForwardedBy is { } forwardedBy
                 ? (byte[])[.. ForwardLoop.Field(forwardedBy), .. reading.Signatures.Span] : reading.Signatures;
             return new(
@@ -139,8 +134,18 @@ public sealed class OutgoingMail : IOutgoingMail
             IsTlsOptional: at >= 0 && System.Text.Ascii.EqualsIgnoreCase(header.ValueOf(at).Trim(" \t\r\n"u8), "No"u8));
     }
 
-    private static MessageSource SourceOf(Transfer transfer) =>
-        new(transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null, transfer.SubmittedBy)
+    private static SmtpBodyKind KindOf(Transfer transfer, PeerAbilities peer, SignedMessage reading, bool isBinary) =>
+        isBinary && peer.TakesBinary ? SmtpBodyKind.BinaryMime
+        : !peer.TakesEightBit ? SmtpBodyKind.SevenBit
+        : transfer.Kind != SmtpBodyKind.SevenBit || reading.HasNonAsciiBody || reading.HasNonAsciiHeader
+            ? SmtpBodyKind.EightBitMime : SmtpBodyKind.SevenBit;
+
+    /// <summary>
+    /// Anybody can send to a relay domain, so that mail counts as forwarded for no tenant, which is not signed.
+    /// </summary>
+    private static MessageSource SourceOf(Transfer transfer) => transfer.IsRelayed
+        ? new(default, transfer.Sender, IsForwarded: true, null)
+        : new(transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null, transfer.SubmittedBy)
         {
             Seal = transfer is { ArcDomain: { } domain, ForwardedBy: { } alias }
                 ? new SealRequest(
