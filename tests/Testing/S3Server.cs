@@ -118,7 +118,7 @@ public sealed class S3Server : IDisposable
         Directory.Delete(_root, recursive: true);
     }
 
-    /// <summary>The port lies below the range of outgoing connections, so it stays free while the server is down.</summary>
+    /// <summary>Outgoing connections use higher ports, so this one stays free while the server is down.</summary>
     private static int UnusedPort()
     {
         while (true)

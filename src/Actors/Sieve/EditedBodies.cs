@@ -47,7 +47,7 @@ internal sealed class EditedBodies(IBodyStore bodies, ICommitter committer)
     {
         var (stored, oldLength) = (plan.Message.Stored, plan.Message.Header.Length);
         var octets = stored.Octets - (long)oldLength + header.Length;
-        var staging = new BodyStaging(bodies, committer);
+        var staging = new BodyStaging(bodies, committer) { MayBeLocal = true };
         plan.Staged.Add(staging);
         var head = new byte[Math.Min(octets, BodyLayout.HeadOctetsMax)];
         await FillAsync(0, head);
@@ -63,6 +63,11 @@ internal sealed class EditedBodies(IBodyStore bodies, ICommitter committer)
             {
                 throw new StoreUnavailableException("An edited message could not be written.");
             }
+        }
+
+        if (!await staging.FinishAsync(head))
+        {
+            throw new StoreUnavailableException("An edited message could not be written.");
         }
 
         plan.Bodies.Add(new StoreOperation.InsertBody(staging.Body, head, octets, chunks));

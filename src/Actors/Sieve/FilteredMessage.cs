@@ -52,7 +52,8 @@ internal sealed record FilteredMessage(
     public static async ValueTask<FilteredMessage> ReadAsync(
         MailboxCommand.Deliver stored, string sender, IBodyStore bodies, ISieveContent content)
     {
-        for (var length = BodyLayout.HeadOctetsMax; ; length *= 4)
+        var first = bodies.MayBeObject(stored.Octets) ? ISealedBodies.InlineOctets : BodyLayout.HeadOctetsMax;
+        for (var length = first; ; length *= 4)
         {
             var beginning = new byte[Math.Min(length, stored.Octets)];
             await FillAsync(bodies, stored.Body, 0, beginning);

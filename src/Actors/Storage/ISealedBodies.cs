@@ -15,7 +15,7 @@ internal interface ISealedBodies
     ILocalStaging? Staging { get; }
 }
 
-/// <summary>Stages the chunks of arriving bodies in local files, so that they do not pass through the database.</summary>
+/// <summary>Stages the chunks of arriving bodies in local files instead of the database.</summary>
 internal interface ILocalStaging
 {
     ValueTask<CommitOutcome> StageAsync(BodyId body, int sequence, ReadOnlyMemory<byte> chunk);

@@ -40,7 +40,7 @@ internal sealed class BodyCommands(Terminal terminal)
 
     private Command Status()
     {
-        var command = new Command("status", "Shows where message bodies are stored, and whether the object store works");
+        var command = new Command("status", "Shows where bodies are stored, and whether the object store works");
         command.SetExamples("store status");
         command.SetAction(async (arguments, cancellationToken) =>
         {
@@ -102,7 +102,7 @@ internal sealed class BodyCommands(Terminal terminal)
             if (missing + damaged > 0)
             {
                 throw new CommandException(
-                    ExitCode.Refused, "Some messages cannot be read. Put their objects back from a copy of the bucket.");
+                    ExitCode.Refused, "Some mail cannot be read. Put its objects back from a copy of the bucket.");
             }
 
             int Count(string kind) => all.Findings.Count(finding => finding.Kind == kind);

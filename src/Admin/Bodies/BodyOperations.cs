@@ -68,8 +68,8 @@ internal sealed class BodyOperations(BodyStorage storage, AuditLog log, TimeProv
                 return await ListAsync(caller, after![Listing.Length..], request.DeletesOrphans, cancellationToken);
             }
 
-            var step = ViewOf(
-                await _walk.AuditAsync(request.IsQuick, IdOf(after) ?? 0, request.Rate ?? DefaultRate, cancellationToken));
+            var step = ViewOf(await _walk.AuditAsync(
+                request.IsQuick, IdOf(after) ?? 0, request.Rate ?? DefaultRate, cancellationToken));
             return step with { Next = step.Next ?? (storage.Bucket is null ? null : Listing) };
         });
     }

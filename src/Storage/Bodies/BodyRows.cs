@@ -138,7 +138,8 @@ internal sealed class BodyRows(ISqlEngine engine, bool isSqlite)
                     return false;
                 }
 
-                _ = await session.RunAsync(LooseObjects.ReleaseOfBodies, new[] { body.Id }, now.ToUnixTimeMilliseconds())
+                _ = await session.RunAsync(
+                    LooseObjects.ReleaseOfBodies, new[] { body.Id }, now.ToUnixTimeMilliseconds())
                     .ConfigureAwait(false);
                 _ = await session.RunAsync(
                     "UPDATE body SET head = $2, chunks = $3, object = nullif($4, '') WHERE id = $1",

@@ -86,12 +86,14 @@ internal sealed class BodyWalk(BodyStorage storage, TimeProvider time)
             after = page[^1].Id;
             foreach (var some in page.Where(isWanted).Chunk(ParallelBodies))
             {
-                var results = await Task.WhenAll(some.Select(body => Task.Run(() => TryAsync(body)))).ConfigureAwait(false);
+                var results = await Task.WhenAll(some.Select(body => Task.Run(() => TryAsync(body), cancellationToken)))
+                    .ConfigureAwait(false);
                 findings.AddRange(results.Select(static result => result.Finding).OfType<BodyFinding>());
                 bodies += results.Count(static result => result.IsDone);
                 octets += some.Sum(static body => body.Octets);
                 var ahead = TimeSpan.FromSeconds((double)octets / octetsPerSecond) - time.GetElapsedTime(since);
-                await Task.Delay(ahead > TimeSpan.Zero ? ahead : default, time, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(ahead > TimeSpan.Zero ? ahead : default, time, cancellationToken)
+                    .ConfigureAwait(false);
                 if (IsOver())
                 {
                     after = some[^1].Id;

@@ -73,7 +73,7 @@ internal sealed class BucketOwnership(
         return isReadOnly && marker?.Store == own.Store ? null : problem;
     }
 
-    /// <summary>Makes this database the owner, as after a restore. The retention of released objects restarts.</summary>
+    /// <summary>Makes this database the owner, as after a restore, and restarts the retention period.</summary>
     /// <param name="isForced">Also takes the bucket from a database that has renewed the marker just now.</param>
     /// <returns>Why the bucket was not claimed, or null.</returns>
     public async Task<string?> ClaimAsync(bool isForced, CancellationToken cancellationToken)

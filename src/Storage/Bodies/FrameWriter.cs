@@ -46,7 +46,8 @@ internal sealed class FrameWriter(BodyRows rows, BodyKeys keys, ObjectCache file
         var frames = files.CreateFile();
         try
         {
-            return new(body, await SealedBody.SealAsync(body, octets, read, keys, frames).ConfigureAwait(false), frames);
+            var descriptor = await SealedBody.SealAsync(body, octets, read, keys, frames).ConfigureAwait(false);
+            return new(body, descriptor, frames);
         }
         catch
         {
@@ -85,8 +86,13 @@ internal sealed class FrameWriter(BodyRows rows, BodyKeys keys, ObjectCache file
         {
             var (start, octets) = body.StoredRange(frame);
             var stored = new byte[octets];
-            file.Frames.Position = start;
-            file.Frames.ReadExactly(stored);
+
+            // The stream's position is not used, because a PUT that timed out may still be reading it.
+            if (RandomAccess.Read(file.Frames.SafeFileHandle, stored, start) != octets)
+            {
+                throw new IOException("A temporary file is shorter than its frames.");
+            }
+
             await rows.InsertFrameAsync(name, frame, stored, cancellationToken).ConfigureAwait(false);
         }
 

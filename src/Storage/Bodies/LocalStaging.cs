@@ -50,7 +50,8 @@ internal sealed class LocalStaging(
     }
 
     public ValueTask<bool> FinishAsync(BodyId body, ReadOnlyMemory<byte> head) =>
-        _arriving.TryGetValue(body, out var arriving) ? new(Task.Run(() => SealAsync(body, arriving, head))) : new(true);
+        _arriving.TryGetValue(body, out var arriving)
+            ? new(Task.Run(() => SealAsync(body, arriving, head))) : new(true);
 
     public void Discard(BodyId body)
     {
@@ -102,7 +103,7 @@ internal sealed class LocalStaging(
             await sealer.MoveLaterAsync(staged).ConfigureAwait(false);
             return await SpillAsync(body, arriving).ConfigureAwait(false) == CommitOutcome.Committed;
         }
-        catch (StoreUnavailableException)
+        catch (Exception failure) when (failure is StoreUnavailableException or IOException)
         {
             return false;
         }

@@ -9,7 +9,7 @@ namespace MailCluster.Storage.Bodies;
 /// </summary>
 internal static class LooseObjects
 {
-    /// <summary>Releases the names of the bodies $1 at the time $2. It runs in the transaction that deletes them.</summary>
+    /// <summary>Releases the names of the bodies $1 at the time $2, in the transaction that deletes them.</summary>
     public const string ReleaseOfBodies =
         "INSERT INTO loose_object (name, state, since) SELECT object, CASE WHEN object LIKE 'db/%' THEN 2 ELSE 1 END, "
         + "$2 FROM body WHERE id = ANY ($1) AND object IS NOT NULL ON CONFLICT DO NOTHING";

@@ -83,7 +83,8 @@ internal sealed class StagedSealer(
         {
             if (writer.CanPut)
             {
-                writer.Cache(await writer.PutAsync(file, NameAsync, CancellationToken.None).ConfigureAwait(false), file);
+                var stored = await writer.PutAsync(file, NameAsync, CancellationToken.None).ConfigureAwait(false);
+                writer.Cache(stored, file);
                 return true;
             }
         }

@@ -234,7 +234,7 @@ public sealed class SqliteMailStore : IMailStore
             : (file, found.Current);
     }
 
-    private SealedBodyStore OpenBodies(WriterContext context, ISqlEngine engine, long firstId)
+    private SealedBodyStore OpenBodies(WriterContext context, SqliteSqlEngine engine, long firstId)
     {
         var plain = new SqliteBodyStore(
             _readers, new LeasedIds(IdBlocks.Bodies, firstId, _lane.TryEnqueue), context.Removals, context.Bodies);

@@ -6,7 +6,8 @@ namespace MailCluster.Actors.Tests.Objects;
 public sealed class DirectoryBodyTests() : SealedBodySuite(new(new SqliteEngine(), null));
 
 [Trait("Group", "objects")]
-public sealed class S3BodyTests(S3Fixture s3) : SealedBodySuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
+public sealed class S3BodyTests(S3Fixture s3)
+    : SealedBodySuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
 
 [Trait("Group", "objects")]
 public sealed class S3CommitTests(S3Fixture s3)

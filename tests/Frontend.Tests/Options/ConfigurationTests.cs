@@ -282,6 +282,17 @@ public sealed class ConfigurationTests
             && fault.ToString().Contains(allowed, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("""{"Bucket":"mail"}""", "Objects:Endpoint")]
+    [InlineData("""{"Bucket":"mail","Endpoint":"s3.example.test"}""", "Objects:Endpoint")]
+    [InlineData("""{"Bucket":"s3://mail","Endpoint":"https://s3.example.test"}""", "Objects:Bucket")]
+    [InlineData("""{"Kind":"Directory"}""", "Objects:Directory")]
+    [InlineData("""{"Directory":"/srv/objects"}""", "Store:MasterKeyFile")]
+    public void What_an_object_store_needs_is_asked_for(string objects, string path) => Assert.Contains(
+        Assert.Throws<ConfigurationFaultException>(() => Load($$$"""{"Store":{"Objects":{{{objects}}} }}"""))
+            .Faults,
+        fault => fault.ToString().Contains(path, StringComparison.Ordinal));
+
     [Fact]
     public void Mutual_tls_needs_its_three_files()
     {

@@ -5,7 +5,7 @@ namespace MailCluster.Frontend.Edge.Sessions;
 
 internal static class AppendedBodies
 {
-    /// <summary>Finishes the staging of the messages of an APPEND, and returns the operations that commit them.</summary>
+    /// <summary>Finishes staging the messages of an APPEND, and returns the operations that commit them.</summary>
     /// <exception cref="StoreUnavailableException">A message could not be staged.</exception>
     public static async ValueTask<ImmutableArray<StoreOperation.InsertBody>> FinishAsync(
         IBodyStore store, IEnumerable<BodySpool> messages)
