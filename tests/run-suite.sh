@@ -100,7 +100,8 @@ case $suite in
     # A checkout without history cannot build the released versions; build-old.sh has reported that.
     old_missing=()
     [ -x artifacts/0.3.0/mailcluster ] || old_missing+=(-class- '*.UpgradeTests')
-    [ -x artifacts/0.4.0/mailcluster ] || old_missing+=(-class- '*.FullStopUpgradeTests')
+    [ -x artifacts/0.4.0/mailcluster ] ||
+      old_missing+=(-class- '*.FullStopUpgradeTests' -class- '*.ObjectMigrationTests')
     run_xunit Integration -trait "Group=$suite" "${old_missing[@]}" ;;
 esac
 
