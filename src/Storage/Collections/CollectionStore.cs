@@ -21,8 +21,6 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
     private const string InCollection = " WHERE mailbox = $1 AND collection = $2 ";
     private const string Items = $"{ItemColumns} FROM collection_item{InCollection}";
     private const string ItemsWithData = $"{ItemColumns}, data FROM collection_item{InCollection}";
-    private const string ByUid = $"{ItemColumns} FROM collection_item WHERE mailbox = $1 AND uid = ANY ($2)";
-    private const string ByName = $"{Items}AND name = ANY ($3)";
 
     private const string InRange =
         $"{Items}AND is_long = 0 AND starts BETWEEN $5 AND $4 AND ends >= $3 "
@@ -30,8 +28,15 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
 
     // One statement, so that both tables are read at the same moment. A size of -1 marks a removal.
     private const string Changes =
-        $"{Items}AND version > $3 UNION ALL SELECT collection, name, version, '', '', 0, 0, -1, 0, 0, '' "
-        + $"FROM collection_tombstone{InCollection}AND version > $4 ORDER BY 3 LIMIT $5";
+        $"{Items}AND version > 0 AND version > $3 "
+        + "UNION ALL SELECT collection, name, version, '', '', 0, 0, -1, 0, 0, '' "
+        + $"FROM collection_tombstone{InCollection}AND version > 0 AND version > $4 ORDER BY 3 LIMIT $5";
+
+    private static readonly KeyQuery s_byName = new(Items + "AND name", "$3");
+    private static readonly KeyQuery s_byNameWithData = new(ItemsWithData + "AND name", "$3");
+
+    private static readonly KeyQuery s_byUid =
+        new($"{ItemColumns} FROM collection_item WHERE mailbox = $1 AND uid <> '' AND uid", "$2");
 
     public ValueTask<ImmutableArray<Collection>> ListAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => ListAsync(session, mailbox), cancellationToken);
@@ -56,12 +61,14 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
 
     public ValueTask<ImmutableArray<CollectionItem>> FindByUidAsync(
         MailboxId mailbox, IReadOnlyCollection<string> uids, CancellationToken cancellationToken) =>
-        engine.ReadAsync(session => session.ListAsync(ByUid, ReadItem, mailbox.Value, Keys(uids)), cancellationToken);
+        engine.ReadAsync(
+            session => session.ListAsync(s_byUid.For(session), ReadItem, mailbox.Value, Keys(uids)), cancellationToken);
 
     public ValueTask<ImmutableArray<CollectionItem>> FindItemsAsync(
         Collection collection, IReadOnlyCollection<string> names, CancellationToken cancellationToken) =>
         engine.ReadAsync(
-            session => session.ListAsync(ByName, ReadItem, collection.Mailbox.Value, collection.Id, Keys(names)),
+            session => session.ListAsync(
+                s_byName.For(session), ReadItem, collection.Mailbox.Value, collection.Id, Keys(names)),
             cancellationToken);
 
     public async ValueTask<ImmutableArray<CollectionItem>> ListItemsAsync(
@@ -89,8 +96,7 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
         {
             var found = (await engine.ReadAsync(
                 session => session.ListAsync(
-                    ItemsWithData + "AND name = ANY ($3)", ReadItemWithData, collection.Mailbox.Value, collection.Id,
-                    names),
+                    s_byNameWithData.For(session), ReadItemWithData, collection.Mailbox.Value, collection.Id, names),
                 cancellationToken).ConfigureAwait(false)).ToDictionary(static item => item.Name);
             foreach (var name in names)
             {
@@ -154,20 +160,20 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
                     .Concat(writes.OfType<CollectionWrite.Delete>().Select(static each => (each.Collection, each.Name)))
                     .ToLookup(static each => each.Collection, static each => each.Name);
                 var items = puts.Length == 0 ? [] : await session.ListAsync(
-                    ByUid, ReadItem, mailbox.Value, Keys(puts.Select(static put => put.Index.Uid)))
+                    s_byUid.For(session), ReadItem, mailbox.Value, Keys(puts.Select(static put => put.Index.Uid)))
                     .ConfigureAwait(false);
                 foreach (var named in names)
                 {
                     items = items.AddRange(await session.ListAsync(
-                        ByName, ReadItem, mailbox.Value, named.Key, Keys(named)).ConfigureAwait(false));
+                        s_byName.For(session), ReadItem, mailbox.Value, named.Key, Keys(named)).ConfigureAwait(false));
                 }
 
                 var arriving = puts.Count(static put => put.Collection == Collection.InboxId);
                 if (arriving + collections[(int)Collection.InboxId].Items > CollectionLimits.InboxItemsMax)
                 {
                     items = items.AddRange(await session.ListAsync(
-                        Items + "ORDER BY version LIMIT $3", ReadItem, mailbox.Value, Collection.InboxId,
-                        (long)writes.Length).ConfigureAwait(false));
+                        Items + "AND version > 0 ORDER BY version LIMIT $3", ReadItem, mailbox.Value,
+                        Collection.InboxId, (long)writes.Length).ConfigureAwait(false));
                 }
 
                 return new CollectionSnapshot(collections, items);
@@ -229,4 +235,17 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
 
     private static DateTimeOffset? Bound(long milliseconds) =>
         milliseconds is long.MinValue or long.MaxValue ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+
+    /// <summary>
+    /// A query for the rows whose last column has one of many values. PostgreSQL is made to look up each value, because
+    /// for "= ANY" it may read the whole collection, whose size it does not know.
+    /// </summary>
+    /// <param name="start">The query up to the name of that column.</param>
+    private sealed class KeyQuery(string start, string parameter)
+    {
+        private readonly string _sqlite = $"{start} = ANY ({parameter})";
+        private readonly string _postgres = $"SELECT i.* FROM unnest({parameter}) k, LATERAL ({start} = k OFFSET 0) i";
+
+        public string For(ISqlSession session) => session is Sqlite.SqliteQueries ? _sqlite : _postgres;
+    }
 }

@@ -61,7 +61,7 @@ internal static class OwnedTables
         new("second_factor", "id", Owner: "owner"),
         new("recent_login", "protocol", Owner: "account"),
         new("published_calendar", "collection"),
-        new("collection_item", "uid"),
+        new("collection_item", "collection"),
         new("collection_tombstone", "collection"),
         new("collection", "id"),
         new("unfinished_copy", "mailbox"),

@@ -36,9 +36,12 @@ CREATE TABLE collection_item (
     PRIMARY KEY (mailbox, collection, name)
 );
 
-CREATE INDEX collection_item_by_version ON collection_item (mailbox, collection, version);
-CREATE INDEX collection_item_by_time ON collection_item (mailbox, collection, is_long, starts, ends);
-CREATE INDEX collection_item_by_uid ON collection_item (mailbox, uid);
+-- Each index has a condition that only its own query repeats. PostgreSQL keeps plans that it made while the table was
+-- small, and would otherwise read a whole collection through any of them to find one name.
+CREATE INDEX collection_item_by_version ON collection_item (mailbox, collection, version) WHERE version > 0;
+CREATE INDEX collection_item_by_time ON collection_item (mailbox, collection, starts, ends) WHERE is_long = 0;
+CREATE INDEX collection_item_by_span ON collection_item (mailbox, collection, ends, starts) WHERE is_long = 1;
+CREATE INDEX collection_item_by_uid ON collection_item (mailbox, uid) WHERE uid <> '';
 
 -- The names of deleted items, for clients that ask for the changes since a sync token.
 CREATE TABLE collection_tombstone (
@@ -49,7 +52,7 @@ CREATE TABLE collection_tombstone (
     PRIMARY KEY (mailbox, collection, name)
 ) WITHOUT ROWID;
 
-CREATE INDEX collection_tombstone_by_version ON collection_tombstone (mailbox, collection, version);
+CREATE INDEX collection_tombstone_by_version ON collection_tombstone (mailbox, collection, version) WHERE version > 0;
 
 -- A calendar's secret URLs: one for all details and one for busy times. Requests are looked up by the secret's SHA-256.
 CREATE TABLE published_calendar (
