@@ -46,14 +46,7 @@ internal sealed class EdgeMetrics
             "mailcluster.edge.connection.duration", "s", "Duration of connections from accept to close, by protocol.",
             advice: new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.01, 0.1, 1, 10, 60, 300, 1800] })
             .WithSeries(("protocol", Protocols));
-        _commands = meter.CreateCounter<long>(
-            "mailcluster.edge.replies", "{reply}",
-            "Replies sent, by protocol and class (SMTP: 2, 3, 4, 5; POP3: ok, err; IMAP: ok, no, bad; "
-            + "ManageSieve: ok, no, bye).")
-            .WithSeries(("protocol", ["smtp"]), ("class", ["2", "3", "4", "5"]))
-            .WithSeries(("protocol", ["pop3"]), ("class", ["ok", "err"]))
-            .WithSeries(("protocol", ["imap"]), ("class", ["ok", "no", "bad"]))
-            .WithSeries(("protocol", ["sieve"]), ("class", ["ok", "no", "bye"]));
+        _commands = Replies(meter);
         _protocolErrors = meter.CreateCounter<long>(
             "mailcluster.edge.protocol.errors", "{error}", "Malformed or out-of-sequence client input, by protocol.")
             .WithSeries(("protocol", Protocols));
@@ -105,6 +98,15 @@ internal sealed class EdgeMetrics
         _held = meter.CreateCounter<long>(
             "mailcluster.smtp.tarpitted", "{reply}", "Error replies delayed by TarpitInterval or AuthTarpitInterval.");
     }
+
+    private static Counter<long> Replies(Meter meter) => meter.CreateCounter<long>(
+        "mailcluster.edge.replies", "{reply}",
+        "Replies sent, by protocol and class (SMTP: 2, 3, 4, 5; POP3: ok, err; IMAP: ok, no, bad; "
+        + "ManageSieve: ok, no, bye).")
+        .WithSeries(("protocol", ["smtp"]), ("class", ["2", "3", "4", "5"]))
+        .WithSeries(("protocol", ["pop3"]), ("class", ["ok", "err"]))
+        .WithSeries(("protocol", ["imap"]), ("class", ["ok", "no", "bad"]))
+        .WithSeries(("protocol", ["sieve"]), ("class", ["ok", "no", "bye"]));
 
     /// <summary>Creates the counters for messages and bytes sent: POP3 first, then IMAP.</summary>
     private static (Counter<long>, Counter<long>, Counter<long>, Counter<long>) Sent(Meter meter) => (

@@ -26,7 +26,7 @@ internal abstract record ManageSieveEffect
     /// <summary>Counts the session against the user's limit, for <see cref="ManageSieveSession.Admitted"/>.</summary>
     public sealed record Admit(SaslIdentity User) : ManageSieveEffect;
 
-    /// <summary>Tells the driver that the user has logged out and the connection stays open. It has no result.</summary>
+    /// <summary>Reports that the user has logged out and the connection stays open. It has no result.</summary>
     public sealed record Release : ManageSieveEffect;
 
     /// <summary>Runs the TLS handshake, for <see cref="ManageSieveSession.TlsStarted"/>.</summary>

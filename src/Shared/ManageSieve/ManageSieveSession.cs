@@ -15,7 +15,7 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
     /// <summary>The limit of a line with its CRLF, and of a literal before login. A Kerberos ticket fits.</summary>
     public const int LineBytesMax = 65_536 + 64;
 
-    /// <summary>A script that is too large is read and refused up to this size. A larger one ends the session.</summary>
+    /// <summary>An oversized script is read and refused up to this size. A larger one ends the session.</summary>
     private const int DiscardedBytesMax = 16 * SieveLimits.ScriptBytes;
 
     private const int LiteralsMax = 4;

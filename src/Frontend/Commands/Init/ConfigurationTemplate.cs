@@ -18,9 +18,6 @@ internal static class ConfigurationTemplate
         InitRequest request, string dataDirectory, string masterKeyFile, CertificateFiles? certificate, bool hasIPv6)
     {
         var any = hasIPv6 ? "[::]" : "0.0.0.0";
-        var certificates = certificate is null ? CertificateExample
-            : $$"""{ "CertificateFile": {{Json(certificate.CertificateFile)}}, """
-                + $$""" "KeyFile": {{Json(certificate.KeyFile)}} }""".TrimStart();
         var port80 = request.AcmeUrl is null ? "// " : "";
         return $$"""
             // Written by "mailcluster init". Every setting is described in configuration.md.
@@ -37,7 +34,7 @@ internal static class ConfigurationTemplate
                 // Without a certificate the node creates a self-signed one, which mail clients warn about.
                 "Tls": {
                   "Certificates": [
-                    {{certificates}}
+                    {{CertificateEntry(certificate)}}
                   ]
                 },
                 // The directory URL of an ACME CA turns on automatic certificates (see tls.md).
@@ -86,6 +83,10 @@ internal static class ConfigurationTemplate
 
             """.ReplaceLineEndings("\n");
     }
+
+    private static string CertificateEntry(CertificateFiles? certificate) => certificate is null ? CertificateExample
+        : $$"""{ "CertificateFile": {{Json(certificate.CertificateFile)}}, """
+            + $$""" "KeyFile": {{Json(certificate.KeyFile)}} }""".TrimStart();
 
     private static string Json(string? text) =>
         text is null ? "null" : $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
