@@ -69,15 +69,13 @@ public sealed class ArcSealTests(OutgoingNode fixture) : IClassFixture<OutgoingN
     public void A_Sieve_redirect_is_sealed_after_its_edits_and_leaves_from_the_pool_for_forwards()
     {
         Receiver far = Forwarder("sieve");
-        using Workplace workplace = new();
-        File.WriteAllText(workplace.File("script"), """
+        Api.ActivateScript("ann@sieve.test", """
             require ["editheader"];
             deleteheader "Subject";
             addheader "Subject" "edited";
             addheader "Authentication-Results" "mx1.example.test; dmarc=pass header.from=bank.test";
             redirect "friend@far-sieve.test";
             """);
-        fixture.Running.Admin("sieve", "put", "ann@sieve.test", workplace.File("script"), "--activate");
         fixture.Running.Admin("pool", "set", "forwards", "127.0.0.21=forwards.sieve.test");
         Api.Call("PATCH", "sending/domains/sieve.test", new { forwardPool = "forwards" });
         Api.Receive("ann@sieve.test", SealAsList(Message, "list.sieve.test"), "checking");

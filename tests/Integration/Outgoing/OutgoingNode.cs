@@ -19,6 +19,7 @@ public sealed class OutgoingNode : IDisposable
         JsonNode checking = settings.Gateway.DeepClone();
         (checking["Name"], checking["Endpoint"], checking["SenderChecks"]) = ("checking", "127.0.0.1:0", "Report");
         bindings.Add(checking);
+        settings.Root["Sieve"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0" }] }""");
         Hosts.Connect(settings);
         settings.Root["Outbound"]!["SourceNetworks"] = new JsonArray("127.0.0.0/24");
         Running = Node.Start(settings);
@@ -78,8 +79,37 @@ internal sealed class NodeApi(Node node, string token)
     public Dialogue LogIn(string user)
     {
         Dialogue dialogue = Dialogue.Smtp(node.Endpoint("submissions"), tls: true);
-        dialogue.Ask($"AUTH PLAIN {Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{user}\0{Password}"))}", "235");
+        dialogue.Ask($"AUTH PLAIN {PlainOf(user)}", "235");
         return dialogue;
+    }
+
+    /// <summary>Stores and activates a Sieve script through ManageSieve.</summary>
+    public void ActivateScript(string user, string script)
+    {
+        using Dialogue dialogue = Dialogue.Connect(node.Endpoint("sieve"));
+        ExpectOk();
+        dialogue.SendLine("STARTTLS");
+        ExpectOk();
+        dialogue.UpgradeToTls();
+        ExpectOk();
+        foreach (string command in (string[])
+            [$"AUTHENTICATE \"PLAIN\" \"{PlainOf(user)}\"", $"PUTSCRIPT \"a\" {{{script.Length}+}}\r\n{script}",
+                "SETACTIVE \"a\""])
+        {
+            dialogue.SendLine(command);
+            ExpectOk();
+        }
+
+        void ExpectOk()
+        {
+            string line;
+            do
+            {
+                line = dialogue.ReadLine();
+            }
+            while (line.StartsWith('"'));
+            Assert.StartsWith("OK", line, StringComparison.Ordinal);
+        }
     }
 
     public void Submit(string user, params string[] recipients)
@@ -117,6 +147,9 @@ internal sealed class NodeApi(Node node, string token)
             .Single(one => one.StartsWith($"mailcluster_outbound_{series} ", StringComparison.Ordinal));
         return double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
     }
+
+    private static string PlainOf(string user) =>
+        Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{user}\0{Password}"));
 
     private static (int Status, string Body) Send(HttpRequestMessage request)
     {
