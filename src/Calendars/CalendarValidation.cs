@@ -127,7 +127,8 @@ internal static class CalendarValidation
         {
             _ when item.Children.Any(CalendarObject.IsItem) => $"{item.Name} contains another event or task.",
             { Name: "VEVENT" } when start is null && !isMessage => "The event has no DTSTART.",
-            _ when end is not null && item.Line("DURATION") is not null && item.Name != "VFREEBUSY" =>
+            _ when end is not null && item.Name != "VFREEBUSY" && item.Line("DURATION") is { } duration
+                && !(item.Name == "VEVENT" && IsZero(duration)) =>
                 $"{end.Name} and DURATION must not occur together.",
             { Name: "VEVENT" } when calendar.ToUtc(end) < calendar.ToUtc(start) && CalendarTime.From(end)?.IsFloating
                 == CalendarTime.From(start)?.IsFloating => "The event ends before it starts.",
@@ -135,6 +136,9 @@ internal static class CalendarValidation
         };
         return error is null ? null : InvalidData(error);
     }
+
+    /// <summary>Thunderbird has written DURATION:PT0S next to the DTEND of a moved instance. DTEND applies.</summary>
+    private static bool IsZero(ContentLine duration) => CalendarTime.ParseDuration(duration.Value) is (0, { Ticks: 0 });
 
     private static ContentProblem? CheckRules(Component item, WorkBudget budget)
     {
