@@ -115,10 +115,14 @@ internal sealed class DavLogins(
             return (null, TooMany);
         }
 
+        // Read before the check, so that a password that is changed meanwhile is not remembered as the current one.
+        var account = await directory.FindLoginAsync(name, CancellationToken.None)
+            ?? (accounts.Realms.AddressOf(name) is { } address
+                ? await directory.FindLoginAsync(address, CancellationToken.None) : null);
+
         // The check is not cancelled, so that a client that disconnects is counted too.
         var answer = await verifier.CheckAsync(new("", name, password), CancellationToken.None);
-        if (answer is SaslAnswer.PasswordAccepted { Identity: var user }
-            && await directory.FindLoginAsync(user.Address, CancellationToken.None) is { } account)
+        if (answer is SaslAnswer.PasswordAccepted { Identity: var user } && account?.Id == user.Account)
         {
             ItemsOf(http)?[typeof(Login)] = new Login(header, ClientOf(http), user, account, time.GetTimestamp());
         }
