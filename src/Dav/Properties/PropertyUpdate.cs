@@ -12,6 +12,9 @@ namespace MailCluster.Dav.Properties;
 /// </summary>
 internal sealed class PropertyUpdate
 {
+    /// <summary>Every listing reads the properties of all items, and they do not count toward the quota.</summary>
+    private const int ItemLengthMax = 4096;
+
     private static readonly Verdict Accepted = new(StatusCodes.Status200OK);
     private static readonly Verdict Invalid = new(StatusCodes.Status409Conflict);
     private static readonly Verdict Protected = new(
@@ -45,8 +48,9 @@ internal sealed class PropertyUpdate
             }
         }
 
+        var lengthMax = target.Item is null ? CollectionLimits.PropertiesLengthMax : ItemLengthMax;
         if (Stored.Where(entry => target.Item is null || entry.Key.Contains('{', StringComparison.Ordinal))
-            .Sum(static entry => entry.Key.Length + entry.Value.Length) > CollectionLimits.PropertiesLengthMax)
+            .Sum(static entry => entry.Key.Length + entry.Value.Length) > lengthMax)
         {
             foreach (var name in _verdicts.Where(static entry => entry.Value == Accepted).ToList())
             {

@@ -10,6 +10,9 @@ internal sealed class ExpandReport(PropertyRequest properties)
     /// <summary>Properties can refer to each other, so the result could grow exponentially with the nesting.</summary>
     private const int StepsMax = 5000;
 
+    /// <summary>A response is built in memory, and may repeat a large property, so its size counts too.</summary>
+    private const int CharactersPerStep = 256;
+
     private static readonly Name Property = Name.Dav("property");
 
     private int _steps;
@@ -57,6 +60,7 @@ internal sealed class ExpandReport(PropertyRequest properties)
             }
             else
             {
+                _steps += value.ToString().Length / CharactersPerStep;
                 var expands = property.Child(Property) is not null && value.Child(Name.Dav("href")) is not null;
                 found.Add(expands ? await ReplaceHrefsAsync(value, property) : value);
             }

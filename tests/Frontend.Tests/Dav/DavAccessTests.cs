@@ -128,6 +128,9 @@ public sealed class DavAccessTests(DavNode node)
 
         Assert.Equal(ann.Address, expanded["displayname"]);
         Assert.Equal(507, (await ann.ReportAsync(ann.Calendar, "expand-property", doubling, "0")).Status);
+        await ann.SetAsync(ann.Book, $"<large>{new string('x', 60_000)}</large>");
+        var repeated = string.Concat(Enumerable.Repeat("<property name='large'/>", 100));
+        Assert.Equal(507, (await ann.ReportAsync(ann.Book, "expand-property", repeated, "0")).Status);
         Assert.Equal(400, (await ann.ReportAsync(ann.Home, "expand-property", "<property name='a b'/>", "0")).Status);
         Assert.Equal(
             ann.Address, (await ann.ReportAsync("/dav/principals/", "principal-match", "<self/>", "0")).Members);

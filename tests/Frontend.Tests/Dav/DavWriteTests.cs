@@ -128,6 +128,8 @@ public sealed class DavWriteTests(DavNode node)
 
         Assert.Equal(("424", "403"), (refused.StatusOf("displayname"), refused.StatusOf("getetag")));
         Assert.Equal("507", large.StatusOf("large"));
+        large = await ann.SetAsync($"{ann.Book}a.vcf", $"<X:large>{new string('x', 5000)}</X:large>");
+        Assert.Equal("507", large.StatusOf("large"));
         var all = await ann.SendAsync("PROPFIND", ann.Calendar, "", "Depth: 0");
         Assert.Equal("resourcetype displayname getetag calendar-color calendar-order mixed", all.NamesIn("prop"));
         Assert.Equal(
@@ -193,6 +195,21 @@ public sealed class DavWriteTests(DavNode node)
 
         Assert.Equal("a\uFFFD", listed["displayname"]);
         Assert.Contains("SUMMARY:café\r\n", listed.All("calendar-data").Last().Value, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_zero_duration_next_to_an_end_is_ignored()
+    {
+        using var ann = await node.NewUserAsync();
+        const string Times = "DTSTART:20300107T100000Z\nDTEND:20300107T110000Z\nDURATION:";
+
+        await ann.PutAsync($"{ann.Calendar}a", Event("a", Times + "PT0S"));
+        var refused = await ann.SendAsync("PUT", $"{ann.Calendar}b", Event("b", Times + "PT2H"));
+
+        var busy = await ann.ReportAsync(
+            ann.Calendar, "C:free-busy-query", "<C:time-range start='20300107T000000Z' end='20300108T000000Z'/>");
+        Assert.Contains("20300107T100000Z/20300107T110000Z", busy.Text, StringComparison.Ordinal);
+        Assert.Equal("403 valid-calendar-data", refused.Outcome);
     }
 
     [Fact]
