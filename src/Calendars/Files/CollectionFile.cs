@@ -10,6 +10,7 @@ internal sealed class CollectionFile(Collection collection)
 
     /// <summary>The zones that were written: their name in the file, by the name and digest that they had.</summary>
     private readonly Dictionary<(string Id, string Digest), string> _zones = [];
+    private bool _hasItems;
 
     /// <summary>Edits each calendar before it is written.</summary>
     public Action<Component>? Filter { get; init; }
@@ -21,12 +22,18 @@ internal sealed class CollectionFile(Collection collection)
 
     public string Extension => IsCalendar ? ".ics" : ".vcf";
 
+    /// <summary>A calendar must have at least one component (RFC 5545 §3.6), so an empty one gets this zone.</summary>
+    private static ReadOnlySpan<byte> Filler =>
+        "BEGIN:VTIMEZONE\r\nTZID:UTC\r\nBEGIN:STANDARD\r\nDTSTART:19700101T000000\r\nTZOFFSETFROM:+0000\r\n"u8
+        + "TZOFFSETTO:+0000\r\nEND:STANDARD\r\nEND:VTIMEZONE\r\n"u8;
+
     private bool IsCalendar => collection.Kind == CollectionKind.Calendar;
 
     /// <summary>Starts a file. It may be called again after <see cref="End"/>.</summary>
     public byte[] Begin()
     {
         _zones.Clear();
+        _hasItems = false;
         ContentLine[] lines =
         [
             ContentLine.Create("BEGIN", "VCALENDAR"), ContentLine.Create("VERSION", "2.0"),
@@ -53,12 +60,13 @@ internal sealed class CollectionFile(Collection collection)
         var root = CalendarObject.Load(item).Root;
         Filter?.Invoke(root);
         var items = root.Children.Where(CalendarObject.IsItem).ToList();
+        _hasItems |= items.Count > 0;
         return items.Count == 0
             ? []
             : WithCrLf([.. root.Children.Where(child => child.Name == "VTIMEZONE" && IsNew(child, items)), .. items]);
     }
 
-    public byte[] End() => IsCalendar ? "END:VCALENDAR\r\n"u8.ToArray() : [];
+    public byte[] End() => IsCalendar ? [.. _hasItems ? default : Filler, .. "END:VCALENDAR\r\n"u8] : [];
 
     /// <summary>Clients may store bare line feeds. Latin-1 keeps a character whole that a fold has split.</summary>
     private static byte[] WithCrLf(Component[] components) => Encoding.Latin1.GetBytes(string.Concat(

@@ -30,6 +30,11 @@ internal sealed class ImportFile
     private readonly FileSections _sections;
     private readonly LineCleaner _cleaner;
     private readonly bool _isCalendar;
+    private readonly string? _problem;
+
+    /// <summary>An unreadable file in an archive, which is named as skipped so that the others are imported.</summary>
+    private ImportFile(string name, string problem) =>
+        (Name, _problem, _sections, _cleaner) = (name, problem, new FileSections(default), new LineCleaner(null));
 
     private ImportFile(string name, ReadOnlyMemory<byte> content, CollectionKind kind, Encoding? charset)
     {
@@ -68,8 +73,9 @@ internal sealed class ImportFile
     /// <summary>Is complete once <see cref="Items"/> has been enumerated.</summary>
     public IEnumerable<string> Warnings => _sections.Warnings.Concat(_cleaner.Warnings);
 
-    public IEnumerable<FileItem> Items => _isCalendar
-        ? new CalendarFileItems(_sections, _cleaner).Read()
+    public IEnumerable<FileItem> Items =>
+        _problem is not null ? [new FileItem("the whole file", 0) { Problem = _problem }]
+        : _isCalendar ? new CalendarFileItems(_sections, _cleaner).Read()
         : CardFileItems.Read(_sections, _cleaner);
 
     /// <summary>Yields the file itself or, for a ZIP archive such as Google's, each file of the kind in it.</summary>
@@ -126,7 +132,7 @@ internal sealed class ImportFile
         }
         catch (ImportFileException failure)
         {
-            throw new ImportFileException($"{name} in the archive: {failure.Message}");
+            return new ImportFile(name, failure.Message);
         }
     }
 

@@ -13,13 +13,18 @@ internal sealed class LineCleaner(Encoding? charset)
     private const string UnknownCharset =
         "Its text is not in UTF-8. Name the file's character set, such as windows-1251 or shift_jis.";
 
-    private string? _guessed;
+    private const string MapPosition = "X-APPLE-STRUCTURED-LOCATION";
 
-    public IEnumerable<string> Warnings => _guessed is null ? [] :
-    [
-        $"The file is not in UTF-8 and was read as Windows-1252, as in \"{_guessed}\". If that looks wrong, name the "
-        + "file's character set.",
-    ];
+    private string? _guessed;
+    private bool _hasDroppedPosition;
+
+    public IEnumerable<string> Warnings => new[]
+    {
+        _guessed is null ? null
+            : $"The file is not in UTF-8 and was read as Windows-1252, as in \"{_guessed}\". If that looks wrong, name "
+                + "the file's character set.",
+        _hasDroppedPosition ? $"Damaged map positions ({MapPosition}) were left out. The locations were kept." : null,
+    }.OfType<string>();
 
     /// <summary>
     /// Returns a digest of the content, which serves as the UID of an item that has none. Properties that change with
@@ -42,6 +47,7 @@ internal sealed class LineCleaner(Encoding? charset)
     /// <summary>Returns a clean copy, which lacks the lines that could not be read.</summary>
     public Component Clean(Component component, out string? problem)
     {
+        DropBrokenPosition(component);
         problem = component.FindProblem();
         var copy = new Component(component.Name);
         foreach (var line in component.Lines.Where(static line => line.Name.Length > 0))
@@ -132,6 +138,32 @@ internal sealed class LineCleaner(Encoding? charset)
         }
 
         return true;
+    }
+
+    /// <summary>iCloud writes the line breaks of a postal address into this property's parameters unescaped.</summary>
+    private void DropBrokenPosition(Component component)
+    {
+        static bool IsLast(ContentLine line) => line.ToString().Contains(":geo:", StringComparison.Ordinal);
+        if (component.Line("") is null)
+        {
+            return;
+        }
+
+        var parts = new HashSet<ContentLine>();
+        foreach (var line in component.Lines
+            .SkipWhile(static line => !line.ToString().StartsWith(MapPosition, StringComparison.Ordinal)))
+        {
+            if ((parts.Count > 0 && line.Name.Length > 0 && !IsLast(line)) || (parts.Add(line) && IsLast(line)))
+            {
+                break;
+            }
+        }
+
+        if (parts.Any(static line => line.Name.Length == 0))
+        {
+            component.RemoveLines(parts.Contains);
+            _hasDroppedPosition = true;
+        }
     }
 
     /// <param name="isLabelCertain">False if an editor may have saved the text as UTF-8 and left the label.</param>

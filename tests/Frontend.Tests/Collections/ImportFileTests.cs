@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text;
 using MailCluster.Actors.Collections;
 using MailCluster.Calendars;
@@ -149,6 +150,52 @@ public sealed class ImportFileTests
         Assert.Equal(
             [("no end", 2, false), ("no zone", 4, false), ("same UID", 12, false), ("good", 8, true)],
             items.Select(item => (item.Label, item.Line, item.Problem is null)));
+    }
+
+    [Theory]
+    [InlineData("X-ADDRESS=Main St 1\nBerlin;X-APPLE-RADIUS=70:geo:52.5,13.4")]
+    [InlineData("X-APPLE-ABUID=\"a\"::;X-TITLE=Main St 1\n10115 Berlin\nGermany:geo:52.5,13.4")]
+    [InlineData("X-TITLE=\"Main St 1\n10115 Berlin\":")]
+    public void A_map_position_with_raw_line_breaks_is_left_out_with_a_warning(string parameters)
+    {
+        var text = $"BEGIN:VEVENT\nUID:a\nLOCATION:Home\nX-APPLE-STRUCTURED-LOCATION;VALUE=URI;{parameters}\n"
+            + "DTSTART:20260101T100000Z\nEND:VEVENT\n";
+
+        var file = ImportFile.Open(Encoding.UTF8.GetBytes(text), CollectionKind.Calendar, null, 0).Single();
+
+        Assert.Equal(
+            ["UID", "LOCATION", "DTSTART"],
+            CalendarObject.Load(Assert.Single(file.Items).Data).Master!.Lines.Select(line => line.Name));
+        Assert.Contains("map positions", Assert.Single(file.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_unreadable_file_in_an_archive_is_skipped_and_the_later_ones_are_read()
+    {
+        using var archive = new MemoryStream();
+        using (var zip = new ZipArchive(archive, ZipArchiveMode.Create))
+        {
+            foreach (var (name, text) in new[] { ("a.ics", "\r\n"), ("b.ics", Outlook) })
+            {
+                using var entry = new StreamWriter(zip.CreateEntry(name).Open());
+                entry.Write(text);
+            }
+        }
+
+        Assert.Equal(
+            [("the whole file", false), ("Team", true), ("Zahnarzt Dr. Müller", true)],
+            Read(archive.ToArray()).Select(item => (item.Label, item.Problem is null)));
+    }
+
+    [Fact]
+    public void An_empty_calendar_is_exported_with_a_component_and_imports_as_empty()
+    {
+        var file = new CollectionFile(Collection.Defaults(new MailboxId(1))[1]);
+
+        byte[] export = [.. file.Begin(), .. file.End()];
+
+        Assert.Equal("VTIMEZONE", Assert.Single(CalendarObject.Load(export).Root.Children).Name);
+        Assert.Empty(Read(export));
     }
 
     [Theory]
