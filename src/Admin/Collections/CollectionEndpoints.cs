@@ -38,7 +38,7 @@ internal static class CollectionEndpoints
                 (string address, string name, string view, Caller caller, CollectionOperations collections,
                     CancellationToken cancel) =>
                     collections.UnpublishAsync(caller, address, name, view, cancel).NoContentAsync())
-            .Describe("unpublishCalendar", "Revokes a calendar's secret URL", 404);
+            .Describe("unpublishCalendar", "Revokes a calendar's secret URL", 404, 409);
         MapTransfers(api);
     }
 
@@ -66,7 +66,7 @@ internal static class CollectionEndpoints
         api.MapGet("/users/{address}/collections/{kind}/{name}/export",
                 (string address, string kind, string name, Caller caller, CollectionTransfers transfers,
                     CancellationToken cancel) => SendAsync(transfers.ExportAsync(caller, address, kind, name, cancel)))
-            .Describe("exportCollection", "Exports a calendar as .ics, or an address book as .vcf", 404, 429)
+            .Describe("exportCollection", "Exports a calendar as .ics, or an address book as .vcf", 404, 409, 429)
             .WithDescription(Kinds)
             .Produces<Stream>(contentType: "text/calendar", additionalContentTypes: "text/vcard");
     }

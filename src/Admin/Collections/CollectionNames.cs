@@ -8,10 +8,15 @@ internal static class CollectionNames
     public const int DisplayNameLengthMax = 200;
 
     /// <summary>Finds a collection by the name in its URL, or else by its display name.</summary>
-    public static Collection? Find(IEnumerable<Collection> all, CollectionKind kind, string name) => all
-        .Where(each => each.Kind == kind
-            && (each.Name == name || each.DisplayName.Trim().Equals(name.Trim(), StringComparison.OrdinalIgnoreCase)))
-        .MinBy(each => each.Name != name);
+    public static Collection? Find(IEnumerable<Collection> all, CollectionKind kind, string name) =>
+        Matching(all, kind, name).MinBy(each => each.Name != name);
+
+    /// <summary>Refuses a display name that several collections have, which clients allow.</summary>
+    public static Refusal? CheckUnique(IEnumerable<Collection> all, CollectionKind kind, string name) =>
+        Matching(all, kind, name).Select(static each => each.Name).ToList() is { Count: > 1 } names
+        && !names.Contains(name)
+            ? Refusal.Conflict($"More than one {kind.Noun()} has this name", $"Use {string.Join(" or ", names)}.")
+            : null;
 
     /// <summary>Returns a name that is safe in URLs and file systems, and that is not among the taken ones.</summary>
     public static string Unused(string text, IEnumerable<string> taken)
@@ -50,4 +55,8 @@ internal static class CollectionNames
             new(RefusalKind.Unavailable, "The mailbox is unavailable", "Try again in a moment."),
         _ => Refusal.Conflict("The collection was changed by another request", "Try again."),
     };
+
+    private static IEnumerable<Collection> Matching(IEnumerable<Collection> all, CollectionKind kind, string name) =>
+        all.Where(each => each.Kind == kind
+            && (each.Name == name || each.DisplayName.Trim().Equals(name.Trim(), StringComparison.OrdinalIgnoreCase)));
 }

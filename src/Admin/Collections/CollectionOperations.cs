@@ -159,6 +159,7 @@ internal sealed class CollectionOperations(
 
         var all = (await store.ListAsync(user.Id.Mailbox, cancellationToken)).RemoveAll(each => each.Kind != type);
         return name is null ? new CollectionTarget(user, type, all)
+            : CollectionNames.CheckUnique(all, type, name) is { } ambiguous ? ambiguous
             : CollectionNames.Find(all, type, name) is { } named
                 ? new CollectionTarget(user, type, all) { Named = named }
             : Refusal.NotFound(type.Noun(), name);

@@ -136,6 +136,23 @@ public abstract class CollectionAdminSuite(ManagedNode node)
             text.Split("\r\n").Where(line => line.StartsWith(name, StringComparison.Ordinal)).Order();
     }
 
+    [Fact]
+    public async Task A_display_name_that_two_calendars_have_selects_neither()
+    {
+        var ann = $"ann@{await node.AddTenantAsync()}";
+        foreach (var name in (string[])["one", "two"])
+        {
+            await node.Service<CollectionOperations>()
+                .AddAsync(Caller.Host, ann, CollectionKinds.Calendars, new("Work", name), Cancelled);
+        }
+
+        await node.RefusedAsync("Use one or two", $"calendar remove {ann} Work");
+        await node.RefusedAsync("Use one or two", $"calendar publish {ann} Work");
+        await node.OkAsync($"calendar remove {ann} two");
+
+        Assert.Equal(["default Calendar 0", "one Work 0", "default Contacts 0"], await ListAsync(ann));
+    }
+
     private static void Has(string expected, string text) => Assert.Contains(expected, text, StringComparison.Ordinal);
 
     private static string Calendar(string domain) =>
