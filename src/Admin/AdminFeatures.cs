@@ -40,6 +40,8 @@ internal static class AdminFeatures
             AppPasswordCommand.AddTo),
         new([typeof(AliasOperations), typeof(AliasTargets)], AliasEndpoints.Map, () => AliasJson.Default,
             AliasCommand.AddTo),
+        new([typeof(SieveOperations), typeof(SieveTester), typeof(ConsoleScripts)], SieveEndpoints.Map,
+            () => SieveJson.Default, SieveCommand.AddTo),
         new([typeof(MailboxOperations)], MailboxEndpoints.Map, () => MailboxJson.Default, MailboxCommand.AddTo),
         new([typeof(RemovedOperations), typeof(MessageRestorer), typeof(RestoreRoom)], RemovedEndpoints.Map,
             () => RemovedJson.Default, RemovedCommands.AddTo),

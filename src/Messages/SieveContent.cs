@@ -37,8 +37,8 @@ internal sealed class SieveContent(IBodyStore bodies) : ISieveContent
             return new(null, []);
         }
 
-        var raw = Encoding.Latin1.GetString(await text
-            .ReadRangeAsync(header.Length, Math.Min(text.Length, header.Length + (long)BytesMax)).ConfigureAwait(false));
+        var end = Math.Min(text.Length, header.Length + (long)BytesMax);
+        var raw = Encoding.Latin1.GetString(await text.ReadRangeAsync(header.Length, end).ConfigureAwait(false));
         try
         {
             var tree = await MimeTree.ReadAsync(text).ConfigureAwait(false);
@@ -73,8 +73,8 @@ internal sealed class SieveContent(IBodyStore bodies) : ISieveContent
                 var decoded = await tree.ReadTextAsync(entity, _textLeft).ConfigureAwait(false);
                 _textLeft -= (int)Math.Min(_textLeft, tree.OctetsOf(entity));
                 var content = RawText.From(decoded);
-                Items.Add(new(
-                    type, content, type == "text/html" ? RawText.From(HtmlText.Of(decoded, withLinks: false)) : content));
+                var shown = type == "text/html" ? RawText.From(HtmlText.Of(decoded, withLinks: false)) : content;
+                Items.Add(new(type, content, shown));
             }
             else if (entity is Multipart multipart)
             {

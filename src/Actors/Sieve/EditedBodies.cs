@@ -15,6 +15,8 @@ internal sealed class EditedBodies(IBodyStore bodies, ICommitter committer)
     /// <summary>The number of different headers that the actions for one message may use.</summary>
     public const int VersionsMax = 8;
 
+    private const string NotWritten = "An edited message could not be written.";
+
     /// <param name="header">Null if the script has not edited it.</param>
     /// <param name="isRedirected">Adds a Delivered-To field with the user's address (RFC 9228).</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
@@ -36,8 +38,8 @@ internal sealed class EditedBodies(IBodyStore bodies, ICommitter committer)
             var first = message.Header.Fields is [var path, ..] && path.Is("Return-Path") ? path : null;
             var fields = header.Fields.Where(field => field != first).Select(static field => field.Lines);
             edited = await CopyAsync(plan, FieldText.Bytes(first?.Lines + added + string.Concat(fields)));
-            plan.Edited[(header, isRedirected)] =
-                edited = Ascii.IsValid(added) ? edited : edited with { Traits = edited.Traits | MessageTraits.Utf8Header };
+            edited = Ascii.IsValid(added) ? edited : edited with { Traits = edited.Traits | MessageTraits.Utf8Header };
+            plan.Edited[(header, isRedirected)] = edited;
         }
 
         return edited;
@@ -61,13 +63,13 @@ internal sealed class EditedBodies(IBodyStore bodies, ICommitter committer)
             wire.Add(piece.Span);
             if (await staging.StageAsync(++chunks, piece, CancellationToken.None) != CommitOutcome.Committed)
             {
-                throw new StoreUnavailableException("An edited message could not be written.");
+                throw new StoreUnavailableException(NotWritten);
             }
         }
 
         if (!await staging.FinishAsync(head))
         {
-            throw new StoreUnavailableException("An edited message could not be written.");
+            throw new StoreUnavailableException(NotWritten);
         }
 
         plan.Bodies.Add(new StoreOperation.InsertBody(staging.Body, head, octets, chunks));

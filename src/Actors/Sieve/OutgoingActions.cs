@@ -8,7 +8,9 @@ using MimeKit;
 
 namespace MailCluster.Actors.Sieve;
 
-/// <summary>Plans the actions that generate mail: "vacation", "notify" and "reject". Junk causes none of them.</summary>
+/// <summary>
+/// Plans the actions that generate mail: "vacation", "notify" and "reject". Junk causes none of them.
+/// </summary>
 /// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
 internal sealed class OutgoingActions(
     SenderReports reports, RecipientRoutes routes, IAutoReplyStore replies, ISieveDeliveryStore store)
@@ -87,7 +89,8 @@ internal sealed class OutgoingActions(
         }
 
         var reason = ForeignText.OneLine(action.Reason.ReplaceLineEndings(" ")).Trim();
-        var reply = new RemoteReply(0, "5.7.1", reason.Length == 0 ? DefaultRejection : $"{DefaultRejection}: {reason}");
+        var reply =
+            new RemoteReply(0, "5.7.1", reason.Length == 0 ? DefaultRejection : $"{DefaultRejection}: {reason}");
         _ = Add(plan, await reports.DraftAsync(ReportedAction.Failed, [new(plan.Row, "", reply)]), plan.BounceRows);
         plan.Report.Add(SieveEffect.Rejected, $"rejected: {reason}");
     }
@@ -99,7 +102,7 @@ internal sealed class OutgoingActions(
         return !mail.Rows.IsEmpty;
     }
 
-    private static string Describe(ReplyHindrance hindrance) => hindrance switch
+    public static string Describe(ReplyHindrance hindrance) => hindrance switch
     {
         ReplyHindrance.NullSender => "the message is a bounce",
         ReplyHindrance.NobodyReads => "the sender is an unattended address",

@@ -60,7 +60,8 @@ internal sealed class Redirects(
         foreach (var target in to.Elsewhere.Where(
             far => !plan.Rows.Exists(row => IsCopy(row) && row.Envelope.Recipient == far.Address)))
         {
-            var own = target.ForwardedBy is null && passesHere ? await edited.GetAsync(plan, action.Header, false) : body;
+            var own = target.ForwardedBy is null && passesHere
+                ? await edited.GetAsync(plan, action.Header, false) : body;
             plan.Rows.Add(RowOf(plan, own, default, target.Address) with
             {
                 Remote = new RemoteCopy(target.Queue, ForwardedBy: target.ForwardedBy ?? plan.Mailbox.Address),

@@ -20,8 +20,11 @@ internal static class ScriptRules
     public static readonly SieveOutcome Active =
         new(SieveStatus.Active, "The active script cannot be removed. Deactivate it first.");
 
-    public static SieveOutcome? CheckName(string name) => SieveScript.IsName(name) ? null : new(
-        SieveStatus.BadName, "A script name has 1 to 256 characters, and no slash or control character.");
+    /// <summary>"." and ".." could not be named in a URL.</summary>
+    public static SieveOutcome? CheckName(string name) => SieveScript.IsName(name) && name is not ("." or "..") ? null
+        : new(
+            SieveStatus.BadName,
+            "A script name has 1 to 256 characters and no slash or control character, and is not \".\" or \"..\".");
 
     public static SieveOutcome? CheckSize(long size) => size <= SieveLimits.ScriptBytes ? null : new(
         SieveStatus.TooLarge, Invariant($"A script may have at most {SieveLimits.ScriptBytes} bytes."));

@@ -18,7 +18,9 @@ internal enum RunEffort
     Complete,
 }
 
-/// <summary>Finds the scripts of a mailbox and runs them, supplying the data that they need. It writes nothing.</summary>
+/// <summary>
+/// Finds the scripts of a mailbox and runs them, supplying the data that they need. It writes nothing.
+/// </summary>
 /// <remarks>The methods throw <see cref="Storage.StoreUnavailableException"/>.</remarks>
 internal sealed class ScriptRunner(
     ScriptCache scripts, ISieveDeliveryStore store, ISieveContent content, FolderTargets folders, MailboxQuotas quotas,

@@ -7,6 +7,9 @@ namespace MailCluster.Storage.Stores;
 /// </summary>
 internal static class OutboundSql
 {
+    /// <summary>A copy that a user's script has redirected is the user's own if the user's limit holds it.</summary>
+    private const string OfUser = "($3 = '' OR authenticated_user = $3 OR (forwarded_by = $3 AND (marks & 4) <> 0))";
+
     /// <summary>The refusal reason for a write batch that would exceed its user's sending limit.</summary>
     public const string OverLimit = "more recipients than its user may send to";
 
@@ -64,12 +67,12 @@ internal static class OutboundSql
     /// </summary>
     public const string ListMarked =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE (marks & $1) <> 0 AND id > $2 "
-        + "AND ($3 = '' OR authenticated_user = $3) ORDER BY id LIMIT $4";
+        + $"AND {OfUser} ORDER BY id LIMIT $4";
 
     /// <summary>Like ListMarked, for the marks that put a row on hold. An index covers the inner query.</summary>
     public const string ListHeld =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE id IN (SELECT id FROM spool WHERE (marks & 12) <> 0 "
-        + "AND (marks & $1) <> 0 AND id > $2 AND ($3 = '' OR authenticated_user = $3) ORDER BY id LIMIT $4) "
+        + $"AND (marks & $1) <> 0 AND id > $2 AND {OfUser} ORDER BY id LIMIT $4) "
         + "ORDER BY id";
 
     /// <summary>Lists at most $2 rows of body $1, with the failed ones (mark 16) first.</summary>

@@ -31,7 +31,7 @@ internal sealed class SieveDeliveryStore : ISieveDeliveryStore, IDisposable
     /// <summary>Returns the statements that the commit path of either engine runs for the operation.</summary>
     public static IEnumerable<(string Sql, object[] Values)> StatementsOf(StoreOperation operation) =>
         operation is not StoreOperation.RecordSieveMarks record ? [] : record.Marks
-            .Select(mark => (Mark, new object[] { record.Mailbox.Value, mark.Key, mark.Expires.ToUnixTimeMilliseconds() }))
+            .Select(mark => (Mark, (object[])[record.Mailbox.Value, mark.Key, mark.Expires.ToUnixTimeMilliseconds()]))
             .Prepend((Trim, [record.Mailbox.Value, record.Now.ToUnixTimeMilliseconds(), MarksMax]));
 
     public ValueTask<ImmutableArray<SieveOwner>> ListOwnersAsync() => _engine.ReadAsync(

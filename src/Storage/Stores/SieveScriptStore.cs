@@ -26,19 +26,16 @@ internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : I
 
     /// <param name="activates">Whether the same transaction makes the script the active one.</param>
     /// <param name="objection">
-    /// Is called in the transaction with the script of this name and the name of the active script, either of which may
-    /// be null. If it returns an outcome, nothing is changed.
+    /// Is called in the transaction with the script of this name, or null. If it returns an outcome, nothing changes.
     /// </param>
     public async Task<SieveOutcome> PutAsync(
         SieveOwner owner, string name, ReadOnlyMemory<byte> content, bool activates,
-        Func<StoredScript?, string?, SieveOutcome?>? objection, CancellationToken cancellationToken) =>
+        Func<StoredScript?, SieveOutcome?>? objection, CancellationToken cancellationToken) =>
         ScriptRules.CheckName(name) ?? ScriptRules.CheckContent(owner.Level, name, content.Span) ?? await ChangeAsync(
             owner,
             async (session, stored) =>
             {
-                var refusal = objection?.Invoke(
-                    await GetAsync(session, owner, name).ConfigureAwait(false),
-                    stored.FirstOrDefault(static script => script.IsActive)?.Name);
+                var refusal = objection?.Invoke(await GetAsync(session, owner, name).ConfigureAwait(false));
                 if ((refusal ?? ScriptRules.CheckSpace(stored, name, content.Length)) is { } refused)
                 {
                     return refused;

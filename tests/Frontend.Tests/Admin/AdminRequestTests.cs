@@ -28,6 +28,12 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", $"users/{Ann}/collections/calendars", """{"displayName":"Work","name":"w","color":"#336699"}"""),
         ("PUT", $"users/{Ann}/reply", """{"text":"x","subject":"x","from":"2026-01-01T00:00:00Z","until":null}"""),
         ("PUT", $"users/{Ann}/forwarding", """{"targets":["bob@json.test"],"keepsCopy":true,"replaces":true}"""),
+        ("PUT", $"users/{Ann}/sieve/a", SieveRoles.Script),
+        ("PUT", "tenants/t/sieve/a", SieveRoles.Script),
+        ("PUT", "sieve/a", SieveRoles.Script),
+        ("POST", $"users/{Ann}/sieve/test", SieveRoles.Test),
+        ("POST", "tenants/t/sieve/test", SieveRoles.Test),
+        ("POST", "sieve/test", SieveRoles.Test),
         ("POST", "aliases", """{"address":"info@json.test","targets":["ann@json.test"],"warnings":["x"]}"""),
         ("POST", "imports", """
             {"users":[{"address":"cy@json.test","password":"{PLAIN}x","suspended":false,"line":1}],"tenant":"json.test",

@@ -188,6 +188,7 @@ internal static class RoleTable
     [
         .. s_directory,
         .. s_users,
+        .. SieveRoles.Rows,
         .. s_host,
         .. PolicyRoles.Rows,
         .. ManagementRoles.Rows,

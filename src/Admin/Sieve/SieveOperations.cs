@@ -1,0 +1,113 @@
+using System.Text;
+using MailCluster.Actors.Sieve;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Sieve;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Admin;
+
+/// <summary>The owner of scripts that a caller has been allowed to reach.</summary>
+/// <param name="Name">The address of the user or the name of the tenant.</param>
+internal sealed record ScriptOwner(SieveOwner Id, TenantId? Tenant, string Name, AccountRecord? User = null);
+
+/// <summary>Manages the Sieve scripts of users, tenants and the host.</summary>
+internal sealed class SieveOperations(CallerDirectory lookup, SieveScriptStore scripts)
+{
+    public static Permission PermissionFor(SieveScope scope, bool changes) =>
+        scope.User is not null ? changes ? Permission.ChangeMailbox : Permission.ReadMailbox
+        : scope.Tenant is not null ? changes ? Permission.ChangeTenant : Permission.ReadTenant
+        : changes ? Permission.ChangeHost : Permission.ReadHost;
+
+    public async Task<Outcome<ScriptOwner>> FindOwnerAsync(
+        Caller caller, SieveScope scope, bool changes, CancellationToken cancellationToken)
+    {
+        if (caller.Require(PermissionFor(scope, changes)) is { } denied)
+        {
+            return denied;
+        }
+
+        if (scope.User is { } address)
+        {
+            return await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
+                ? new ScriptOwner(SieveOwner.Of(user.Id.Mailbox), user.Tenant, user.Address, user)
+                : Refusal.NotFound("user", address);
+        }
+
+        return scope.Tenant is not { } name ? new ScriptOwner(SieveOwner.Host, null, "host")
+            : await lookup.FindTenantAsync(caller, name, cancellationToken) is { } tenant
+                ? new ScriptOwner(SieveOwner.Of(tenant.Id), tenant.Id, tenant.Name)
+                : Refusal.NotFound("tenant", name);
+    }
+
+    public async Task<Outcome<Page<SieveScriptView>>> ListAsync(
+        Caller caller, SieveScope scope, CancellationToken cancellationToken)
+    {
+        var owner = await FindOwnerAsync(caller, scope, changes: false, cancellationToken);
+        return owner.IsRefused ? owner.Refusal : new Page<SieveScriptView>(
+            [
+                .. (await scripts.ListAsync(owner.Value.Id, cancellationToken)).Select(
+                    static script => new SieveScriptView(script.Name, script.IsActive, script.Size, script.Modified)),
+            ],
+            null);
+    }
+
+    public async Task<Outcome<SieveTextView>> FindAsync(
+        Caller caller, SieveScope scope, string name, CancellationToken cancellationToken)
+    {
+        var owner = await FindOwnerAsync(caller, scope, changes: false, cancellationToken);
+        return owner.IsRefused ? owner.Refusal
+            : await scripts.GetAsync(owner.Value.Id, name, cancellationToken) is { } found
+                ? new SieveTextView(name, found.IsActive, Encoding.UTF8.GetString(found.Content), found.Modified)
+                : Refusal.NotFound("script", name);
+    }
+
+    /// <param name="objection">Decides in the transaction whether the stored script may be replaced.</param>
+    public Task<Refusal?> PutAsync(
+        Caller caller, SieveScope scope, string name, NewSieveScript script,
+        Func<StoredScript?, SieveOutcome?>? objection, CancellationToken cancellationToken) => ChangeAsync(
+        caller, scope, "sieve.put", name,
+        (owner, audit) =>
+        {
+            var content = Encoding.UTF8.GetBytes(script.Content);
+            audit.Set("size", null, content.Length).Set("active", null, script.Activate ? true : null);
+            return scripts.PutAsync(owner, name, content, script.Activate, objection, cancellationToken);
+        },
+        cancellationToken);
+
+    /// <param name="name">Null deactivates the active script.</param>
+    public Task<Refusal?> ActivateAsync(
+        Caller caller, SieveScope scope, string? name, CancellationToken cancellationToken) => ChangeAsync(
+        caller, scope, name is null ? "sieve.deactivate" : "sieve.activate", name,
+        (owner, _) => scripts.ActivateAsync(owner, name, cancellationToken), cancellationToken);
+
+    public Task<Refusal?> RemoveAsync(
+        Caller caller, SieveScope scope, string name, CancellationToken cancellationToken) => ChangeAsync(
+        caller, scope, "sieve.remove", name, (owner, _) => scripts.DeleteAsync(owner, name, cancellationToken),
+        cancellationToken);
+
+    private async Task<Refusal?> ChangeAsync(
+        Caller caller, SieveScope scope, string action, string? name,
+        Func<SieveOwner, AuditScope, Task<SieveOutcome>> change, CancellationToken cancellationToken)
+    {
+        var found = await FindOwnerAsync(caller, scope, changes: true, cancellationToken);
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        var owner = found.Value;
+        using var audit = owner.User is { } user
+            ? caller.Audit(action, user) : caller.Audit(action, owner.Tenant, owner.Name);
+        var outcome = await change(
+            owner.Id, audit.Set("script", null, name is not null && SieveScript.IsName(name) ? name : null));
+        return outcome.Status switch
+        {
+            SieveStatus.Done => null,
+            SieveStatus.NotFound => Refusal.NotFound("script", name ?? ""),
+            SieveStatus.BadName => Refusal.Invalid("The name", outcome.Message),
+            SieveStatus.Invalid or SieveStatus.TooLarge => Refusal.Invalid("The script", outcome.Message),
+            _ => Refusal.Conflict("The change is not possible", outcome.Message),
+        };
+    }
+}
