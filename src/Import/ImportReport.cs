@@ -42,6 +42,9 @@ internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
     /// <summary>The folders that were read.</summary>
     public List<ImportedFolder> Folders { get; } = [];
 
+    /// <summary>The user's Sieve scripts.</summary>
+    public List<ImportedScript> Scripts { get; } = [];
+
     public long SkippedCount { get; private set; }
 
     /// <summary>The first skipped messages, with the reasons.</summary>

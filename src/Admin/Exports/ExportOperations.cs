@@ -1,3 +1,4 @@
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Stores;
 
@@ -9,7 +10,7 @@ namespace MailCluster.Frontend.Admin;
 /// </summary>
 internal sealed class ExportOperations(
     CallerDirectory lookup, IMailStore store, ExportStore exports, ICollectionStore collections, AuditLog auditLog,
-    TimeProvider time)
+    ISieveScripts scripts, TimeProvider time)
 {
     private readonly ExportSlots _slots = new();
 
@@ -72,7 +73,7 @@ internal sealed class ExportOperations(
         }
 
         var export = new MailExport(
-            plan, store, exports, collections, time.GetUtcNow(), () => _slots.Release(caller.Tenant));
+            plan, store, exports, collections, scripts, time.GetUtcNow(), () => _slots.Release(caller.Tenant));
         try
         {
             await auditLog.RecordAsync(

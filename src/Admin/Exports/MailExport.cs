@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -23,8 +24,8 @@ internal sealed record ExportPlan(
 /// does, and one piece of one message. Dispose of it to free its slot.
 /// </summary>
 internal sealed class MailExport(
-    ExportPlan plan, IMailStore store, ExportStore exports, ICollectionStore collections, DateTimeOffset started,
-    Action release) : IDisposable
+    ExportPlan plan, IMailStore store, ExportStore exports, ICollectionStore collections, ISieveScripts scripts,
+    DateTimeOffset started, Action release) : IDisposable
 {
     public const string MediaType = "application/x-tar";
 
@@ -59,8 +60,16 @@ internal sealed class MailExport(
                 await WriteMailboxAsync(root, user.Mailbox, maildir, mbox, cancellationToken);
                 await new CollectionExport(collections, archive).WriteAsync(
                     ExportNames.OfCollections(user.LocalPart, domain.Name), user.Mailbox, cancellationToken);
+                await archive.AddScriptsAsync(
+                    ScriptExport.OfUser(root), scripts, SieveOwner.Of(user.Mailbox), cancellationToken);
                 mailboxes++;
             }
+        }
+
+        if (plan is { User: null, Domains: [var first, ..] })
+        {
+            await archive.AddScriptsAsync(
+                ScriptExport.OfTenant, scripts, SieveOwner.Of(first.Tenant), cancellationToken);
         }
 
         var summary = new ExportSummary(plan.Format, started, mailboxes, bodies.Messages, bodies.Octets);

@@ -12,11 +12,12 @@ internal static class BackupCheck
     public static bool IsValid(BackupItem item) => item switch
     {
         { Start: { } start } => TenantOperations.CheckName(start.Tenant.Name) is null
-            && Enum.IsDefined(start.Tenant.Terms.Dmarc) && start.Tenant.RequiresSecondFactor is >= 0 and <= 2,
+            && Enum.IsDefined(start.Tenant.Terms.Dmarc) && start.Tenant.RequiresSecondFactor is >= 0 and <= 2
+            && SavedScripts.AreValid(start.Tenant.Scripts),
         { Domain: { } domain } => MailAddressText.DomainFault(domain.Name) is null,
         { User: { } user } => MailAddressText.LocalPartFault(user.LocalPart) is null && AreAddresses(user.Forwarding)
             && user.Folders?.All(static folder => folder is not null && FolderName.IsValid(folder.Name)) == true
-            && IsValid(user.Passwords),
+            && SavedScripts.AreValid(user.Scripts) && IsValid(user.Passwords),
         { Message: { } message } => message.Octets <= UploadedBody.OctetsMax
             && message.Date >= DateTimeOffset.MinValue.ToUnixTimeMilliseconds()
             && message.Date <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()

@@ -44,7 +44,11 @@ internal static class ImportCommand
             DefaultValueFactory = _ => UniqueIdFormat.Default,
         };
         var inboxOnly = new Option<bool>("--inbox-only") { Description = "Imports only the inbox, no other folders" };
-        var command = new Command("maildir", "Imports a Maildir with its folders") { path, uidl, format, inboxOnly };
+        var sieve = SieveOption("those that Dovecot keeps beside the Maildir, unless --inbox-only is given");
+        var command = new Command("maildir", "Imports a Maildir with its folders and Sieve scripts")
+        {
+            path, uidl, format, inboxOnly, sieve,
+        };
         var common = new ImportOptions(command);
         command.SetExamples(
             "import maildir /var/mail/ann/Maildir --mailbox ann@example.test --uidl-from dovecot",
@@ -61,6 +65,7 @@ internal static class ImportCommand
             return RunAsync(
                 common, arguments, terminal, folder,
                 () => isInboxOnly ? Inbox(new MaildirSource(folder, ids)) : MaildirFolders.Open(folder, ids),
+                () => Scripts(arguments.GetValue(sieve)) ?? (isInboxOnly ? [] : ScriptFiles.BesideMaildir(folder)),
                 isInboxOnly, cancellationToken);
         });
         return command;
@@ -82,7 +87,8 @@ internal static class ImportCommand
                 + "new ids",
         };
         uidl.AcceptOnlyFromAmong(XUidl);
-        var command = new Command("mbox", "Imports an mbox file") { path, format, uidl };
+        var sieve = SieveOption("none");
+        var command = new Command("mbox", "Imports an mbox file") { path, format, uidl, sieve };
         var common = new ImportOptions(command);
         command.SetExamples("import mbox /var/mail/ann --mailbox ann@example.test");
         command.SetAction((arguments, cancellationToken) =>
@@ -91,10 +97,33 @@ internal static class ImportCommand
             var quoting = arguments.GetValue(format) == "o" ? MboxQuoting.O : MboxQuoting.Rd;
             var takesIds = arguments.GetValue(uidl) is not null;
             return RunAsync(
-                common, arguments, terminal, file, () => Inbox(new MboxSource(file, quoting, takesIds)), false,
-                cancellationToken);
+                common, arguments, terminal, file, () => Inbox(new MboxSource(file, quoting, takesIds)),
+                () => Scripts(arguments.GetValue(sieve)) ?? [], false, cancellationToken);
         });
         return command;
+    }
+
+    private static Option<string?> SieveOption(string preset) => new("--sieve")
+    {
+        Description = "The user's Sieve scripts: a home directory, a directory of scripts, one script, or none. "
+            + $"Default: {preset}",
+    };
+
+    private static List<SourceScript>? Scripts(string? path) =>
+        path is null ? null : path == "none" ? [] : ScriptFiles.At(path);
+
+    /// <summary>Scripts that cannot be listed do not keep the mail from being imported.</summary>
+    private static List<SourceScript> Find(Func<List<SourceScript>> scripts, ImportReport report)
+    {
+        try
+        {
+            return scripts();
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            report.Scripts.Add(new("*", ImportedScript.Failed, Reason: fault.Message));
+            return [];
+        }
     }
 
     private static SourceFolder[] Inbox(IMessageSource messages) =>
@@ -102,7 +131,8 @@ internal static class ImportCommand
 
     private static async Task RunAsync(
         ImportOptions options, ParseResult arguments, Terminal terminal, string path,
-        Func<IReadOnlyList<SourceFolder>> open, bool isInboxOnly, CancellationToken cancellationToken)
+        Func<IReadOnlyList<SourceFolder>> open, Func<List<SourceScript>> findScripts, bool isInboxOnly,
+        CancellationToken cancellationToken)
     {
         using var client = options.Target.Connect(arguments);
         var screen = new ImportScreen(terminal, options.IsJson(arguments));
@@ -110,13 +140,15 @@ internal static class ImportCommand
             client, options.MailboxOf(arguments)!, path, options.IsDryRun(arguments), cancellationToken);
         try
         {
-            var folders = open();
+            var (folders, scripts) = (open(), Find(findScripts, report));
             if (isInboxOnly)
             {
                 report.OtherFolders = folders[0].Messages.OtherFolders;
             }
 
             await screen.RunAsync(client, report, folders, cancellationToken);
+            report.Scripts.AddRange(
+                await ScriptImport.RunAsync(client, new(report.Mailbox), scripts, report.DryRun, cancellationToken));
         }
         catch (SourceFault fault)
         {

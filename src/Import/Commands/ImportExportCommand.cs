@@ -35,6 +35,8 @@ internal static class ImportExportCommand
                 var users = await ImportUsersAsync(
                     client, terminal, root, arguments.GetValue(tenant), target.ScramIterations(arguments),
                     cancellationToken);
+                await ImportScriptsAsync(
+                    client, terminal, root, users, arguments.GetValue(tenant) is null, cancellationToken);
                 await ImportMailAsync(client, terminal, root, users, isMbox, cancellationToken);
             }
             catch (Exception fault) when (fault is SourceFault or IOException or UnauthorizedAccessException)
@@ -88,6 +90,41 @@ internal static class ImportExportCommand
         terminal.Line(
             Invariant($"{users:N0} users and {aliases:N0} aliases were imported; {kept:N0} were there already."));
         return list.Users.ConvertAll(static user => user.Address);
+    }
+
+    /// <param name="isSameTenant">
+    /// If false, the tenant's script is not activated, because it would affect others.
+    /// </param>
+    private static async Task ImportScriptsAsync(
+        AdminClient client, Terminal terminal, string root, List<string> users, bool isSameTenant,
+        CancellationToken cancellationToken)
+    {
+        foreach (var address in users)
+        {
+            var at = address.LastIndexOf('@');
+            var mailbox = ExportNames.OfMailbox(address[..at], DomainName.Fold(address[(at + 1)..]));
+            await RunAsync(new(address), ScriptFiles.OfExport(Path.Combine(root, ScriptExport.OfUser(mailbox))));
+        }
+
+        if (ScriptFiles.OfExport(Path.Combine(root, ScriptExport.OfTenant)) is [_, ..] shared
+            && users is [var user, ..])
+        {
+            var domain = await client.GetAsync(
+                $"domains/{AdminClient.Escape(user[(user.LastIndexOf('@') + 1)..])}", DomainJson.Default.DomainView,
+                cancellationToken);
+            await RunAsync(
+                new(Tenant: domain.Tenant),
+                    shared.ConvertAll(one => one with { IsActive = one.IsActive && isSameTenant }));
+        }
+
+        async Task RunAsync(SieveScope scope, List<SourceScript> scripts)
+        {
+            var results = await ScriptImport.RunAsync(client, scope, scripts, isDryRun: false, cancellationToken);
+            foreach (var line in ScriptImport.Describe(results))
+            {
+                terminal.Line(SourceFiles.Visible($"{scope}: {line}"));
+            }
+        }
     }
 
     private static async Task ImportMailAsync(

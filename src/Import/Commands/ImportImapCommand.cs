@@ -33,6 +33,12 @@ internal sealed class ImportImapCommand
         Description = $"A file whose first line is the password. Default: reads {PasswordVariable}, or prompts",
     };
 
+    private readonly Option<string?> _sieveFrom = new("--sieve-from")
+    {
+        Description = "HOST or HOST:PORT of the old ManageSieve server (port 4190, STARTTLS), to import Sieve scripts "
+            + "too. Default: imports no scripts",
+    };
+
     private readonly Option<bool> _insecure = new("--insecure")
     {
         Description = "Skips certificate verification, so a man in the middle could read passwords and mail",
@@ -45,6 +51,7 @@ internal sealed class ImportImapCommand
         command.Add(_user);
         command.Add(_list);
         command.Add(_passwordFile);
+        command.Add(_sieveFrom);
         command.Add(_insecure);
         _common = new ImportOptions(command, isOneMailbox: false);
         command.Validators.Add(result =>
@@ -71,6 +78,7 @@ internal sealed class ImportImapCommand
         var from = arguments.GetRequiredValue(_from);
         var server = ImapServer.Parse(from, !arguments.GetValue(_insecure))
             ?? throw new CommandException(ExitCode.Usage, $"--from: {from} is neither HOST nor HOST:PORT.");
+        _ = SieveServerOf(arguments);
         using var client = _common.Target.Connect(arguments);
         if (_common.MailboxOf(arguments) is { } mailbox)
         {
@@ -149,8 +157,19 @@ internal sealed class ImportImapCommand
         report.OtherFolders = [.. leftOut.Distinct()];
         await new ImportScreen(_terminal, _common.IsJson(arguments))
             .RunAsync(client, report, folders, cancellationToken);
+        if (SieveServerOf(arguments) is { } sieve)
+        {
+            var scripts = await ManageSieveSource.ReadAsync(sieve, user.User, password, cancellationToken);
+            report.Scripts.AddRange(
+                await ScriptImport.RunAsync(client, new(report.Mailbox), scripts, report.DryRun, cancellationToken));
+        }
+
         return report;
     }
+
+    private ImapServer? SieveServerOf(ParseResult arguments) => arguments.GetValue(_sieveFrom) is not { } from ? null
+        : ImapServer.Parse(from, !arguments.GetValue(_insecure), ManageSieveSource.Port)
+            ?? throw new CommandException(ExitCode.Usage, $"--sieve-from: {from} is neither HOST nor HOST:PORT.");
 
     private static IReadOnlyList<ImapUser> ReadList(string path)
     {

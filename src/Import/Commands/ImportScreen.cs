@@ -84,6 +84,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
                 : $"were imported, {Number(report.AlreadyThere)} were there already, "
                     + $"{Number(report.SkippedCount)} were skipped."));
         ShowFolders(report);
+        Show(report.Scripts);
         if (report.LeftOut > 0)
         {
             terminal.Line(
@@ -104,6 +105,14 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
         if (report.WithoutFlags > 0)
         {
             terminal.Line($"{Number(report.WithoutFlags)} messages had keywords that could not be kept.");
+        }
+    }
+
+    public void Show(IReadOnlyList<ImportedScript> scripts)
+    {
+        foreach (var line in ScriptImport.Describe(scripts))
+        {
+            Line(line);
         }
     }
 

@@ -18,12 +18,12 @@ internal sealed record ImapServer(string Host, int Port, bool IsChecked)
         Port == ImapPort ? SecureSocketOptions.StartTls : SecureSocketOptions.SslOnConnect;
 
     /// <summary>Parses HOST, HOST:PORT or [ADDRESS]:PORT. Returns null for anything else.</summary>
-    public static ImapServer? Parse(string text, bool isChecked)
+    /// <param name="port">The port if the text has none.</param>
+    public static ImapServer? Parse(string text, bool isChecked, int port = ImapsPort)
     {
         var end = text.StartsWith('[') ? text.IndexOf(']', StringComparison.Ordinal) + 1
             : text.Count(':') > 1 ? text.Length : text.LastIndexOf(':');
         end = end < 0 ? text.Length : end;
-        var port = ImapsPort;
         if (end < text.Length && (text[end] != ':'
             || !int.TryParse(text.AsSpan(end + 1), NumberStyles.None, CultureInfo.InvariantCulture, out port)
             || port is < 1 or > ushort.MaxValue))

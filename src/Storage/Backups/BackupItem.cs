@@ -24,7 +24,10 @@ internal sealed record BackupStart(
 
 /// <param name="RequiresSecondFactor">1 if the tenant chose the requirement, and 2 if the host imposed it.</param>
 internal sealed record SavedTenant(
-    long Id, string Name, TenantTerms Terms, MailboxLimits Limits, int RequiresSecondFactor);
+    long Id, string Name, TenantTerms Terms, MailboxLimits Limits, int RequiresSecondFactor)
+{
+    public SavedScript[] Scripts { get; init; } = [];
+}
 
 internal sealed record SavedDomain(
     long Id, string Name, MailboxLimits Limits, bool WasClaimed = false, string? Relay = null);
@@ -44,6 +47,8 @@ internal sealed record SavedUser(
     public SavedTarget[] Forwarding { get; init; } = [];
 
     public SavedReply? Reply { get; init; }
+
+    public SavedScript[] Scripts { get; init; } = [];
 
     public SavedFolder[] Folders { get; init; } = [];
 }

@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Bodies;
@@ -85,6 +87,8 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
             Reply = !schema.Has("auto_reply.text") ? null : await session.FindAsync(
                 "SELECT subject, text, starts, ends FROM auto_reply WHERE mailbox = $1",
                 static row => new SavedReply(row.Text(0), row.Text(1), row.Number(2), row.Number(3)), user.Id)
+                .ConfigureAwait(false),
+            Scripts = await SavedScripts.ReadAsync(session, schema, SieveOwner.Of(new MailboxId(user.Id)))
                 .ConfigureAwait(false),
             Folders =
             [

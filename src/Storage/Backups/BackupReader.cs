@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Inspection;
 
@@ -146,6 +148,9 @@ internal sealed class BackupReader : IAsyncDisposable
             ? "CAST(coalesce(sum(m.messages), 0) AS bigint) FROM account a JOIN folder m"
             : "count(*) FROM account a JOIN message m";
         var history = _schema.Has("history.id") ? "(SELECT id FROM history ORDER BY number DESC LIMIT 1)" : "''";
+        var scripts = await _backup.ReadAsync(
+            session => SavedScripts.ReadAsync(session, _schema, SieveOwner.Of(new TenantId(tenant))), cancellationToken)
+            .ConfigureAwait(false);
         return (await ListAsync(
             $"SELECT {history}, (SELECT next FROM id_block WHERE kind = 'account'), "
             + $"(SELECT {count} ON m.mailbox = a.id WHERE a.{column} = $2), name, "
@@ -159,7 +164,8 @@ internal sealed class BackupReader : IAsyncDisposable
                     row.Number(4) != 0, row.NumberOrNull(5), (int?)row.NumberOrNull(6), (DmarcAction)row.Number(7),
                     row.Number(8) != 0);
                 return new BackupStart(
-                    row.Text(0), row.Number(1), new(tenant, row.Text(3), terms, Limits(row, 10), (int)row.Number(9)),
+                    row.Text(0), row.Number(1),
+                    new(tenant, row.Text(3), terms, Limits(row, 10), (int)row.Number(9)) { Scripts = scripts },
                     mailbox, row.Number(2));
             },
             cancellationToken, tenant, value).ConfigureAwait(false))[0] with

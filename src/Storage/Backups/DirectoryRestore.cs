@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -44,7 +45,9 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
 
     /// <summary>Adds the tenant if it is missing.</summary>
     public Task<TenantId> PlaceTenantAsync(CancellationToken cancellationToken) =>
-        engine.ChangeAsync(PlaceTenantAsync, static _ => default, cancellationToken);
+        engine.ChangeAsync(
+            PlaceTenantAsync, _ => start.Tenant.Scripts.Length > 0 ? ChangeNotice.Everything : default,
+            cancellationToken);
 
     /// <summary>
     /// Returns the saved account under its present address, or null if it is gone or cannot be known.
@@ -65,7 +68,9 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
     public Task<Placed<AccountRecord>> PlaceAsync(
         SavedUser user, Placed<DomainRecord> domain, CancellationToken cancellationToken) => engine.ChangeAsync(
         session => PlaceAsync(session, user, domain.Record!, domain.IsNew),
-        placed => placed.IsNew ? new ChangeNotice(domain.Record!.Name, Limits: true) : default, cancellationToken);
+        placed => placed.IsNew ? new ChangeNotice(user.Scripts.Length > 0 ? "" : domain.Record!.Name, Limits: true)
+            : default,
+        cancellationToken);
 
     /// <summary>Adds the aliases whose names are free, and returns their number.</summary>
     /// <param name="adding">Receives their names before the commit.</param>
@@ -119,6 +124,7 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
             await policy.InsertAsync(session, account.Id.Mailbox).ConfigureAwait(false);
         }
 
+        await SavedScripts.InsertAsync(session, SieveOwner.Of(account.Id.Mailbox), user.Scripts).ConfigureAwait(false);
         if (user.Reply is { } reply)
         {
             _ = await session.RunAsync(
@@ -153,6 +159,7 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
             id, terms.IsSuspended ? 1 : 0, terms.TotalOctets, terms.UsersMax, (int)terms.Dmarc,
             terms.HasSearchIndex ? 1 : 0, saved.RequiresSecondFactor).ConfigureAwait(false);
         _ = await SetLimitsAsync(session, "tenant", id, saved.Limits).ConfigureAwait(false);
+        await SavedScripts.InsertAsync(session, SieveOwner.Of(new TenantId(id)), saved.Scripts).ConfigureAwait(false);
         return new(id);
     }
 

@@ -1,0 +1,37 @@
+using MailCluster.Actors.Sieve;
+
+namespace MailCluster.Storage.Backups;
+
+internal sealed record SavedScript(string Name, bool IsActive, long Modified, byte[] Content);
+
+/// <summary>Copies the Sieve scripts of a user or a tenant from a backup.</summary>
+internal static class SavedScripts
+{
+    public static async ValueTask<SavedScript[]> ReadAsync(ISqlSession backup, BackupSchema schema, SieveOwner owner) =>
+        !schema.Has("sieve_script.content") ? [] :
+        [
+            .. await backup.ListAsync(
+                "SELECT name, is_active, modified, content FROM sieve_script WHERE mailbox = $1 AND tenant = $2",
+                static row => new SavedScript(row.Text(0), row.Number(1) != 0, row.Number(2), row.Octets(3)),
+                SieveScriptStore.Values(owner)).ConfigureAwait(false),
+        ];
+
+    /// <summary>Adds the scripts to an owner that the same transaction has created.</summary>
+    public static async ValueTask InsertAsync(ISqlSession session, SieveOwner owner, SavedScript[] scripts)
+    {
+        foreach (var script in scripts)
+        {
+            _ = await session.RunAsync(
+                "INSERT INTO sieve_script (mailbox, tenant, name, is_active, modified, content) "
+                + "VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING",
+                SieveScriptStore.Values(owner, script.Name, script.IsActive ? 1L : 0L, script.Modified, script.Content))
+                .ConfigureAwait(false);
+        }
+    }
+
+    public static bool AreValid(SavedScript[]? scripts) => scripts is { Length: <= ScriptRules.ScriptsMax }
+        && scripts.All(static script => script is not null && ScriptRules.CheckName(script.Name) is null
+            && script.Content.Length > 0 && ScriptRules.CheckSize(script.Content.Length) is null
+            && script.Modified >= 0 && script.Modified <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
+        && scripts.Count(static script => script.IsActive) <= 1;
+}
