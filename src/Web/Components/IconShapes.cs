@@ -20,6 +20,7 @@ internal static class IconShapes
         "cross" => "M7 7l10 10M17 7L7 17",
         "device" => "M8 3h8a1 1 0 0 1 1 1v16a1 1 0 0 1-1 1H8a1 1 0 0 1-1-1V4a1 1 0 0 1 1-1M11 18h2",
         "download" => "M12 4v11M7.5 11l4.5 4.5 4.5-4.5M5 20h14",
+        "filter" => "M4 5h16l-6 8v6l-4-2v-4z",
         "forward" => "M4 19v-3a6 6 0 0 1 6-6h10M15 5l5 5-5 5",
         "globe" => Circle + "M3 12h18M12 3c-5 5-5 13 0 18c5-5 5-13 0-18",
         "home" => "M4 4h7v9H4zM15 4h5v5h-5zM15 13h5v7h-5zM4 17h7v3H4z",

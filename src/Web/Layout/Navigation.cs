@@ -23,6 +23,7 @@ internal static class Navigation
         new("Service", "Outgoing mail", "send", "/sending", ReadsHost),
         new("Service", "Source pools", "globe", "/pools", ReadsHost),
         new("Service", "Top sources", "pulse", "/sources", ReadsHost),
+        new("Service", "Host filters", "filter", "/filters", ReadsHost),
         new("Service", "Restore", "restore", "/restores", ReadsHost),
 
         new("Manage", "Overview", "home", "/tenant", caller => ReadsTenant(caller) && !ReadsHost(caller)),
@@ -42,6 +43,7 @@ internal static class Navigation
 
         new("Mailbox", "Overview", "mail", "/user", IsUser),
         new("Mailbox", "Forwarding", "forward", "/user/forwarding", IsUser),
+        new("Mailbox", "Filters", "filter", "/user/filters", IsUser),
         new("Mailbox", "Out of office", "calendar", "/user/reply", IsUser),
         new("Mailbox", "Senders", "shield", "/user/senders", IsUser),
         new("Mailbox", "Calendars", "calendar", "/user/calendars", IsUser),
@@ -64,6 +66,7 @@ internal static class Navigation
         new("Second factor", "/second-factor", Permission.ReadMailbox),
         new("App passwords", "/app-passwords", Permission.ReadMailbox),
         new("Forwarding", "/forwarding", Permission.ReadMailbox),
+        new("Filters", "/filters", Permission.ReadMailbox),
         new("Out of office", "/reply", Permission.ReadMailbox),
         new("Senders", "/senders", Permission.ReadMailbox),
         new("Calendars", "/calendars", Permission.ReadMailbox),
@@ -96,6 +99,7 @@ internal static class Navigation
         new("Security", "/security", Permission.ReadTenant),
         new("Senders", "/senders", Permission.ReadTenant),
         new("Quarantine", "/quarantine", Permission.ReadTenant),
+        new("Filters", "/filters", Permission.ReadTenant),
         new("Directory", "/directory", Permission.ReadTenant),
         new("Export", "/export", Permission.ChangeTenant),
         new("Rename", "/rename", Permission.ChangeHost),

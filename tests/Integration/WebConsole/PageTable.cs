@@ -42,6 +42,7 @@ internal static partial class PageTable
         .. DirectoryPages,
         .. UserPages,
         .. CollectionPages,
+        .. FilterPages,
         .. ManagementPages,
         .. CertificatePages,
         .. AccessPages,
