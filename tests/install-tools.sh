@@ -48,6 +48,7 @@ needs() {
     sieve)
       echo "${basics[@]}" sieve-connect:sieve-connect; needs browsers
       echo /usr/share/roundcube/plugins/managesieve/managesieve.php:roundcube-plugins
+      echo "${dovecot[@]}" /usr/lib/dovecot/managesieve:dovecot-managesieved
       echo /usr/share/php/Net/Sieve.php:php-net-sieve ;;
     policy) echo "${basics[@]}" smtp-source:postfix ;;
     calendars)
