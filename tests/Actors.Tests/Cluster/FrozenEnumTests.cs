@@ -26,7 +26,9 @@ public sealed class FrozenEnumTests
         + "Protected=8 TooLarge=9 TooMany=10 OverQuota=11")]
     [InlineData(typeof(NodeState), "Joining=0 Up=1 Draining=2 Down=3")]
     [InlineData(typeof(DmarcAction), "None=0 Junk=1 Refuse=2")]
-    [InlineData(typeof(SpoolMarks), "None=0 DelayTold=1 RequiresTls=2 HeldByLimit=4 HeldByOperator=8 Failed=16")]
+    [InlineData(
+        typeof(SpoolMarks),
+        "None=0 DelayTold=1 RequiresTls=2 HeldByLimit=4 HeldByOperator=8 Failed=16 Quarantined=32 Relayed=64")]
     [InlineData(typeof(CachedText), "Head=10 Structure=11 Envelope=13 BodyStructure=14")]
     [InlineData(
         typeof(TraceKind),
