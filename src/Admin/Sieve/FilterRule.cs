@@ -78,6 +78,12 @@ internal sealed record FilterRule(
                 string.Create(CultureInfo.InvariantCulture, $"Use at most {TextLengthMax} characters on one line."));
         }
 
+        // The form ignores a condition without text, so such a rule is more likely a slip than a wish to lose all mail.
+        if (Conditions.Length == 0 && Action is "discard" or "reject")
+        {
+            return Refusal.Invalid("The rule", "Enter the text of a condition. Without one, no mail would be kept.");
+        }
+
         var fault = Action switch
         {
             "file" when !FolderName.IsValid(Target) => "Enter the name of a folder, such as Lists/News.",
@@ -117,6 +123,13 @@ internal sealed record FilterRule(
         var isExact = condition.Test is "is" or "differs";
         var match = isExact ? ":is" : ":contains";
 
+        // A whole list is its identifier, which stands in angle brackets after an optional name (RFC 2919 §3).
+        if (isExact && condition.Field == "list-id" && !condition.Value.Contains('<', StringComparison.Ordinal))
+        {
+            return $"{(condition.Test == "differs" ? "not " : "")}anyof (header :is \"list-id\" "
+                + $"{Quote(condition.Value)}, header :contains \"list-id\" {Quote($"<{condition.Value}>")})";
+        }
+
         // A part of a sender may be in the name, but a whole sender is an address.
         var test = condition.Field switch
         {
@@ -125,7 +138,11 @@ internal sealed record FilterRule(
             "to" => $"{(isExact ? "address" : "header")} {match} [\"to\", \"cc\"]",
             var name => $"header {match} {Quote(name)}",
         };
-        return $"{(condition.Test is "lacks" or "differs" ? "not " : "")}{test} {Quote(condition.Value)}";
+
+        // Mail programs copy an address as "Name <address>".
+        var value = isExact && condition.Field is "from" or "to" && condition.Value.Split('<', '>') is [_, var bare, ""]
+            ? bare : condition.Value;
+        return $"{(condition.Test is "lacks" or "differs" ? "not " : "")}{test} {Quote(value)}";
     }
 
     private string ToSieve()

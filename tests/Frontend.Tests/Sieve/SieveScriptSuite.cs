@@ -188,6 +188,25 @@ public abstract class SieveScriptSuite(ManagedNode node)
         Assert.Contains("console-2\toff", await node.OkAsync($"sieve list {ann}"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Rules_match_a_list_and_a_pasted_address_and_none_deletes_all_mail()
+    {
+        var (mail, console) = (await FilteredMail.NewAsync(node), node.Service<ConsoleScripts>());
+        var ann = new SieveScope($"ann@{mail.Domain}");
+        var list = new FilterRule("List", [new("list-id", "is", "news.test")], false, "file", "A", false, false, true);
+        var sender = list with { Conditions = [new("from", "is", $"Di <di@{mail.Domain}>")], Target = "B" };
+
+        var refusal = await console.ChangeRulesAsync(
+            Caller.Host, ann, "", rules => rules.Add(list with { Conditions = [], Action = "discard" }), Cancelled);
+        Assert.Contains("no mail would be kept", refusal?.Detail, StringComparison.Ordinal);
+        Assert.Null(
+            await console.ChangeRulesAsync(Caller.Host, ann, "", rules => rules.AddRange(list, sender), Cancelled));
+        await mail.SendAsync("ann", "1", "List-Id: The news <news.test>\r\n");
+        await mail.SendAsync("ann", "2", "List-Id: <other.news.test>\r\n");
+
+        await mail.AssertHasAsync("ann", "A: 1", "B: 2");
+    }
+
     private string Write(string name, string text, Encoding? encoding = null)
     {
         var path = Path.Combine(Directory.CreateDirectory(node.NewPath()).FullName, name);
