@@ -3,10 +3,12 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Sieve.Running;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
+using MimeKit;
 
 namespace MailCluster.Actors.Sieve;
 
@@ -28,6 +30,12 @@ internal sealed class Redirects(
             || (mark is not null && await store.HasMarkAsync(plan.Mailbox.Id, mark.Key, plan.Now)))
         {
             Keep(plan, action, SieveEffect.Skipped, plan.Message.IsJunk ? "the message is junk" : "it would be a loop");
+            return;
+        }
+
+        if (action.Header is { } header && !await HasPermittedAuthorAsync(plan, header))
+        {
+            Keep(plan, action, SieveEffect.Failed, "From was changed to an address that the user may not send from");
             return;
         }
 
@@ -103,6 +111,27 @@ internal sealed class Redirects(
             : null;
 
         string? ValueOf(string name) => fields.FirstOrDefault(field => field.Is(name))?.Written;
+    }
+
+    /// <summary>
+    /// A redirected copy passes neither the checks of submission nor DMARC. A script may therefore change From only to
+    /// the user's own addresses.
+    /// </summary>
+    private async ValueTask<bool> HasPermittedAuthorAsync(FilterPlan plan, SieveHeader header)
+    {
+        var fields = AuthorFields(header);
+        if (fields.SequenceEqual(AuthorFields(plan.Message.Header)))
+        {
+            return true;
+        }
+
+        var user = new SaslIdentity(new(plan.Mailbox.Id.Value), plan.Mailbox.Tenant, plan.Mailbox.Address);
+        return fields is [var only] && InternetAddressList.TryParse(RawText.ToText(only), out var authors)
+            && authors.Mailboxes.ToList() is [var author]
+            && await routes.IsOwnAsync(author.Address, user, CancellationToken.None);
+
+        static List<string> AuthorFields(SieveHeader of) =>
+            [.. of.Fields.Where(static field => field.Is("From")).Select(static field => field.Written)];
     }
 
     private SpoolRow RowOf(FilterPlan plan, MailboxCommand.Deliver body, MailboxId mailbox, string recipient)

@@ -130,6 +130,28 @@ public abstract class SieveDeliverySuite(ManagedNode node)
     }
 
     [Fact]
+    public async Task A_redirected_copy_can_get_only_the_users_own_address_in_From()
+    {
+        var mail = await FilteredMail.NewAsync(node);
+        await mail.UseAsync("ann", """
+            if header :is "subject" "own" { deleteheader "From"; addheader "From" "Di via Ann <ann@@>"; }
+            if header :is "subject" "other" { deleteheader "From"; addheader "From" "cy@@"; }
+            if header :is "subject" "second" { addheader "From" "cy@@"; }
+            addheader "X-Note" "redirected";
+            redirect "bob@@";
+            """);
+
+        foreach (var subject in (string[])["own", "other", "second", "unchanged"])
+        {
+            await mail.SendAsync("ann", subject);
+        }
+
+        await mail.AssertHasAsync("bob", "INBOX: own", "INBOX: unchanged");
+        await mail.AssertHasAsync("ann", "INBOX: other", "INBOX: second");
+        await mail.AssertTracedAsync("ann", "not redirected to <bob@@>: From was changed");
+    }
+
+    [Fact]
     public async Task Vacation_answers_once_with_a_clean_header_and_notify_does_not_loop()
     {
         var mail = await FilteredMail.NewAsync(node);
