@@ -62,6 +62,18 @@ public sealed class SchedulingTests
     }
 
     [Fact]
+    public void A_late_message_about_one_instance_does_not_undo_a_newer_series()
+    {
+        var cancelled = Edit(Host, meeting => meeting.Master!.Add("EXDATE", "20260119T090000Z"));
+        Send(Edit(Host, meeting => meeting.Master!.Remove("EXDATE")));
+
+        Assert.Equal(["CANCEL first Outdated", "CANCEL second Outdated"], Send(cancelled));
+        var moved = Event($"DTSTAMP:20260101T000100Z|RECURRENCE-ID:20260112T090000Z|DTSTART:20260113T150000Z|{Both}");
+        Assert.Equal(SchedulingResult.Outdated, Receive(First, Host, Calendar("METHOD:REQUEST", moved)));
+        Assert.Single(Of(First).Items);
+    }
+
+    [Fact]
     public void Only_the_participant_concerned_can_change_an_event()
     {
         var before = new Dictionary<string, byte[]>(_stored);

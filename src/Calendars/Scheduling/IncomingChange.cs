@@ -94,6 +94,14 @@ internal sealed class IncomingChange(
 
     private static string StampOf(Component item) => CalendarTime.Utc(item.Stamp ?? DateTime.UnixEpoch).ToString();
 
+    /// <summary>
+    /// Whether a message about one instance was sent before the stored version of the whole series, which would have
+    /// replaced it. Some programs number instances separately, so both SEQUENCE and DTSTAMP must say so.
+    /// </summary>
+    private bool PrecedesSeries(Component item, bool isCancellation) =>
+        message.Master is null && stored?.Master is { } series && item.Stamp < series.Line("ORGANIZER")?.ReceivedStamp
+        && (item.Sequence < series.Sequence || (isCancellation && item.Sequence == series.Sequence));
+
     /// <summary>Outlook names an instance of an all-day series by midnight in a time zone.</summary>
     private DateTime IdIn(Meeting meeting, DateTime id, Component item) =>
         meeting.Master is { } master && Recurrence.StartOf(master) is { } start
@@ -124,7 +132,8 @@ internal sealed class IncomingChange(
             var known = stored?.Find(id);
 
             // Outlook and Google number the instances of a series separately.
-            if (!IsOlder(item, stored?.Items.GetValueOrDefault(id) ?? (known?.IsCancelled == true ? known : null)))
+            if (!IsOlder(item, stored?.Items.GetValueOrDefault(id) ?? (known?.IsCancelled == true ? known : null))
+                && !PrecedesSeries(item, isCancellation: false))
             {
                 onlyAnswers &= known is not null && message.Fingerprint(item) == result.Fingerprint(known);
                 updates[id] = Personalized(item, known);
@@ -241,7 +250,7 @@ internal sealed class IncomingChange(
         {
             var id = IdIn(meeting, written, item);
             var known = meeting.Find(id);
-            if (IsOlder(item, meeting.Items.GetValueOrDefault(id)))
+            if (IsOlder(item, meeting.Items.GetValueOrDefault(id)) || PrecedesSeries(item, isCancellation: true))
             {
                 outcome = outcome.Changed is null ? _outdated : outcome;
                 continue;
