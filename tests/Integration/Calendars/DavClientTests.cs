@@ -83,7 +83,10 @@ public sealed class DavClientTests(DavClientTests.Fixture fixture) : IClassFixtu
     public sealed class Fixture : IDisposable
     {
         private static readonly string[] Assemblies =
-            ["MailCluster.Dav.dll", "MailCluster.Calendars.dll", "Ical.Net.dll", "NodaTime.dll", "FolkerKinzel.VCards.dll"];
+        [
+            "MailCluster.Dav.dll", "MailCluster.Calendars.dll", "Ical.Net.dll", "NodaTime.dll",
+            "FolkerKinzel.VCards.dll",
+        ];
 
         private readonly Workplace _workplace = new();
 
