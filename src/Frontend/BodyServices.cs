@@ -26,7 +26,7 @@ internal static class BodyServices
         services.AddSingleton(_ => storage).AddHostedService<Maintenance>();
         if (storage.Bucket is { } bucket)
         {
-            services.AddSingleton(bucket.State).AddSingleton(storage.NewSealedObjects());
+            services.AddSingleton(bucket.State);
         }
 
         BodyStorage Create() => BodyStorage.Create((SealedBodyStore)store.Bodies, settings, meters, time, loggers);

@@ -69,8 +69,6 @@ internal sealed class BodyStorage : IDisposable
         ILoggerFactory loggers) =>
         new(bodies, settings, new(meters), time, loggers.CreateLogger("MailCluster.Objects"));
 
-    public ISealedObjects NewSealedObjects() => new SealedObjects(Bucket!, _writer.Keys, _files);
-
     /// <summary>Starts sealing new bodies. An object store that cannot be used does not prevent the start.</summary>
     public async Task StartAsync(ICommitter committer, CancellationToken cancellationToken)
     {

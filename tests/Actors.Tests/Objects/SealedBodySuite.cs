@@ -230,22 +230,6 @@ public abstract class SealedBodySuite(SealingEngine sealing) : BodySuite(sealing
         Assert.Equal(refusal is null ? 2 : 1, (await Objects.ListAsync(prefix, null, Token)).Count);
     }
 
-    [Fact]
-    public async Task A_derived_object_opens_only_under_its_own_name()
-    {
-        var (derived, target) = (Storage.NewSealedObjects(), new MemoryStream());
-        await derived.PutAsync("index/a", new MemoryStream(Text(Large)), Token);
-
-        Assert.True(await derived.GetAsync("index/a", target, Token));
-        Assert.Equal(Text(Large), target.ToArray());
-        var stored = Assert.Single(await Objects.ListAsync($"{Storage.Bucket!.Ownership.Store}/", null, Token));
-        await RewriteAsync(stored, static octets => octets, stored.Name[..^1] + "b");
-        Assert.Equal(["index/b"], await derived.ListAsync("index/", "index/a", Token));
-        Assert.False(await derived.GetAsync("index/b", Stream.Null, Token));
-        await derived.DeleteAsync("index/a", Token);
-        Assert.False(await derived.GetAsync("index/a", Stream.Null, Token));
-    }
-
     protected override async Task<StoreOperation.InsertBody> StageAsync(byte[] octets, int head)
     {
         var (staging, chunks) = (new BodyStaging(Store.Bodies, Store.Committer) { MayBeLocal = true }, 0);
@@ -298,11 +282,11 @@ public abstract class SealedBodySuite(SealingEngine sealing) : BodySuite(sealing
         return new(body.Body, Text(octets));
     }
 
-    private async Task RewriteAsync(ListedObject stored, Func<byte[], byte[]> change, string? name = null)
+    private async Task RewriteAsync(ListedObject stored, Func<byte[], byte[]> change)
     {
         var content = new MemoryStream();
         await Objects.GetAsync(stored.Name, 0, stored.Octets, content, Token);
-        await Objects.PutAsync(name ?? stored.Name, new MemoryStream(change(content.ToArray())), Token);
+        await Objects.PutAsync(stored.Name, new MemoryStream(change(content.ToArray())), Token);
     }
 
     private async Task<ObjectFault> FaultAsync(Mail mail) => Assert.IsType<ObjectStoreException>(
