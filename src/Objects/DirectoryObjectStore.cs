@@ -5,7 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace MailCluster.Objects;
 
 /// <summary>
-/// Keeps each object as a file. The root directory is never created, so that an unmounted volume counts as an outage.
+/// Keeps each object as a file. An unmounted volume counts as an outage: the root directory is never created, and one
+/// without the owner marker is taken for an empty mount point.
 /// </summary>
 internal sealed partial class DirectoryObjectStore(string directory) : IObjectStore
 {
@@ -22,6 +23,8 @@ internal sealed partial class DirectoryObjectStore(string directory) : IObjectSt
     public Task PutAsync(string name, Stream content, CancellationToken cancellationToken) => RunAsync(
         stop =>
         {
+            RequireMarker(name);
+
             // An interrupted write leaves a file beside the object's name, which the audit reports as an orphan.
             var (path, partial) = (PathOf(name), $"{PathOf(name)}.{Guid.NewGuid():N}.partial");
             CreateDirectory(Path.GetDirectoryName(path)!);
@@ -67,13 +70,24 @@ internal sealed partial class DirectoryObjectStore(string directory) : IObjectSt
             }
             catch (IOException absent) when (absent is FileNotFoundException or DirectoryNotFoundException)
             {
+                RequireMarker(name);
                 return null;
             }
         },
         octets, cancellationToken);
 
     public Task<long?> SizeAsync(string name, CancellationToken cancellationToken) => RunAsync<long?>(
-        _ => new FileInfo(PathOf(name)) is { Exists: true } file ? file.Length : null, 0, cancellationToken);
+        _ =>
+        {
+            if (new FileInfo(PathOf(name)) is { Exists: true } file)
+            {
+                return file.Length;
+            }
+
+            RequireMarker(name);
+            return null;
+        },
+        0, cancellationToken);
 
     public Task DeleteAsync(string name, CancellationToken cancellationToken) => RunAsync(
         _ =>
@@ -142,6 +156,14 @@ internal sealed partial class DirectoryObjectStore(string directory) : IObjectSt
                     : Directory.CreateDirectory(path, OwnerOnly | UnixFileMode.UserExecute);
                 SyncDirectory(Path.GetDirectoryName(path)!);
             }
+        }
+    }
+
+    private void RequireMarker(string name)
+    {
+        if (name != ObjectStores.MarkerName && !File.Exists(PathOf(ObjectStores.MarkerName)))
+        {
+            throw new IOException($"The file {ObjectStores.MarkerName} is missing in {_root}. Check the mount.");
         }
     }
 

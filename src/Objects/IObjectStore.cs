@@ -33,6 +33,9 @@ internal static class ObjectStores
     /// <summary>The most objects that one listing returns, as in S3's ListObjectsV2.</summary>
     public const int ListedMax = 1000;
 
+    /// <summary>The object that names the owner of a bucket. It is written before any other.</summary>
+    public const string MarkerName = "mailcluster-owner.json";
+
     /// <summary>Creates the client without sending a request.</summary>
     /// <exception cref="ObjectStoreException">The credentials cannot be read.</exception>
     public static IObjectStore Open(ObjectStoreOptions options) => options.Kind == ObjectStoreKind.S3

@@ -26,7 +26,7 @@ internal sealed partial class OwnerMarkerJson : JsonSerializerContext;
 internal sealed class BucketOwnership(
     ISqlEngine engine, IObjectStore objects, string? sqliteDirectory, TimeProvider time)
 {
-    public const string MarkerName = "mailcluster-owner.json";
+    public const string MarkerName = ObjectStores.MarkerName;
 
     /// <summary>A running node renews the marker this often.</summary>
     public static readonly TimeSpan RenewalInterval = TimeSpan.FromMinutes(1);

@@ -84,21 +84,31 @@ public sealed class SealingEngine : IStoreEngine
         await _storage.StartAsync(store.Committer, CancellationToken.None);
     }
 
-    /// <summary>Kills the S3 server or takes the directory away, for as long as the work runs.</summary>
+    /// <summary>Kills the S3 server or leaves an empty mount point, for as long as the work runs.</summary>
     public async Task DuringOutageAsync(Func<Task> work)
     {
-        Switch(_s3 is null ? null : _s3.Server.Kill, "bucket", "away");
+        var away = Path.Combine(_root, "away");
+        (_s3 is null ? Unmount : (Action)_s3.Server.Kill)();
         try
         {
             await work();
         }
         finally
         {
-            Switch(_s3 is null ? null : _s3.Server.Start, "away", "bucket");
+            (_s3 is null ? Mount : (Action)_s3.Server.Start)();
         }
 
-        void Switch(Action? server, string from, string to) =>
-            (server ?? (() => Directory.Move(Path.Combine(_root, from), Path.Combine(_root, to))))();
+        void Unmount()
+        {
+            Directory.Move(Options.Directory, away);
+            Directory.CreateDirectory(Options.Directory);
+        }
+
+        void Mount()
+        {
+            Directory.Delete(Options.Directory, recursive: true);
+            Directory.Move(away, Options.Directory);
+        }
     }
 
     public void Crash() => _inner.Crash();
