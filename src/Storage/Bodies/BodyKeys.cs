@@ -11,7 +11,8 @@ namespace MailCluster.Storage.Bodies;
 internal sealed class BodyKeys(SecretProtector secrets) : IKeyWrapper
 {
     /// <summary>It is not in <see cref="SecretColumns.All"/>, because the key is only a part of the value.</summary>
-    private static readonly SecretColumn Column = new("body", "head", "body keys") { AfterDiscard = "" };
+    private static readonly SecretColumn Column =
+        new("body", "head", "body keys") { AfterDiscard = "", UsesSubkeys = true };
 
     /// <summary>False until every node of the cluster has the master key.</summary>
     public bool CanSeal => secrets.Encrypts;

@@ -17,6 +17,12 @@ internal sealed record SecretColumn(string Table, string Column, string Descript
 
     /// <summary>Tells the operator what follows from discarding these secrets, in one sentence.</summary>
     public required string AfterDiscard { get; init; }
+
+    /// <summary>
+    /// Encrypts each value under its own subkey of the data key. A column with billions of values needs this, because
+    /// AES-GCM allows only 2^32 random nonces for one key (NIST SP 800-38D §8.3).
+    /// </summary>
+    public bool UsesSubkeys { get; init; }
 }
 
 /// <summary>

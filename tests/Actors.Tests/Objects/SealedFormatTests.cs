@@ -2,6 +2,8 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
+using MailCluster.Storage.Bodies;
+using MailCluster.Storage.Secrets;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Objects;
@@ -43,6 +45,23 @@ public sealed class SealedFormatTests
             Assert.ThrowsAny<CryptographicException>(
                 () => SealedBody.Open(7, descriptor.AsSpan(0, at), new PlainKeys()));
         }
+    }
+
+    [Fact]
+    public void The_key_of_a_body_is_not_encrypted_with_the_data_key_itself()
+    {
+        var (secrets, dataKey) = (new SecretProtector(), DataKey.Generate());
+        secrets.Use(dataKey, encrypts: true);
+        var (keys, key) = (new BodyKeys(secrets), RandomNumberGenerator.GetBytes(FrameCipher.KeyOctets));
+        var wrapped = keys.Wrap(key);
+        var (prefix, box) = (wrapped[..dataKey.Prefix.Length], wrapped[^(12 + key.Length + 16)..]);
+
+        Assert.Equal(key, keys.Unwrap(wrapped));
+        Assert.ThrowsAny<CryptographicException>(
+            () => dataKey.Decrypt(new("body", "head", "") { AfterDiscard = "" }, [.. prefix, .. box]));
+        Assert.All(
+            Enumerable.Range(0, wrapped.Length),
+            length => Assert.ThrowsAny<CryptographicException>(() => keys.Unwrap(wrapped.AsSpan(0, length))));
     }
 
     [Fact]
