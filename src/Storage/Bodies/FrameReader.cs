@@ -15,6 +15,11 @@ internal sealed class FrameReader(
     BodyRows rows, BodyKeys keys, IObjectStore? objects = null, ObjectCache? cache = null,
     ObjectMetrics? metrics = null)
 {
+    /// <summary>A request for a range holds a buffer while it waits, so only this many run at once (I8).</summary>
+    private static readonly SemaphoreSlim s_ranges = new(64);
+
+    private static readonly TimeSpan RangeWaitMax = TimeSpan.FromSeconds(10);
+
     private readonly RecentFrames _recent = new();
 
     public ObjectMetrics? Metrics => metrics;
@@ -45,17 +50,9 @@ internal sealed class FrameReader(
             var (start, octets) = body.PlainRange(frame);
             var within = (int)(offset + done - start);
             var part = destination.Slice(done, Math.Min(wanted - done, octets - within));
-            if (part.Length == octets)
+            if (!_recent.TryRead(name!, frame, within, part.Span))
             {
-                await OpenFrameAsync(body, name!, frame, part, cancellationToken).ConfigureAwait(false);
-            }
-            else if (!_recent.TryRead(name!, frame, within, part.Span))
-            {
-                using var plain = MemoryPool<byte>.Shared.Rent(octets);
-                await OpenFrameAsync(body, name!, frame, plain.Memory[..octets], cancellationToken)
-                    .ConfigureAwait(false);
-                _recent.Keep(name!, frame, plain.Memory.Span[..octets]);
-                plain.Memory.Slice(within, part.Length).CopyTo(part);
+                await ReadFrameAsync(new(body, name!, frame, within, part), cancellationToken).ConfigureAwait(false);
             }
 
             done += part.Length;
@@ -115,47 +112,93 @@ internal sealed class FrameReader(
         }
     }
 
-    private async ValueTask OpenFrameAsync(
-        SealedBody body, string name, int frame, Memory<byte> plain, CancellationToken cancellationToken)
+    /// <summary>Holds no buffer while it waits for the database, a download or its turn.</summary>
+    private async ValueTask ReadFrameAsync(FramePart part, CancellationToken cancellationToken)
     {
-        using var cipher = body.NewCipher();
+        var (body, name) = (part.Body, part.Name);
         if (ObjectNames.IsInDatabase(name))
         {
-            var row = await FindInDatabaseAsync(name, frame, cancellationToken).ConfigureAwait(false);
-            Authenticate(name, () => cipher.Open(frame, row, plain.Span));
+            var row = await FindInDatabaseAsync(name, part.Frame, cancellationToken).ConfigureAwait(false);
+            Authenticate(name, () => Fill(part, row));
             return;
         }
 
-        var (start, octets) = body.StoredRange(frame);
-        var stored = ArrayPool<byte>.Shared.Rent(octets);
-        var isHit = cache?.TryRead(name, start, stored.AsSpan(0, octets)) == true;
+        var isHit = TryReadCached(part);
         metrics?.CacheRead(isHit);
-        if (isHit || (cache is not null
+        if (!isHit && !(cache is not null
             && await cache.FillAsync(
                 name, body.StoredOctets, file => DownloadAsync(body, name, file, CancellationToken.None))
                 .WaitAsync(cancellationToken).ConfigureAwait(false)
-            && cache.TryRead(name, start, stored.AsSpan(0, octets))))
+            && TryReadCached(part)))
         {
-            try
-            {
-                cipher.Open(frame, stored.AsSpan(0, octets), plain.Span);
-                ArrayPool<byte>.Shared.Return(stored);
-                return;
-            }
-            catch (CryptographicException)
-            {
-                // Only the local copy is damaged.
-                cache!.Remove(name);
-            }
+            await ReadRangeAsync(part, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private bool TryReadCached(FramePart part)
+    {
+        var (start, octets) = part.Body.StoredRange(part.Frame);
+        using var buffer = MemoryPool<byte>.Shared.Rent(octets);
+        var stored = buffer.Memory.Span[..octets];
+        if (cache?.TryRead(part.Name, start, stored) != true)
+        {
+            return false;
         }
 
-        // After a failure the buffer stays out of the pool, because a request that timed out may still write to it.
-        CheckSize(
-            body, name,
-            await Objects.GetAsync(name, start, octets, new MemoryStream(stored, 0, octets), cancellationToken)
-                .ConfigureAwait(false));
-        Authenticate(name, () => cipher.Open(frame, stored.AsSpan(0, octets), plain.Span));
-        ArrayPool<byte>.Shared.Return(stored);
+        try
+        {
+            Fill(part, stored);
+            return true;
+        }
+        catch (CryptographicException)
+        {
+            // Only the local copy is damaged.
+            cache.Remove(part.Name);
+            return false;
+        }
+    }
+
+    private async Task ReadRangeAsync(FramePart part, CancellationToken cancellationToken)
+    {
+        if (!await s_ranges.WaitAsync(RangeWaitMax, cancellationToken).ConfigureAwait(false))
+        {
+            throw new ObjectStoreException(ObjectFault.Unavailable, "Too many reads are waiting for the object store.");
+        }
+
+        try
+        {
+            // After a failure the buffer stays out of the pool, because a request that timed out may still write to it.
+            var (start, octets) = part.Body.StoredRange(part.Frame);
+            var stored = ArrayPool<byte>.Shared.Rent(octets);
+            CheckSize(
+                part.Body, part.Name,
+                await Objects.GetAsync(part.Name, start, octets, new MemoryStream(stored, 0, octets), cancellationToken)
+                    .ConfigureAwait(false));
+            Authenticate(part.Name, () => Fill(part, stored.AsSpan(0, octets)));
+            ArrayPool<byte>.Shared.Return(stored);
+        }
+        finally
+        {
+            _ = s_ranges.Release();
+        }
+    }
+
+    /// <summary>Opens a frame. If only a part of it is wanted, it is kept for the reads that follow.</summary>
+    private void Fill(FramePart part, Span<byte> stored)
+    {
+        using var cipher = part.Body.NewCipher();
+        var octets = part.Body.PlainRange(part.Frame).Octets;
+        if (part.Destination.Length == octets)
+        {
+            cipher.Open(part.Frame, stored, part.Destination.Span);
+            return;
+        }
+
+        using var buffer = MemoryPool<byte>.Shared.Rent(octets);
+        var plain = buffer.Memory.Span[..octets];
+        cipher.Open(part.Frame, stored, plain);
+        _recent.Keep(part.Name, part.Frame, plain);
+        plain.Slice(part.Offset, part.Destination.Length).CopyTo(part.Destination.Span);
     }
 
     private async Task DownloadAsync(SealedBody body, string name, Stream file, CancellationToken cancellationToken)
@@ -169,4 +212,8 @@ internal sealed class FrameReader(
     private async ValueTask<byte[]> FindInDatabaseAsync(string name, int frame, CancellationToken cancellationToken) =>
         await rows.FindFrameAsync(name, frame, cancellationToken).ConfigureAwait(false)
             ?? throw new ObjectStoreException(ObjectFault.Missing, $"A frame of {name} is missing in the database.");
+
+    /// <param name="Offset">Where the wanted bytes start in the opened frame.</param>
+    private readonly record struct FramePart(
+        SealedBody Body, string Name, int Frame, int Offset, Memory<byte> Destination);
 }

@@ -15,6 +15,14 @@ internal sealed class SealedFile(long body, byte[] descriptor, FileStream frames
     /// <summary>True once the cache has taken over the file.</summary>
     public bool IsKept { get; set; }
 
+    /// <summary>It does not use the stream's position, because a PUT that timed out may still be reading.</summary>
+    public byte[] Read((long Start, int Octets) range)
+    {
+        var stored = new byte[range.Octets];
+        return RandomAccess.Read(frames.SafeFileHandle, stored, range.Start) == stored.Length ? stored
+            : throw new IOException("A temporary file is shorter than its frames.");
+    }
+
     public void Dispose()
     {
         if (!IsKept)
@@ -33,6 +41,9 @@ internal sealed record Bucket(
 /// <param name="bucket">Null if this node has no object store.</param>
 internal sealed class FrameWriter(BodyRows rows, BodyKeys keys, ObjectCache files, Bucket? bucket, TimeProvider time)
 {
+    /// <summary>Limits the buffers for copying local files into the database, however many connections do so.</summary>
+    public static SemaphoreSlim Copies { get; } = new(16);
+
     public BodyKeys Keys => keys;
 
     /// <summary>True if large bodies belong in the object store, even if it is unavailable now.</summary>
@@ -84,16 +95,16 @@ internal sealed class FrameWriter(BodyRows rows, BodyKeys keys, ObjectCache file
         await BeginAsync(name, alongside, cancellationToken).ConfigureAwait(false);
         for (var frame = 1; frame <= body.Frames; frame++)
         {
-            var (start, octets) = body.StoredRange(frame);
-            var stored = new byte[octets];
-
-            // The stream's position is not used, because a PUT that timed out may still be reading it.
-            if (RandomAccess.Read(file.Frames.SafeFileHandle, stored, start) != octets)
+            await Copies.WaitAsync(cancellationToken).ConfigureAwait(false);
+            try
             {
-                throw new IOException("A temporary file is shorter than its frames.");
+                await rows.InsertFrameAsync(name, frame, file.Read(body.StoredRange(frame)), cancellationToken)
+                    .ConfigureAwait(false);
             }
-
-            await rows.InsertFrameAsync(name, frame, stored, cancellationToken).ConfigureAwait(false);
+            finally
+            {
+                _ = Copies.Release();
+            }
         }
 
         return name;

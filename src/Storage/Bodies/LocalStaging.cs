@@ -169,13 +169,23 @@ internal sealed class LocalStaging(
     private async Task<CommitOutcome> SpillAsync(BodyId body, Arriving arriving)
     {
         var outcome = CommitOutcome.Committed;
-        using var buffer = MemoryPool<byte>.Shared.Rent(BodyLayout.ChunkOctets);
         for (var (at, end) = (0L, arriving.FileOctets);
             at < end && outcome == CommitOutcome.Committed; at += BodyLayout.ChunkOctets)
         {
-            var chunk = buffer.Memory[..(int)Math.Min(BodyLayout.ChunkOctets, end - at)];
-            outcome = !TryRead(arriving, at, chunk.Span) ? CommitOutcome.StoreFailed
-                : await CommitAsync(new(body, (int)(at / BodyLayout.ChunkOctets) + 1, chunk)).ConfigureAwait(false);
+            await FrameWriter.Copies.WaitAsync().ConfigureAwait(false);
+            try
+            {
+                using var buffer = MemoryPool<byte>.Shared.Rent(BodyLayout.ChunkOctets);
+                var (sequence, chunk) = (
+                    (int)(at / BodyLayout.ChunkOctets) + 1,
+                    buffer.Memory[..(int)Math.Min(BodyLayout.ChunkOctets, end - at)]);
+                outcome = !TryRead(arriving, at, chunk.Span) ? CommitOutcome.StoreFailed
+                    : await CommitAsync(new(body, sequence, chunk)).ConfigureAwait(false);
+            }
+            finally
+            {
+                _ = FrameWriter.Copies.Release();
+            }
         }
 
         Close(arriving);
