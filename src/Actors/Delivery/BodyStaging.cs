@@ -48,8 +48,13 @@ public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
         if (_staged)
         {
             _staged = false;
-            Local?.Discard(Body);
-            new CommitUnit(1).Contribute(committer, null, new StoreOperation.DiscardStaged(Body));
+
+            // A milter's new body has the same id. It is sealed outside the commit queue, so a discard that still waits
+            // there would delete it.
+            if (Local?.Discard(Body) != true)
+            {
+                new CommitUnit(1).Contribute(committer, null, new StoreOperation.DiscardStaged(Body));
+            }
         }
     }
 

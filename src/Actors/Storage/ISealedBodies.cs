@@ -23,7 +23,8 @@ internal interface ILocalStaging
     /// <inheritdoc cref="SealedBodies.FinishStagingAsync"/>
     ValueTask<bool> FinishAsync(BodyId body, ReadOnlyMemory<byte> head);
 
-    void Discard(BodyId body);
+    /// <returns>True if the body was only in a local file, so that the database has nothing to discard.</returns>
+    bool Discard(BodyId body);
 }
 
 internal static class SealedBodies

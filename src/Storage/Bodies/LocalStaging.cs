@@ -27,7 +27,7 @@ internal sealed class LocalStaging(
     {
         if (sequence == 1)
         {
-            Discard(body);
+            _ = Discard(body);
             _arriving[body] = new() { File = TryCreateFile() };
         }
 
@@ -43,7 +43,7 @@ internal sealed class LocalStaging(
         (arriving.Chunks, arriving.Octets) = (sequence, arriving.Octets + chunk.Length);
         if (outcome != CommitOutcome.Committed)
         {
-            Discard(body);
+            _ = Discard(body);
         }
 
         return outcome;
@@ -53,12 +53,16 @@ internal sealed class LocalStaging(
         _arriving.TryGetValue(body, out var arriving)
             ? new(Task.Run(() => SealAsync(body, arriving, head))) : new(true);
 
-    public void Discard(BodyId body)
+    public bool Discard(BodyId body)
     {
-        if (_arriving.TryRemove(body, out var arriving))
+        if (!_arriving.TryRemove(body, out var arriving))
         {
-            Close(arriving);
+            return false;
         }
+
+        var wasLocal = arriving.File is not null;
+        Close(arriving);
+        return wasLocal;
     }
 
     public void DiscardAbandoned()
@@ -67,7 +71,7 @@ internal sealed class LocalStaging(
         {
             if (arriving.Touched != 0 && time.GetElapsedTime(arriving.Touched) > AbandonedAfter)
             {
-                Discard(body);
+                _ = Discard(body);
             }
         }
     }
@@ -109,7 +113,7 @@ internal sealed class LocalStaging(
         }
         finally
         {
-            Discard(body);
+            _ = Discard(body);
         }
 
         ValueTask ReadAsync(long offset, Memory<byte> destination)

@@ -230,6 +230,21 @@ public abstract class SealedBodySuite(SealingEngine sealing) : BodySuite(sealing
         Assert.Equal(refusal is null ? 2 : 1, (await Objects.ListAsync(prefix, null, Token)).Count);
     }
 
+    /// <summary>The staging has no committer, so the test fails if it queues a discard.</summary>
+    [Fact]
+    public async Task A_replaced_body_leaves_no_discard_that_could_delete_the_new_one()
+    {
+        var (staging, text) = (new BodyStaging(Store.Bodies, null!) { MayBeLocal = true }, Text(100_000));
+        await staging.StageAsync(1, new byte[BodyLayout.ChunkOctets], Token);
+        staging.Discard();
+        await staging.StageAsync(1, text.AsMemory(100), Token);
+        Assert.True(await staging.FinishAsync(text.AsMemory(0, 100)));
+
+        var body = new StoreOperation.InsertBody(staging.Body, text.AsMemory(0, 100), text.Length, 1);
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(body));
+        await AssertReadsAsync(new Mail(body.Body, text));
+    }
+
     protected override async Task<StoreOperation.InsertBody> StageAsync(byte[] octets, int head)
     {
         var (staging, chunks) = (new BodyStaging(Store.Bodies, Store.Committer) { MayBeLocal = true }, 0);
