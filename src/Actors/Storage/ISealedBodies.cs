@@ -33,6 +33,10 @@ internal static class SealedBodies
     public static bool MayBeObject(this IBodyStore bodies, long octets) =>
         octets > BodyLayout.HeadOctetsMax && bodies is ISealedBodies { IsInUse: true };
 
+    /// <summary>Returns true if a read failed because the body is missing or damaged, so a retry cannot help.</summary>
+    public static bool IsBodyLost(this StoreUnavailableException failure) =>
+        failure.InnerException is ObjectStoreException { Fault: not ObjectFault.Unavailable };
+
     /// <summary>Reads the byte before an offset, so that a response is not begun if it cannot be completed.</summary>
     /// <exception cref="StoreUnavailableException">The body's object is out of reach.</exception>
     public static async ValueTask RequireAsync(this IBodyStore bodies, BodyId body, long end) =>

@@ -271,6 +271,23 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Empty(_run.Store.Spool.Rows);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_sealed_message_is_bounced_although_it_cannot_be_read(bool isOutage)
+    {
+        _run.Hosts.Judge = _ => new(RecipientFate.Refused, new RemoteReply(550, "5.1.1", "User unknown"));
+        _run.Text = [.. _run.Text, .. Enumerable.Repeat((byte)'x', BodyLayout.HeadOctetsMax)];
+        _run.SealedFailure =
+            isOutage ? (ISealedBodies.InlineOctets, ObjectFault.Unavailable) : (0, ObjectFault.Damaged);
+        Send("bob@a.test");
+
+        Pass(60);
+
+        Assert.Equal(isOutage, Assert.Single(_run.Reports()).Contains("Subject: hello", StringComparison.Ordinal));
+        Assert.Empty(_run.Store.Spool.Rows);
+    }
+
     [Fact]
     public void A_tenants_broken_smart_host_defers_only_that_tenants_mail()
     {

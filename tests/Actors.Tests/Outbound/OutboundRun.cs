@@ -31,7 +31,7 @@ internal sealed class OutboundRun : IDisposable
 {
     public const string Alice = "alice@example.test";
 
-    private static readonly byte[] Text = Encoding.ASCII.GetBytes(
+    private static readonly byte[] ShortText = Encoding.ASCII.GetBytes(
         $"Return-Path: <{Alice}>\r\nSubject: hello\r\nMessage-ID: <1@example.test>\r\n\r\nhello\r\n");
 
     /// <summary>Long intervals, because a run covers days of virtual time.</summary>
@@ -93,6 +93,12 @@ internal sealed class OutboundRun : IDisposable
 
     /// <summary>Whether those reads fail because the body does not exist.</summary>
     public bool AreBodiesLost { get; set; }
+
+    /// <summary>The text of all messages.</summary>
+    public byte[] Text { get; set; } = ShortText;
+
+    /// <summary>If set, bodies are sealed, and a read beyond this many bytes fails in this way.</summary>
+    public (int Readable, ObjectFault Fault)? SealedFailure { get; set; }
 
     /// <summary>Starts a new process on the same store. The previous process writes nothing more.</summary>
     [MemberNotNull(nameof(Acceptor), nameof(Queue), nameof(Routes), nameof(Tells))]
@@ -172,8 +178,12 @@ internal sealed class OutboundRun : IDisposable
     public void Dispose() => _meters.Dispose();
 
     /// <summary>Supplies message bodies, because the simulated store does not keep their bytes.</summary>
-    private sealed class Bodies(IBodyStore store, OutboundRun run) : IBodyStore
+    private sealed class Bodies(IBodyStore store, OutboundRun run) : IBodyStore, ISealedBodies
     {
+        public bool IsInUse => run.SealedFailure is not null;
+
+        public ILocalStaging? Staging => null;
+
         public BodyId NextId() => store.NextId();
 
         public ValueTask<int> ReadAsync(
@@ -185,7 +195,12 @@ internal sealed class OutboundRun : IDisposable
                 throw new StoreUnavailableException("The body cannot be read.");
             }
 
-            var part = Text.AsMemory((int)offset, Math.Min(destination.Length, Text.Length - (int)offset));
+            if (run.SealedFailure is var (readable, fault) && offset + destination.Length > readable)
+            {
+                throw new StoreUnavailableException("The body cannot be read.", new ObjectStoreException(fault, ""));
+            }
+
+            var part = run.Text.AsMemory((int)offset, Math.Min(destination.Length, run.Text.Length - (int)offset));
             part.CopyTo(destination);
             return ValueTask.FromResult(part.Length);
         }

@@ -148,7 +148,9 @@ public sealed class SenderReports(
 
     private async ValueTask<ReportedMessage> MessageAsync(SpoolRow row, int octetsMax)
     {
-        var octets = new byte[Math.Min(row.Octets, octetsMax)];
+        // Only the header of a large message is returned, and that must not wait for the object store.
+        var readable = bodies.MayBeObject(row.Octets) ? ISealedBodies.InlineOctets : row.Octets;
+        var octets = new byte[Math.Min(readable, octetsMax)];
         var length = await ReadOrNothingAsync(row.Body, octets);
         var envelope = row.Envelope;
         return new(
@@ -172,9 +174,9 @@ public sealed class SenderReports(
         {
             return await bodies.ReadAsync(body, 0, octets, CancellationToken.None);
         }
-        catch (StoreUnavailableException)
+        catch (StoreUnavailableException failure)
         {
-            if (await bodies.ExistsAsync(body, CancellationToken.None))
+            if (!failure.IsBodyLost() && await bodies.ExistsAsync(body, CancellationToken.None))
             {
                 throw;
             }
