@@ -122,8 +122,7 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, ILogger<T
                 var message = backlog.Messages.Dequeue();
                 var wanted = next.Skip(at).Select(
                     static each => new BodyBeginning(each.Body, (int)Math.Min(each.Octets, int.MaxValue)));
-                var stored = await ahead.OpenAsync(message, wanted).ConfigureAwait(false);
-                if (await SearchedMessage.ReadAsync(stored, SearchDepth.Body).ConfigureAwait(false) is { } text)
+                if (await TryReadAsync(ahead, message, wanted).ConfigureAwait(false) is { } text)
                 {
                     texts.Add(new(message.Body, TextTerms.Of(text.AllTexts())));
                     terms += texts[^1].Terms.Length;
@@ -138,6 +137,21 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, ILogger<T
         // Release the memory of finished entries. TrimExcess copies only if a tenth of the queue is unused.
         backlog.Messages.TrimExcess();
         return texts;
+    }
+
+    /// <summary>Returns null for a deleted or lost message, which must not keep the others out of the index.</summary>
+    private static async ValueTask<SearchedMessage?> TryReadAsync(
+        TextsAhead ahead, FolderMessage message, IEnumerable<BodyBeginning> wanted)
+    {
+        try
+        {
+            var stored = await ahead.OpenAsync(message, wanted).ConfigureAwait(false);
+            return await SearchedMessage.ReadAsync(stored, SearchDepth.Body).ConfigureAwait(false);
+        }
+        catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+        {
+            return null;
+        }
     }
 
     private sealed record Backlog(MailboxId Mailbox, FolderId Folder, Queue<FolderMessage> Messages)

@@ -15,6 +15,9 @@ internal sealed class StoredMessages : IBodyStore
     /// <summary>The number of read calls.</summary>
     public int Reads { get; private set; }
 
+    /// <summary>Reading this body fails as if its object were missing.</summary>
+    public BodyId? Lost { get; set; }
+
     public FolderMessage Add(string text) => Add(Encoding.Latin1.GetBytes(text));
 
     public FolderMessage Add(byte[] octets)
@@ -41,6 +44,11 @@ internal sealed class StoredMessages : IBodyStore
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
     {
         Reads++;
+        if (body == Lost)
+        {
+            throw new StoreUnavailableException("It is lost.", new ObjectStoreException(ObjectFault.Missing, ""));
+        }
+
         var octets = _bodies[(int)body.Value - 1];
         var piece = octets.AsMemory((int)Math.Min(offset, octets.Length));
         piece = piece[..Math.Min(piece.Length, destination.Length)];
@@ -58,7 +66,7 @@ internal sealed class StoredMessages : IBodyStore
             var (body, octets) = beginning;
             destination = destination[beginning.Gap..];
             var stored = _bodies[(int)body.Value - 1];
-            if (stored.Length < octets)
+            if (stored.Length < octets || body == Lost)
             {
                 break;
             }

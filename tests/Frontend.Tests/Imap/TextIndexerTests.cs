@@ -54,6 +54,17 @@ public sealed class TextIndexerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_lost_object_does_not_keep_the_other_messages_out_of_the_index()
+    {
+        var letters = Letters(5);
+        _bodies.Lost = letters[1].Body;
+        _released.SetResult(true);
+        _indexer.Add(new(1), FolderId.Inbox, letters);
+        await _indexer.Working;
+        Assert.Equal([(1, 4)], _writes);
+    }
+
+    [Fact]
     public async Task Large_folders_leave_room_for_a_small_one_and_a_folder_ends_when_no_index_is_wanted()
     {
         var many = Enumerable.Repeat(Letters(1)[0], TextIndexer.WaitingMost);
