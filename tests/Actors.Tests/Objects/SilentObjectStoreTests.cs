@@ -1,8 +1,8 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Objects;
 using MailCluster.Storage.Bodies;
 using MailCluster.Storage.Secrets;
-using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Objects;
