@@ -101,7 +101,8 @@ internal sealed class QuarantineOperations(
             return Refusal.NotFound(Kind, id);
         }
 
-        var octets = new byte[Math.Min(entry.Row.Octets, HeaderOctetsMax)];
+        var readable = bodies.MayBeObject(entry.Row.Octets) ? ISealedBodies.InlineOctets : entry.Row.Octets;
+        var octets = new byte[Math.Min(readable, HeaderOctetsMax)];
         var count = await bodies.ReadAsync(entry.Row.Body, 0, octets, cancellationToken);
         var header = Encoding.UTF8.GetString(octets, 0, MessageHeader.Read(octets.AsMemory(0, count), true)!.BodyAt);
         return View(entry) with
