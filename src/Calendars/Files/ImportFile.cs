@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Compression;
 using System.Text;
 using MailCluster.Actors.Collections;
@@ -39,7 +40,7 @@ internal sealed class ImportFile
     private ImportFile(string name, ReadOnlyMemory<byte> content, CollectionKind kind, Encoding? charset)
     {
         (Name, _isCalendar, _cleaner) = (name, kind == CollectionKind.Calendar, new LineCleaner(charset));
-        _sections = new FileSections(ToAsciiSuperset(content));
+        _sections = new FileSections(WithoutPadding(ToAsciiSuperset(content)));
         var cards = _sections.All.Count(static section => section.Name == "VCARD");
         if (_isCalendar ? !_sections.HasCalendar && cards == _sections.All.Count : cards == 0)
         {
@@ -146,6 +147,32 @@ internal sealed class ImportFile
         {
             throw new ImportFileException($"The ZIP archive is damaged: {failure.Message}");
         }
+    }
+
+    /// <summary>
+    /// Removes the spaces that an editor has added to every line. A space before a fold is otherwise part of the value,
+    /// so only as many are removed as the first BEGIN line has.
+    /// </summary>
+    private static ReadOnlyMemory<byte> WithoutPadding(ReadOnlyMemory<byte> content)
+    {
+        var text = content.Span;
+        var first = text[Math.Max(text.IndexOf("BEGIN:"u8), 0)..];
+        first = first[..Math.Max(first.IndexOfAny("\r\n"u8), 0)];
+        var padding = first[first.TrimEnd(" \t"u8).Length..];
+        if (padding.IsEmpty)
+        {
+            return content;
+        }
+
+        var clean = new ArrayBufferWriter<byte>(text.Length);
+        foreach (var range in text.SplitAny("\r\n"u8))
+        {
+            var line = text[range];
+            clean.Write(line.EndsWith(padding) ? line[..^padding.Length] : line);
+            clean.Write(text[range.End..][..Math.Min(1, text.Length - range.End.Value)]);
+        }
+
+        return clean.WrittenMemory;
     }
 
     /// <summary>Converts UTF-16 and UTF-32 to UTF-8. Other encodings are decoded line by line.</summary>

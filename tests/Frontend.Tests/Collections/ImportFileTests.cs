@@ -74,6 +74,7 @@ public sealed class ImportFileTests
             Assert.Equal(clean.Select(Text), Read([.. encoding.Preamble, .. text]).Select(Text));
         }
 
+        Assert.Equal(clean.Select(Text), Read(Encoding.UTF8.GetBytes(Outlook.ReplaceLineEndings("  \n"))).Select(Text));
         var later = Read(Encoding.UTF8.GetBytes(Outlook.Replace("STAMP:2026", "STAMP:2027", StringComparison.Ordinal)));
         Assert.Equal(clean[1].Index!.Uid, later[1].Index!.Uid);
     }
