@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
-using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 

@@ -5,7 +5,6 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Collections;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;

@@ -5,7 +5,6 @@ using MailCluster.Shared;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Renames;
 using MailCluster.Storage.Sqlite;
-using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;

@@ -8,7 +8,6 @@ using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Frontend.Tests.Management;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Shared.Smtp;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Sieve;
