@@ -60,7 +60,7 @@ internal sealed class DelegatedTransfers
             {
                 var running = new Running(new CancellationTokenSource(TransferDelegator.SilenceMax, _relay.Time));
                 _running.Add((owner, request.Ticket), running);
-                _ = Task.Run(() => RunAsync(owner, request, running));
+                _ = RunAsync(owner, request, running);
                 return;
             }
         }
@@ -71,6 +71,8 @@ internal sealed class DelegatedTransfers
 
     private async Task RunAsync(NodePeer owner, RunTransfer request, Running running)
     {
+        // Leaves the caller's lock.
+        await Task.Yield();
         var state = await TrySendAsync(request, running.Stop.Token);
         state.Ticket = request.Ticket;
         _results.Set((owner, request.Ticket), state);

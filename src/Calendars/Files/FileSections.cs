@@ -37,7 +37,7 @@ internal sealed class FileSections
     private readonly List<FileSection> _all = [];
     private (string Name, int Start, int Line)? _open;
     private FileCalendar? _calendar;
-    private int _line;
+    private readonly int _line;
     private int _firstStray;
 
     public FileSections(ReadOnlyMemory<byte> data)

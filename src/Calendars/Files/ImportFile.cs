@@ -52,7 +52,7 @@ internal sealed class ImportFile
                     + "that format; CSV, LDIF and Outlook's .pst and .olm files cannot be read.");
         }
 
-        if (_isCalendar && _sections.All.FirstOrDefault()?.Calendar?.Header is { } header)
+        if (_isCalendar && _sections.All is [{ Calendar.Header: { } header }, ..])
         {
             CalendarName = header.Has("VERSION", "1.0")
                 ? throw new ImportFileException("The file is in vCalendar 1.0 format. Save it as iCalendar (.ics).")

@@ -104,7 +104,7 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
         }
     }
 
-    private IEnumerable<ItipMessage> MessagesFor(List<string> to, HashSet<DateTime> earlier, HashSet<DateTime> later)
+    private List<ItipMessage> MessagesFor(List<string> to, HashSet<DateTime> earlier, HashSet<DateTime> later)
     {
         if (later.All(id => after!.Items[id].IsCancelled))
         {

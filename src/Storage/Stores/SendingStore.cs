@@ -177,12 +177,13 @@ internal sealed class SendingStore : ISendingStore, IDisposable
 
         foreach (var (name, value) in values)
         {
-            _ = await (value is null
-                ? session.RunAsync($"DELETE FROM {table} WHERE {column} = $1 AND name = $2", of.Key, name)
-                : session.RunAsync(
+            _ = value is null
+                ? await session.RunAsync($"DELETE FROM {table} WHERE {column} = $1 AND name = $2", of.Key, name)
+                    .ConfigureAwait(false)
+                : await session.RunAsync(
                     $"INSERT INTO {table} ({column}, name, value) VALUES ($1, $2, $3) "
                     + $"ON CONFLICT ({column}, name) DO UPDATE SET value = excluded.value",
-                    of.Key, name, value)).ConfigureAwait(false);
+                    of.Key, name, value).ConfigureAwait(false);
         }
 
         return DirectoryChange.Done;

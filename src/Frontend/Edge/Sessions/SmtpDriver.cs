@@ -249,7 +249,11 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         try
         {
             _sending = session.User is null ? null : _sending ?? new(services.Sending);
-            await (_sending?.BeginAsync(session.User!) ?? default).ConfigureAwait(false);
+            if (_sending is not null)
+            {
+                await _sending.BeginAsync(session.User!).ConfigureAwait(false);
+            }
+
             var verdict = await ResolveAsync(asked.Path, asked.From, asked.DeclaredOctets).ConfigureAwait(false);
             var isStranger = session.User is null && !binding.MayRelay(turns.Connection.Remote.Address);
             if (verdict is RecipientVerdict.Local local
