@@ -97,7 +97,7 @@ def dovecot() -> Iterator[Server]:
             }}
             userdb {{
               driver = static
-              args = uid={NOBODY} gid={NOBODY} home={state}/home/%u allow_all_users=yes
+              args = uid={NOBODY} gid={NOBODY} home={state}/users/%u allow_all_users=yes
             }}
             protocol lmtp {{
               mail_plugins = sieve
@@ -109,12 +109,12 @@ def dovecot() -> Iterator[Server]:
             }}
             """)
         for user in (UNMATCHED, FILED):
-            home = Path(state, "home", scale.address(user))
+            home = Path(state, "users", scale.address(user))
             home.mkdir(parents=True)
             (home / ".dovecot.sieve").write_text(script(user))
             os.utime(home / ".dovecot.sieve", (1, 1))  # older than its compiled form, which is then reused
         os.chmod(state, 0o755)
-        subprocess.run(["chown", "-R", f"{NOBODY}:{NOBODY}", f"{state}/home"], check=True)
+        subprocess.run(["chown", "-R", f"{NOBODY}:{NOBODY}", f"{state}/users"], check=True)
         process = subprocess.Popen(["dovecot", "-F", "-c", configuration])
 
         def connect() -> smtplib.SMTP:

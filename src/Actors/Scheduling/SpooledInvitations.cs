@@ -112,9 +112,10 @@ internal sealed partial class SpooledInvitations(
             return end;
         }
 
-        metrics.Received(outcome.Result);
-        var note = outcome.Result == SchedulingResult.Applied
-            ? $"calendar updated: {outcome.Reason}" : $"calendar not updated: {outcome.Reason}";
+        var (result, reason) = outcome;
+        metrics.Received(result);
+        var note = result == SchedulingResult.Applied
+            ? $"calendar updated: {reason}" : $"calendar not updated: {reason}";
         return end with { Reason = end.Reason.Length == 0 ? note : $"{end.Reason}; {note}" };
     }
 

@@ -72,10 +72,7 @@ internal sealed class InvitationReceiver(
             return new(SchedulingResult.Invalid, "the calendar part has too many attendees or an invalid UID");
         }
 
-        // A local user may send from one of their addresses and be named by another.
-        var sender = await users.OwnerOfAsync(from) is { } author
-            ? await users.OwnedAsync(author, message.Addresses) : [];
-        sender.Add(from);
+        var sender = await AddressesOfAsync(from, message);
         var isInvited = method != "REPLY" && await IsInvitedAsync(row.Mailbox, message);
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
@@ -128,6 +125,15 @@ internal sealed class InvitationReceiver(
     /// <summary>The name comes from the queue id, so a repeated delivery replaces the item.</summary>
     private static CollectionWrite.Put InboxItem(SpoolRow row, byte[] data, CalendarObject message) =>
         new(Collection.InboxId, $"{row.Body.Value:X}.ics", data, message.ToIndex());
+
+    /// <summary>A local user may send from one of their addresses and be named by another.</summary>
+    private async ValueTask<HashSet<string>> AddressesOfAsync(string from, Meeting message)
+    {
+        var addresses = await users.OwnerOfAsync(from) is { } author
+            ? await users.OwnedAsync(author, message.Addresses) : [];
+        addresses.Add(from);
+        return addresses;
+    }
 
     private async ValueTask<bool> IsInvitedAsync(MailboxId mailbox, Meeting message)
     {

@@ -78,10 +78,11 @@ internal sealed class FilteredMail(ManagedNode node, string domain)
             Fill($"From: di@@\r\nTo: {to.Split(' ')[0]}@@\r\nSubject: {subject}\r\n{header}\r\n{body}\r\n.\r\n"));
         var reply = string.Concat(await client.ReadRepliesAsync(1));
         await client.AskAsync("QUIT");
+        using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
         while (await node.SqlAsync(
             "SELECT recipient FROM spool WHERE local AND recipient LIKE $1", $"%@{domain}") is not [])
         {
-            await Task.Delay(5, Cancelled);
+            await polls.WaitForNextTickAsync(Cancelled);
         }
 
         return reply;

@@ -145,7 +145,7 @@ public abstract class SieveScriptSuite(ManagedNode node)
         File.WriteAllText(Path.Combine(home, "sieve/work.sieve"), Script);
         File.WriteAllText(Path.Combine(home, "sieve/pipe.sieve"), "\nrequire \"vnd.dovecot.pipe\";");
         File.WriteAllText(Path.Combine(home, "sieve/work.svbin"), "\0");
-        File.CreateSymbolicLink(Path.Combine(home, ".dovecot.sieve"), "/old/home/ann/sieve/roundcube.sieve");
+        File.CreateSymbolicLink(Path.Combine(home, ".dovecot.sieve"), "/old/users/ann/sieve/roundcube.sieve");
 
         await node.OkAsync($"import maildir --dry-run --mailbox {ann}", maildir);
         Assert.Equal("", await node.OkAsync($"sieve list {ann}"));
