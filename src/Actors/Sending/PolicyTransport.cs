@@ -45,7 +45,9 @@ internal sealed class PolicyTransport(
     private async ValueTask<TransferEnd> SendFromAsync(
         SourcePool pool, Transfer transfer, CancellationToken cancellationToken)
     {
-        if (_backoff.Find(transfer.Queue.Domain, pool) is { } failure)
+        // The failure of a tenant's own smart host says nothing about the other tenants that share the pool.
+        var route = smtp.HasOwnRoute(transfer.Queue) ? transfer.Queue : transfer.Queue with { Tenant = default };
+        if (_backoff.Find(route, pool) is { } failure)
         {
             policy.Metrics.Pooled(PoolUse.InBackoff);
             return failure;
@@ -67,7 +69,7 @@ internal sealed class PolicyTransport(
         }
 
         policy.Metrics.Pooled(LacksAddress(end) ? PoolUse.NoAddress : use);
-        return end is null ? NoAddress(pool) : _backoff.Note(transfer.Queue.Domain, pool, end);
+        return end is null ? NoAddress(pool) : _backoff.Note(route, pool, end);
     }
 
     private TransferEnd.Unreachable NoAddress(SourcePool pool)

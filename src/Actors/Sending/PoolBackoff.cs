@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
+using MailCluster.Shared;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Sending;
@@ -17,50 +18,51 @@ internal sealed class PoolBackoff(TimeSpan pause, TimeProvider time, ILogger log
 
     private static readonly TimeSpan SuccessLifetime = TimeSpan.FromMinutes(1);
 
-    private readonly BoundedCache<(string Domain, SourcePool Pool), int> _retriesLeft =
+    private readonly BoundedCache<(QueueKey Route, SourcePool Pool), int> _retriesLeft =
         new(EntriesMax, SuccessLifetime, time);
 
-    private readonly BoundedCache<(string Domain, SourcePool Pool), TransferEnd.Unreachable> _failures =
+    private readonly BoundedCache<(QueueKey Route, SourcePool Pool), TransferEnd.Unreachable> _failures =
         new(EntriesMax, pause, time);
 
     /// <summary>Returns the failure that put the pool into backoff, or null if it may be used.</summary>
-    public TransferEnd.Unreachable? Find(string domain, SourcePool pool) =>
-        _failures.TryGet((domain, pool), out var failure) ? failure : null;
+    /// <param name="route">The domain, and the tenant if that has a route of its own to it.</param>
+    public TransferEnd.Unreachable? Find(QueueKey route, SourcePool pool) =>
+        _failures.TryGet((route, pool), out var failure) ? failure : null;
 
     /// <summary>Records the result of an attempt. A failure may be marked for an immediate retry.</summary>
-    public TransferEnd Note(string domain, SourcePool pool, TransferEnd end)
+    public TransferEnd Note(QueueKey route, SourcePool pool, TransferEnd end)
     {
         switch (end)
         {
             case TransferEnd.Unreachable failure:
-                return Failed(domain, pool, failure) ? failure : failure with { MayRetry = true };
+                return Failed(route, pool, failure) ? failure : failure with { MayRetry = true };
             case TransferEnd.Answered { Recipients: [{ Fate: RecipientFate.Deferred } first, ..] } answered
                 when answered.Recipients.All(static recipient => recipient.Reply.AsksForBackoff):
-                _ = Failed(domain, pool, new(answered.Host, first.Reply));
+                _ = Failed(route, pool, new(answered.Host, first.Reply));
                 break;
             case TransferEnd.Answered:
-                _retriesLeft.Set((domain, pool), RetriesMax);
-                _failures.Remove((domain, pool));
+                _retriesLeft.Set((route, pool), RetriesMax);
+                _failures.Remove((route, pool));
                 break;
         }
 
         return end;
     }
 
-    public void Clear(string domain) => _failures.RemoveWhere(key => key.Domain == domain);
+    public void Clear(string domain) => _failures.RemoveWhere(key => key.Route.Domain == domain);
 
     /// <returns>True if the pool is in backoff now.</returns>
-    private bool Failed(string domain, SourcePool pool, TransferEnd.Unreachable failure)
+    private bool Failed(QueueKey route, SourcePool pool, TransferEnd.Unreachable failure)
     {
-        if (_retriesLeft.TryGet((domain, pool), out var left) && left > 0)
+        if (_retriesLeft.TryGet((route, pool), out var left) && left > 0)
         {
-            _retriesLeft.Set((domain, pool), left - 1);
+            _retriesLeft.Set((route, pool), left - 1);
             return false;
         }
 
-        _failures.Set((domain, pool), failure);
+        _failures.Set((route, pool), failure);
         var (next, answer) = (time.GetUtcNow() + pause, failure.Reply.ToString());
-        SendingLog.PoolInBackoff(log, domain, pool.Name, next, failure.Host, answer);
+        SendingLog.PoolInBackoff(log, route.Domain, pool.Name, next, failure.Host, answer);
         return true;
     }
 }

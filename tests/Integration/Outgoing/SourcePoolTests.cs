@@ -54,6 +54,43 @@ public sealed class SourcePoolTests(OutgoingNode fixture) : IClassFixture<Outgoi
     }
 
     [Fact]
+    public void A_tenants_broken_smart_host_does_not_delay_the_other_tenants_of_its_pool()
+    {
+        using Workplace workplace = new();
+        using OtherHosts hosts = new();
+        Receiver far = hosts.Add("far.test");
+        NodeSettings settings = new(workplace) { SeedUsers = 0 };
+        hosts.Connect(settings);
+        using (Node before = Node.Start(settings))
+        {
+            ApiOf(before).AddDomain("routed.test");
+            ApiOf(before).AddDomain("direct.test");
+        }
+
+        JsonNode outbound = settings.Root["Outbound"]!;
+        (outbound["RetryAfter"], outbound["MaxRetryAfter"]) = ("00:10:00", "00:10:00");
+        outbound["Routes"] = new JsonArray(new JsonObject
+        {
+            ["Domain"] = "*",
+            ["Tenant"] = "routed.test",
+            ["Hosts"] = new JsonArray(hosts.AddHost("down.test").ToString()),
+        });
+        using Node node = Node.Start(settings);
+        NodeApi api = ApiOf(node);
+        node.Admin("pool", "set", "shared", "127.0.0.31=shared.pool.test");
+        api.Call("PATCH", "sending", new { pool = "shared" });
+
+        api.Submit("ann@routed.test", "first@far.test");
+        api.AwaitTrace("ann@routed.test", "4.4.1");
+        api.Submit("ann@direct.test", "second@far.test");
+
+        Assert.Equal(("ann@direct.test", "127.0.0.31"), (far.Single().Sender, far.Single().Client));
+
+        NodeApi ApiOf(Node running) =>
+            new(running, File.ReadAllText(Path.Combine(workplace.DataDirectory, "admin.token")));
+    }
+
+    [Fact]
     public void Mail_of_a_pool_that_no_node_has_waits_with_a_reason_and_delays_nobody_else()
     {
         Receiver far = fixture.Hosts.Add("waits.test");
