@@ -112,11 +112,21 @@ internal sealed class ArcSealer(string authservId, IDnsLookup dns, SendingMetric
     }
 
     /// <summary>Returns our own results, without the authserv-id. There is one AAR for all of them (§4.1.1).</summary>
+    /// <remarks>
+    /// If a node with another name has checked the message, it has not removed forged fields with this node's name.
+    /// They are below its own field, so the search ends there.
+    /// </remarks>
     private IEnumerable<string> OwnResults(MessageHead head) => head.Named("authentication-results")
         .Select(static field => field.Value.Split(';', 2, StringSplitOptions.TrimEntries))
-        .Where(parts => parts is [var name, not ("" or "none")]
-            && name.Trim('"').Equals(authservId, StringComparison.OrdinalIgnoreCase))
+        .TakeWhile(parts => IsOwnName(parts[0]) || !IsWrittenByNode(parts[^1]))
+        .Where(parts => parts is [var name, not ("" or "none")] && IsOwnName(name))
         .Select(static parts => parts[1].TrimEnd(';')).Where(static text => System.Text.Ascii.IsValid(text));
+
+    private bool IsOwnName(string name) => name.Trim('"').Equals(authservId, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>The sender checks always begin with SPF, and always have a line for ARC.</summary>
+    private static bool IsWrittenByNode(string results) =>
+        results.StartsWith("spf=", StringComparison.Ordinal) && results.Contains("\tarc=", StringComparison.Ordinal);
 
     private async ValueTask<SealResult> ValidateAsync(
         MessageHead head, IOctets received, CancellationToken cancellationToken)

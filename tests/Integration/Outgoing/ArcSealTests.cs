@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using MailCluster.Integration.Support;
 using Xunit;
@@ -116,6 +117,33 @@ public sealed class ArcSealTests(OutgoingNode fixture) : IClassFixture<OutgoingN
             Until.True(() => far.Taken.Length == number, "the message has arrived");
             return far.Taken[^1].Text;
         }
+    }
+
+    [Fact]
+    public void A_node_does_not_seal_forged_results_that_a_node_with_another_name_has_accepted()
+    {
+        using Workplace workplace = new();
+        using OtherHosts hosts = new();
+        IPEndPoint at = hosts.AddHost("far.test");
+        NodeSettings settings = new(workplace) { SeedUsers = 0 };
+        hosts.Connect(settings);
+        (settings.Root["Node"]!["Name"], settings.Gateway["SenderChecks"]) = ("mx2.example.test", "Report");
+        using (Node receiving = Node.Start(settings))
+        {
+            NodeApi api = new(receiving, File.ReadAllText(Path.Combine(workplace.DataDirectory, "admin.token")));
+            api.AddDomain("two.test");
+            api.Call("PUT", "domains/two.test/keys/arc", new { privateKey = Key.ExportPkcs8PrivateKeyPem() });
+            api.Call("POST", "aliases", new { address = "away@two.test", targets = (string[])["to@far.test"] });
+            api.Receive("away@two.test", Forged + Message);
+        }
+
+        Receiver far = hosts.Listen(at);
+        settings.Root["Node"]!["Name"] = "mx1.example.test";
+        using Node sending = Node.Start(settings);
+
+        Assert.Contains(
+            "ARC-Authentication-Results: i=1; mx1.example.test;\r\n\tarc=none\r\n", far.Single().Text,
+            StringComparison.Ordinal);
     }
 
     private static string Verify(string message, params string[] domains) =>
