@@ -12,14 +12,20 @@ internal sealed class SenderListStore(ISqlEngine engine)
 {
     public const int EntriesMax = 10_000;
 
+    // Recipients wait for this query, so it reads one index entry per owner instead of all entries of all lists.
     private const string Owners =
-        "SELECT mailbox FROM user_sender UNION SELECT -tenant FROM tenant_sender "
-        + "UNION SELECT -tenant FROM tenant_quarantine";
+        "WITH RECURSIVE u (id) AS (SELECT min(mailbox) FROM user_sender UNION ALL "
+        + "SELECT (SELECT min(mailbox) FROM user_sender WHERE mailbox > u.id) FROM u WHERE u.id IS NOT NULL) "
+        + "SELECT id FROM u WHERE id IS NOT NULL UNION SELECT -tenant FROM tenant_quarantine UNION "
+        + "SELECT -id FROM tenant t WHERE EXISTS (SELECT 1 FROM tenant_sender s WHERE s.tenant = t.id)";
 
     private const string Match =
         "SELECT -tenant, pattern, allows, added FROM tenant_sender WHERE tenant = ANY ($1) AND pattern = ANY ($3) "
         + "UNION ALL SELECT mailbox, pattern, allows, added FROM user_sender WHERE mailbox = ANY ($2) "
         + "AND pattern = ANY ($3)";
+
+    /// <summary>Any user can cause this notice, so it must not empty the directory caches of all tenants.</summary>
+    private static readonly ChangeNotice s_notice = new(null, Limits: true);
 
     /// <summary>Lists the users that have a list, and the tenants that have a list or a quarantine.</summary>
     public ValueTask<ImmutableArray<ListOwner>> ListOwnersAsync(CancellationToken cancellationToken) =>
@@ -90,7 +96,7 @@ internal sealed class SenderListStore(ISqlEngine engine)
                     + $"WHERE {table}.allows <> excluded.allows").ConfigureAwait(false);
                 return (DirectoryChange.Done, others == 0);
             },
-            static result => result.IsFirst ? new ChangeNotice("") : default, cancellationToken).ConfigureAwait(false);
+            static result => result.IsFirst ? s_notice : default, cancellationToken).ConfigureAwait(false);
         return result.Change;
     }
 

@@ -24,7 +24,7 @@ internal sealed class ListOwners : IDisposable
         (_store, _engine, _time) = (store, engine, time);
         engine.DirectoryChanged += Changed;
 
-        // This event also follows the restore of a user from a backup, which may bring a list.
+        // This event follows the first entry of a list, and the restore of a user from a backup.
         engine.LimitsChanged += Drop;
     }
 
