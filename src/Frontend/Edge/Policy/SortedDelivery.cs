@@ -31,21 +31,25 @@ internal sealed class SortedDelivery(
         if (wanted.Count == sorted.Copies.Length
             || sorted.Copies.All(static copies => copies is { IsJunk: true, Quarantine: null }))
         {
-            var whole = Part(message, message.Envelope.Recipients, isJunk: wanted.Count == 0);
-            var verdict = await accept(whole, hurry);
-            message.Refusal = whole.Refusal;
-            return verdict;
+            return await CommitAsync(Part(message, message.Envelope.Recipients, isJunk: wanted.Count == 0));
         }
 
         try
         {
             var main = Part(message, [.. wanted.Select(static copies => copies.Recipient)], isJunk: wanted.Count == 0);
-            return await AcceptMixedAsync(main, sorted, whole => accept(whole, hurry));
+            return await AcceptMixedAsync(main, sorted, CommitAsync);
         }
         catch (StoreUnavailableException e)
         {
             MessagesLog.StoreUnavailable(log, e.Message);
             return AcceptVerdict.Unavailable;
+        }
+
+        async ValueTask<AcceptVerdict> CommitAsync(AcceptedMessage part)
+        {
+            var verdict = await accept(part, hurry);
+            message.Refusal = part.Refusal;
+            return verdict;
         }
     }
 
