@@ -240,7 +240,8 @@ public sealed class AccountDirectory : IDisposable
             {
                 expansion.Follow(target.Name, entry.Alias, target.Depth, entry.ActiveMailbox ?? target.Owner);
             }
-            else if (entry.IsAbsent && domain.Relay is not null)
+            else if (entry.IsAbsent && domain.Relay is not null
+                && Policy.RelayTarget.Accepts(target.Address.AsSpan(0, target.Address.LastIndexOf('@'))))
             {
                 expansion.AddElsewhere(target with { IsForRelayDomain = true });
             }

@@ -439,7 +439,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
                 return await _parts.Courier.DeferAsync(rows, routeFailure.Host, routeFailure.Reply);
             }
 
-            return await _parts.Rates.TryTakeAsync(queue.Tenant)
+            return await _parts.Rates.TryTakeAsync(rows[0].Remote!)
                 ? await _parts.Courier.SendAsync(queue, rows, leaving) : SendEnd.TooMany.Instance;
         }
         finally

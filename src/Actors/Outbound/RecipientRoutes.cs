@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Policy;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -141,7 +142,7 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
 
     /// <summary>Returns the address's domain if its unknown recipients go on to a relay host.</summary>
     private async ValueTask<DomainRecord?> FindRelayDomainAsync(SmtpPath path, CancellationToken cancellationToken) =>
-        path is { LocalPart.Length: > 0, Domain: { } name }
+        path is { LocalPart.Length: > 0, Domain: { } name } && RelayTarget.Accepts(path.LocalPart)
         && await directory.FindHostedAsync(name, cancellationToken) is { Relay: not null } domain ? domain : null;
 
     private static RecipientVerdict.Local ToRelayHost(SmtpPath path, TenantId tenant, bool isRelayed) => new([])

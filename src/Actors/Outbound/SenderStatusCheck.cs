@@ -67,11 +67,17 @@ internal sealed class SenderStatusCheck(AccountDirectory directory)
 
     private async ValueTask<RemoteReply?> OfSenderAsync(SpoolRow row)
     {
+        if ((row.Remote!.Marks & SpoolMarks.Relayed) != 0)
+        {
+            // Another server has sent it, whatever domain it names as the sender.
+            return null;
+        }
+
         var sender = row.Envelope.Sender;
         if (row.Envelope.AuthenticatedUser is not { } user)
         {
             // A host in RelayFrom may use any address, so only the tenant of the sender's domain counts.
-            return row.Remote!.ForwardedBy is null && RecipientRoutes.PathOf(sender) is { Domain: { } domain }
+            return row.Remote.ForwardedBy is null && RecipientRoutes.PathOf(sender) is { Domain: { } domain }
                 && await directory.IsTenantSuspendedAsync(domain, CancellationToken.None) ? Suspended : null;
         }
 

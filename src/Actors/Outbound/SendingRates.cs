@@ -49,8 +49,15 @@ internal sealed class SendingRates(
     /// waits a little longer.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<bool> TryTakeAsync(TenantId tenant)
+    public async ValueTask<bool> TryTakeAsync(RemoteCopy copy)
     {
+        if ((copy.Marks & SpoolMarks.Relayed) != 0)
+        {
+            // This is incoming mail. Otherwise anybody could use up the tenant's limit.
+            return true;
+        }
+
+        var tenant = copy.Queue.Tenant;
         var perMinute = policy is null ? options.MessagesPerTenantAndMinute
             : (await policy.GetAsync()).Of(SendingSetting.TenantPerMinute, tenant).Number;
         return limits is null || perMinute == 0

@@ -60,6 +60,12 @@ internal sealed record RelayTarget(ImmutableArray<RelayHost> Hosts, RelayTls Tls
     /// <summary>The stored form, such as "tenant Required old.example.test:25".</summary>
     public string Stored => $"{(IsNamedByHost ? "host" : "tenant")} {Tls} {string.Join(' ', Hosts)}";
 
+    /// <summary>
+    /// Returns false for a local part that names another domain, as in "ann%far.test". A relay host that trusts this
+    /// server would send such mail on, which makes the two an open relay.
+    /// </summary>
+    public static bool Accepts(ReadOnlySpan<char> localPart) => !localPart.ContainsAny('%', '!', '@');
+
     public static RelayTarget FromStored(string text)
     {
         var words = text.Split(' ');

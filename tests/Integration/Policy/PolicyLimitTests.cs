@@ -1,4 +1,7 @@
 using System.Globalization;
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using MailCluster.Testing.Dns;
@@ -6,7 +9,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Policy;
 
-/// <summary>Tests relay loops, silent DNS lists, a full greylist and wrong settings.</summary>
+/// <summary>Tests relay loops, TLS to relay hosts, silent DNS lists, a full greylist and wrong settings.</summary>
 [Trait("Group", "policy")]
 public sealed class PolicyLimitTests
 {
@@ -44,6 +47,57 @@ public sealed class PolicyLimitTests
             settings.Root["Node"]!["Name"] = name;
             hosts.Connect(settings);
             return Node.Start(settings);
+        }
+    }
+
+    [Fact]
+    public void A_relay_host_is_used_only_with_the_tls_that_is_demanded()
+    {
+        using Workplace here = new(), there = new();
+        using OtherHosts hosts = new();
+        using RSA key = RSA.Create(2048);
+        CertificateRequest request = new("CN=right.old.test", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        SubjectAlternativeNameBuilder names = new();
+        names.AddDnsName("right.old.test");
+        request.CertificateExtensions.Add(names.Build());
+        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
+        using X509Certificate2 certificate =
+            request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(30));
+        string file = there.Write("cert.pem", certificate.ExportCertificatePem());
+        NodeSettings old = new(there) { SeedUsers = 2 }, gateway = new(here) { SeedUsers = 1 };
+        old.Root["Node"]!["Name"] = "right.old.test";
+        old.Root["Tls"] = new JsonObject
+        {
+            ["Certificates"] = new JsonArray(new JsonObject
+            {
+                ["CertificateFile"] = file,
+                ["KeyFile"] = there.Write("key.pem", key.ExportPkcs8PrivateKeyPem()),
+            }),
+        };
+        hosts.Connect(gateway);
+        gateway.Root["Outbound"]!["AuthorityFile"] = file;
+        hosts.Dns.Add("right.old.test", "127.0.0.1");
+        hosts.Dns.Add("wrong.old.test", "127.0.0.1");
+        IPEndPoint withoutTls = hosts.AddHost("plain.test");
+        hosts.Listen(withoutTls);
+        using Node first = Node.Start(gateway), second = Node.Start(old);
+        using Dialogue smtp = Dialogue.Smtp(first.Smtp);
+
+        Relay(withoutTls.ToString(), "opportunistic", "250");
+        Relay(withoutTls.ToString(), "required", "451 4.4.1");
+        Relay($"wrong.old.test:{second.Smtp.Port}", "required", "250");
+        Relay($"wrong.old.test:{second.Smtp.Port}", "verified", "451 4.4.1");
+        Relay($"right.old.test:{second.Smtp.Port}", "verified", "250");
+        smtp.Ask("DATA", "354");
+        smtp.Ask("Subject: encrypted\r\n\r\nText\r\n.", "250");
+        Until.True(() => second.Mailbox(2).Count == 1, "the old server has the message");
+
+        void Relay(string host, string tls, string reply)
+        {
+            first.Admin("relay", "set", "example.test", host, "--tls", tls);
+            smtp.Ask("RSET", "250");
+            smtp.Ask("MAIL FROM:<someone@far.test>", "250");
+            smtp.Ask($"RCPT TO:<{Node.User(2)}>", reply);
         }
     }
 

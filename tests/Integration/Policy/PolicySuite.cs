@@ -130,6 +130,47 @@ public abstract class PolicySuite(PolicySite site)
     }
 
     [Fact]
+    public void A_Sieve_rejection_reaches_the_client_if_a_blocked_and_a_wanted_copy_share_a_mailbox()
+    {
+        (string ann, _) = site.AddTenant("rejects");
+        using Workplace workplace = new();
+        site.Api("POST", "aliases", new { address = "postmaster@rejects.test", targets = new[] { ann } });
+        site.First.Admin(
+            "sieve", "put", ann, workplace.Write("script", """require "ereject"; ereject "Not here";"""), "--activate");
+        site.List($"users/{ann}", ann, "block", "pest@far.test");
+
+        string reply = "";
+        Until.True(
+            () => (reply = site.Send(Clean, Far, "From: pest@far.test", [ann, "postmaster@rejects.test"]))[0] != '2',
+            "the script is in force");
+        Starts("550 5.7.1 Not here", reply);
+    }
+
+    [Fact]
+    public void A_relay_domain_passes_on_no_source_routes_and_ignores_the_tenants_sending_controls()
+    {
+        site.AddTenant("gateway");
+        site.AddTenant("stopped");
+        IPEndPoint at = site.Hosts.AddHost("trusting.test");
+        Receiver host = site.Hosts.Listen(at);
+        site.Api("PATCH", "tenants/stopped", new { suspended = true });
+        site.Api("PATCH", "sending/tenants/gateway", new { tenantMessagesPerMinute = "1" });
+        site.Api(
+            "POST", "aliases", new { address = "via@gateway.test", targets = (string[])["x%far.test@gateway.test"] });
+        site.Api("PUT", "domains/gateway.test/relay", new { hosts = new[] { at.ToString() } });
+        Until.True(() => site.Rcpt(Clean, Far, "old@gateway.test")[0] == '2', "the relay is in force");
+
+        Assert.All(
+            ["x%far.test", "far.test!x", "\"x@far.test\"", "via"],
+            local => Starts("550 5.1.1", site.Rcpt(Clean, Far, $"{local}@gateway.test")));
+
+        Assert.All(
+            [Far, Far, Far, Far, Far, "x@stopped.test"],
+            sender => Starts("250", site.Send(Clean, sender, "Subject: in", ["old@gateway.test"])));
+        Until.True(() => host.Taken.Length == 6, "the relay host has all messages");
+    }
+
+    [Fact]
     public void An_allow_entry_counts_only_with_spf_or_dkim_of_the_senders_own_domain()
     {
         (string ann, string bob) = site.AddTenant("allows");
