@@ -125,6 +125,7 @@ public sealed class ArcSealTests(OutgoingNode fixture) : IClassFixture<OutgoingN
         using Workplace workplace = new();
         using OtherHosts hosts = new();
         IPEndPoint at = hosts.AddHost("far.test");
+        hosts.Dns.AddText("arc._domainkey.two.test", Record[..200], Record[200..]);
         NodeSettings settings = new(workplace) { SeedUsers = 0 };
         hosts.Connect(settings);
         (settings.Root["Node"]!["Name"], settings.Gateway["SenderChecks"]) = ("mx2.example.test", "Report");

@@ -81,7 +81,7 @@ public sealed class SourcePoolTests(OutgoingNode fixture) : IClassFixture<Outgoi
         api.Call("PATCH", "sending", new { pool = "shared" });
 
         api.Submit("ann@routed.test", "first@far.test");
-        api.AwaitTrace("ann@routed.test", "4.4.1");
+        api.AwaitTrace("ann@routed.test", "The host refused the connection");
         api.Submit("ann@direct.test", "second@far.test");
 
         Assert.Equal(("ann@direct.test", "127.0.0.31"), (far.Single().Sender, far.Single().Client));

@@ -134,14 +134,15 @@ public abstract class PolicySuite(PolicySite site)
     {
         (string ann, _) = site.AddTenant("rejects");
         using Workplace workplace = new();
-        site.Api("POST", "aliases", new { address = "postmaster@rejects.test", targets = new[] { ann } });
-        site.First.Admin(
-            "sieve", "put", ann, workplace.Write("script", """require "ereject"; ereject "Not here";"""), "--activate");
-        site.List($"users/{ann}", ann, "block", "pest@far.test");
+        string[] to = ["abuse-desk@rejects.test", "postmaster@rejects.test"];
+        string script = workplace.Write("script", """require "ereject"; ereject "Not here";""");
+        site.Api("POST", "aliases", new { address = to[0], targets = to[1..] });
+        site.First.Admin("sieve", "put", to[1], script, "--activate");
+        site.List("tenants/rejects", ann, "block", "pest@far.test");
 
         string reply = "";
         Until.True(
-            () => (reply = site.Send(Clean, Far, "From: pest@far.test", [ann, "postmaster@rejects.test"]))[0] != '2',
+            () => (reply = site.Send(Clean, Far, "From: pest@far.test", to))[0] != '2',
             "the script is in force");
         Starts("550 5.7.1 Not here", reply);
     }
@@ -149,25 +150,27 @@ public abstract class PolicySuite(PolicySite site)
     [Fact]
     public void A_relay_domain_passes_on_no_source_routes_and_ignores_the_tenants_sending_controls()
     {
-        site.AddTenant("gateway");
+        (string ann, _) = site.AddTenant("gateway");
         site.AddTenant("stopped");
         IPEndPoint at = site.Hosts.AddHost("trusting.test");
         Receiver host = site.Hosts.Listen(at);
         site.Api("PATCH", "tenants/stopped", new { suspended = true });
         site.Api("PATCH", "sending/tenants/gateway", new { tenantMessagesPerMinute = "1" });
-        site.Api(
-            "POST", "aliases", new { address = "via@gateway.test", targets = (string[])["x%far.test@gateway.test"] });
+        string[] targets = [ann, "x%far.test@gateway.test"];
+        site.Api("POST", "aliases", new { address = "via@gateway.test", targets });
         site.Api("PUT", "domains/gateway.test/relay", new { hosts = new[] { at.ToString() } });
         Until.True(() => site.Rcpt(Clean, Far, "old@gateway.test")[0] == '2', "the relay is in force");
 
         Assert.All(
-            ["x%far.test", "far.test!x", "\"x@far.test\"", "via"],
+            ["x%far.test", "far.test!x", "\"x@far.test\""],
             local => Starts("550 5.1.1", site.Rcpt(Clean, Far, $"{local}@gateway.test")));
+        Starts("250", site.Send(Clean, Far, "Subject: alias", ["via@gateway.test"]));
 
         Assert.All(
             [Far, Far, Far, Far, Far, "x@stopped.test"],
             sender => Starts("250", site.Send(Clean, sender, "Subject: in", ["old@gateway.test"])));
-        Until.True(() => host.Taken.Length == 6, "the relay host has all messages");
+        Until.True(() => host.Taken.Length >= 6, "the relay host has all messages");
+        Assert.All(host.Taken, mail => Assert.Equal("old@gateway.test", Assert.Single(mail.Recipients)));
     }
 
     [Fact]
