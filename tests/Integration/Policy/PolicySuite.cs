@@ -144,7 +144,7 @@ public abstract class PolicySuite(PolicySite site)
         Until.True(
             () => (reply = site.Send(Clean, Far, "From: pest@far.test", to))[0] != '2',
             "the script is in force");
-        Starts("550 5.7.1 Not here", reply);
+        Assert.StartsWith("550 5.7.1 Not here", reply, StringComparison.Ordinal);
     }
 
     [Fact]
