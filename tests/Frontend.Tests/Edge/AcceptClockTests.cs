@@ -13,6 +13,7 @@ namespace MailCluster.Frontend.Tests.Edge;
 public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
 {
     private static readonly TimeSpan Whole = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly SeededScheduler _scheduler = new(1);
     private readonly CommitBinding _binding = new(new BindingEdge(
@@ -35,7 +36,7 @@ public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
         await BeginCommitAsync();
         Assert.False(_binding.Hurry.IsCancellationRequested);
         _scheduler.Advance(Whole + IdleClock.Resolution);
-        Assert.True(_binding.Hurry.IsCancellationRequested);
+        Assert.True(_binding.Hurry.WaitHandle.WaitOne(Patience));
         _scheduler.Advance(TimeSpan.FromHours(1));
         Assert.False(_client.IsAborted);
         Assert.False(_client.Ended.IsCompleted);
@@ -61,11 +62,11 @@ public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
         await BeginCommitAsync();
         var first = _binding.Hurry;
         _clock.RequestDrain();
-        Assert.True(first.IsCancellationRequested);
+        Assert.True(first.WaitHandle.WaitOne(Patience));
         _binding.Commit.SetResult("250\r\n");
         Assert.Equal("250\r\n", await _client.ReadAsync());
 
-        await _client.SendAsync("commit\r\n");
+        await SendCommitAsync();
         Assert.True(_binding.Hurry.IsCancellationRequested);
     }
 
@@ -83,6 +84,14 @@ public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
     private async Task BeginCommitAsync()
     {
         Assert.Equal(CommitBinding.Greeting, await _client.ReadAsync());
+        await SendCommitAsync();
+    }
+
+    /// <summary>The session may still be sending its last reply on another thread, and read the line later.</summary>
+    private async Task SendCommitAsync()
+    {
+        var token = TestContext.Current.CancellationToken;
         await _client.SendAsync("commit\r\n");
+        await _binding.Begun.Reader.ReadAsync(token).AsTask().WaitAsync(Patience, token);
     }
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using System.Threading.Channels;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Sessions;
@@ -20,6 +21,9 @@ internal sealed record CommitBinding(BindingEdge Edge) : MailBinding(Edge)
 
     /// <summary>The result of the commit in progress.</summary>
     public TaskCompletionSource<string> Commit { get; private set; } = new();
+
+    /// <summary>Receives an item for each commit that begins.</summary>
+    public Channel<bool> Begun { get; } = Channel.CreateUnbounded<bool>();
 
     public CancellationToken Hurry { get; private set; }
 
@@ -70,8 +74,9 @@ internal sealed record CommitBinding(BindingEdge Edge) : MailBinding(Edge)
                 hurry =>
                 {
                     binding.Hurry = hurry;
-                    binding.Commit = new();
-                    return new ValueTask<string>(binding.Commit.Task);
+                    var commit = binding.Commit = new();
+                    binding.Begun.Writer.TryWrite(true);
+                    return new ValueTask<string>(commit.Task);
                 },
                 Say);
             return true;
