@@ -82,4 +82,7 @@ internal sealed record FilteredMessage(
 /// <summary>The mailbox for which scripts run.</summary>
 /// <param name="Address">The user's own address.</param>
 /// <param name="Scripts">The active scripts of the host, the tenant and the user, in this order.</param>
-internal sealed record FilteredMailbox(MailboxId Id, TenantId Tenant, string Address, SieveScript[] Scripts);
+internal sealed record FilteredMailbox(MailboxId Id, TenantId Tenant, string Address, SieveScript[] Scripts)
+{
+    public HeavyWork.Share Share => new(Tenant, Id);
+}

@@ -73,13 +73,13 @@ internal sealed class ScriptCache : IDisposable
     }
 
     /// <summary>Returns the owner's active script, or null. Call <see cref="LoadAsync"/> first.</summary>
-    public ValueTask<SieveScript?> FindActiveAsync(SieveOwner owner) =>
-        _owners.ContainsKey(owner) ? FindAsync(owner, "", isHeavy: false) : default;
+    public ValueTask<SieveScript?> FindActiveAsync(SieveOwner owner, HeavyWork.Share share) =>
+        _owners.ContainsKey(owner) ? FindAsync(owner, "", share) : default;
 
     /// <param name="name">Empty for the active script.</param>
-    /// <param name="isHeavy">True if the caller is heavy work already, and so must not wait for a turn.</param>
+    /// <param name="share">Null if the caller is heavy work already, and so must not wait for a turn.</param>
     /// <exception cref="Storage.StoreUnavailableException">The store is unavailable.</exception>
-    public ValueTask<SieveScript?> FindAsync(SieveOwner owner, string name, bool isHeavy)
+    public ValueTask<SieveScript?> FindAsync(SieveOwner owner, string name, HeavyWork.Share? share)
     {
         lock (_gate)
         {
@@ -89,7 +89,7 @@ internal sealed class ScriptCache : IDisposable
             }
         }
 
-        return ReadAsync(owner, name, isHeavy);
+        return ReadAsync(owner, name, share);
     }
 
     /// <summary>A stored script that no longer compiles becomes one that fails with that error when it runs.</summary>
@@ -97,13 +97,13 @@ internal sealed class ScriptCache : IDisposable
         SieveScript.Compile(stored.Name, level, stored.Content, out var error)
         ?? new(stored.Name, level, [new("error", error!.Line, [], []) { Fault = error.Message }], [], 0);
 
-    private async ValueTask<SieveScript?> ReadAsync(SieveOwner owner, string name, bool isHeavy)
+    private async ValueTask<SieveScript?> ReadAsync(SieveOwner owner, string name, HeavyWork.Share? share)
     {
         var version = Volatile.Read(ref _version);
         var stored = await _store.FindAsync(owner, name.Length == 0 ? null : name);
         var script = stored is null ? null
-            : isHeavy || stored.Content.Length <= QuickBytesMax ? Compile(stored, owner.Level)
-            : await _heavy.RunAsync(() => new ValueTask<SieveScript>(Compile(stored, owner.Level)));
+            : share is null || stored.Content.Length <= QuickBytesMax ? Compile(stored, owner.Level)
+            : await _heavy.RunAsync(share.Value, () => new ValueTask<SieveScript>(Compile(stored, owner.Level)));
         var weight = WeightPerScript + ((long)WeightPerByte * (stored?.Content.Length ?? 0))
             + ((long)WeightPerPattern * (script?.Patterns ?? 0));
         lock (_gate)

@@ -47,9 +47,10 @@ internal sealed class ScriptRunner(
 
         var domain = user.Address[(user.Address.LastIndexOf('@') + 1)..];
         var tenant = await directory.FindTenantAsync(domain, CancellationToken.None) ?? default;
-        var ofHost = await scripts.FindActiveAsync(SieveOwner.Host);
-        var ofTenant = await scripts.FindActiveAsync(SieveOwner.Of(tenant));
-        var own = await scripts.FindActiveAsync(SieveOwner.Of(mailbox));
+        var share = new HeavyWork.Share(tenant, mailbox);
+        var ofHost = await scripts.FindActiveAsync(SieveOwner.Host, share);
+        var ofTenant = await scripts.FindActiveAsync(SieveOwner.Of(tenant), share);
+        var own = await scripts.FindActiveAsync(SieveOwner.Of(mailbox), share);
         return (ofHost ?? ofTenant ?? own) is null ? null : new(
             mailbox, tenant, user.Address,
             (ofHost ?? ofTenant) is null ? [own!] : [.. new[] { ofHost, ofTenant, own }.OfType<SieveScript>()]);
@@ -67,8 +68,10 @@ internal sealed class ScriptRunner(
     }
 
     private ValueTask<SieveResult?> RunHeavyAsync(
-        FilteredMailbox mailbox, FilteredMessage message, string recipient, RunEffort effort) => heavy.RunAsync(() =>
-        RunAsync(mailbox, message, NewInput(mailbox, message, recipient, SieveLimits.Work), effort, isQuick: false));
+        FilteredMailbox mailbox, FilteredMessage message, string recipient, RunEffort effort) => heavy.RunAsync(
+        mailbox.Share,
+        () => RunAsync(
+            mailbox, message, NewInput(mailbox, message, recipient, SieveLimits.Work), effort, isQuick: false));
 
     private SieveInput NewInput(FilteredMailbox mailbox, FilteredMessage message, string recipient, long work) =>
         new(message.Header, message.Stored.WireOctets, message.Sender, recipient, time.GetLocalNow())
@@ -114,7 +117,8 @@ internal sealed class ScriptRunner(
                     input.Folders = await folders.ListAsync(mailbox.Id);
                     break;
                 case SieveNeed.Script included:
-                    input.Scripts[included] = await FindIncludedAsync(mailbox, included, isHeavy: !isQuick);
+                    input.Scripts[included] =
+                        await FindIncludedAsync(mailbox, included, isQuick ? mailbox.Share : null);
                     break;
             }
         }
@@ -124,14 +128,14 @@ internal sealed class ScriptRunner(
 
     /// <summary>":global" names a script of the tenant or, failing that, of the host (RFC 6609 §3.2).</summary>
     private async ValueTask<SieveScript?> FindIncludedAsync(
-        FilteredMailbox mailbox, SieveNeed.Script included, bool isHeavy) =>
+        FilteredMailbox mailbox, SieveNeed.Script included, HeavyWork.Share? share) =>
         !SieveScript.IsName(included.Name) ? null : included switch
         {
-            { From: SieveLevel.Host } => await scripts.FindAsync(SieveOwner.Host, included.Name, isHeavy),
+            { From: SieveLevel.Host } => await scripts.FindAsync(SieveOwner.Host, included.Name, share),
             { From: SieveLevel.User, IsGlobal: false } =>
-                await scripts.FindAsync(SieveOwner.Of(mailbox.Id), included.Name, isHeavy),
-            _ => await scripts.FindAsync(SieveOwner.Of(mailbox.Tenant), included.Name, isHeavy)
-                ?? (included.IsGlobal ? await scripts.FindAsync(SieveOwner.Host, included.Name, isHeavy) : null),
+                await scripts.FindAsync(SieveOwner.Of(mailbox.Id), included.Name, share),
+            _ => await scripts.FindAsync(SieveOwner.Of(mailbox.Tenant), included.Name, share)
+                ?? (included.IsGlobal ? await scripts.FindAsync(SieveOwner.Host, included.Name, share) : null),
         };
 }
 
