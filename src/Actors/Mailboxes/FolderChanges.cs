@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -30,7 +31,7 @@ internal sealed record FolderDecision(
 /// the folder.
 /// </summary>
 /// <param name="unlistedOctets">The size of INBOX if its message list was not loaded, otherwise null.</param>
-internal sealed class FolderChanges(MailboxState state, FolderBook book, long? unlistedOctets)
+internal sealed class FolderChanges(MailboxState state, FolderBook book, long? unlistedOctets, KnownFolders names)
 {
     private static readonly FolderDecision Conflict = new(new MailboxChanged(ChangeOutcome.Conflict));
     private static readonly FolderDecision Limit = new(new MailboxChanged(ChangeOutcome.LimitReached));
@@ -45,14 +46,21 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
 
     public ImmutableArray<string> Keywords => book.Keywords;
 
-    public static FolderChanges Of(MailboxState state, MailboxImage image) => new(state, new FolderBook(
-        [.. image.Folders.Select(static folder => new FolderPlace(
-            folder.Folder, folder.UidValidity, folder.UidNext, folder.Octets, folder.SpecialUse))],
-        image.Keywords, image.NextFolder, image.NextUidValidity, image.UnusedKeywords)
+    public static FolderChanges Of(MailboxState state, MailboxImage image, KnownFolders names)
+    {
+        names.Loaded(state.Mailbox);
+        var book = new FolderBook(
+            [.. image.Folders.Select(static folder => new FolderPlace(
+                folder.Folder, folder.UidValidity, folder.UidNext, folder.Octets, folder.SpecialUse))],
+            image.Keywords, image.NextFolder, image.NextUidValidity, image.UnusedKeywords)
         {
             UnusedMoreKeywords = image.UnusedMoreKeywords,
-        },
-        image.IsInboxListed ? null : image.Folders.First(static folder => folder.Folder == FolderId.Inbox).Octets);
+        };
+        return new(
+            state, book,
+            image.IsInboxListed ? null : image.Folders.First(static folder => folder.Folder == FolderId.Inbox).Octets,
+            names);
+    }
 
     /// <summary>As <see cref="FolderBook.Junk"/>.</summary>
     public FolderPlace? Junk => book.Junk;
@@ -94,9 +102,9 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
         MailboxChange.Import import => Import(import, bodies, now),
         MailboxChange.EndImport end => End(end, now),
         MailboxChange.CreateFolders create => Create(create, now),
-        MailboxChange.RenameFolders rename => Of(
-            [.. rename.Folders.Select(each => new StoreOperation.RenameFolder(state.Mailbox, each.Folder, each.Name))]),
-        MailboxChange.DeleteFolder delete => Delete(delete.Folder),
+        MailboxChange.RenameFolders rename => ChangingNames(Of([.. rename.Folders.Select(
+            each => new StoreOperation.RenameFolder(state.Mailbox, each.Folder, each.Name))])),
+        MailboxChange.DeleteFolder delete => ChangingNames(Delete(delete.Folder)),
         MailboxChange.Subscribe subscribe => Of(
             [.. subscribe.Names.Select(name => new StoreOperation.Subscribe(
                 state.Mailbox, name, subscribe.IsSubscribed))]),
@@ -106,6 +114,12 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
 
     private static FolderDecision Of(ImmutableArray<StoreOperation> operations) =>
         new(new MailboxChanged(ChangeOutcome.Done), operations);
+
+    private FolderDecision ChangingNames(FolderDecision decision)
+    {
+        names.BeginChange(state.Mailbox);
+        return decision with { Then = decision.Then + (() => names.EndChange(state.Mailbox)) };
+    }
 
     private ModSeq NextModSeq => new(state.ModSeq.Value + 1);
 

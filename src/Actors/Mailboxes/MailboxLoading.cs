@@ -80,7 +80,8 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxDependencies part
             mailbox, image.LastNumber, image.ModSeq, image.Folders.First(IsInbox).UidNext, image.Inbox,
             image.ForeignUniqueIds, image.TakenNumbers.AsSpan());
         var watch = new QuotaWatch(mailbox, parts.Notices, quota, image.IsWarned);
-        var ledger = new MailboxLedger(state, FolderChanges.Of(state, image), watch, home, parts, participant);
+        var folders = FolderChanges.Of(state, image, parts.KnownFolders);
+        var ledger = new MailboxLedger(state, folders, watch, home, parts, participant);
         ledger.Begin(image);
         return ledger;
     }

@@ -54,6 +54,8 @@ public sealed class MailboxRegion
     /// <summary>Change notifications for the mailboxes that this node owns.</summary>
     internal MailboxNotifications News => _parts.News;
 
+    internal Folders.KnownFolders KnownFolders => _parts.KnownFolders;
+
     internal IShardHomes Homes => _parts.Homes;
 
     internal TimeProvider Time => _parts.Time;
@@ -156,6 +158,8 @@ internal sealed record MailboxDependencies(
     private const int SubscriptionsMax = 100_000;
 
     public MailboxNotifications News { get; } = new();
+
+    public Folders.KnownFolders KnownFolders { get; } = new(Homes);
 
     public ActorsMetrics ActorsMetrics { get; } = NodeSetup.Of(Shards.System).Metrics;
 

@@ -63,9 +63,9 @@ internal sealed class FolderTargets(OpenFolders folders)
 
         var name = FolderName.Normalize(action.Folder);
         if (action.SpecialUse is null && FolderName.IsValid(name)
-            && (await folders.FindAsync(mailbox, name, CancellationToken.None))?.Find(name) is { } named)
+            && await FindIdAsync(mailbox, name, mayBeRemembered: !mayCreate) is { } named)
         {
-            return new(named.Id, named.Name);
+            return new(named, name);
         }
 
         var existing = await ListStoredAsync(mailbox);
@@ -125,6 +125,11 @@ internal sealed class FolderTargets(OpenFolders folders)
         return !creates ? new([], [], []) : new(
             [], [.. existing.MissingFor(name).Select(each => new NewFolder(each, each == name ? use : null))], [name]);
     }
+
+    /// <summary>The spool takes over when a mailbox refuses a folder, so it must read the store.</summary>
+    private async ValueTask<FolderId?> FindIdAsync(MailboxId mailbox, string name, bool mayBeRemembered) =>
+        mayBeRemembered ? await folders.FindIdAsync(mailbox, name)
+        : (await folders.FindAsync(mailbox, name, CancellationToken.None))?.Find(name)?.Id;
 
     /// <summary>A mailbox that does not exist, as in the test of a tenant's script, looks like a new one.</summary>
     private async ValueTask<MailboxFolders> ListStoredAsync(MailboxId mailbox) =>

@@ -63,6 +63,10 @@ public sealed partial class OpenFolders : IDisposable
         MailboxId mailbox, string name, CancellationToken cancellationToken) =>
         _store.FindAsync(mailbox, name, cancellationToken);
 
+    /// <inheritdoc cref="KnownFolders.FindAsync"/>
+    internal ValueTask<FolderId?> FindIdAsync(MailboxId mailbox, string name) =>
+        _region.KnownFolders.FindAsync(_store, mailbox, name);
+
     /// <inheritdoc cref="IFolderStore.CountAsync"/>
     public async ValueTask<FolderCounts> CountAsync(
         MailboxId mailbox, FolderRow folder, CancellationToken cancellationToken)
