@@ -41,6 +41,9 @@ internal sealed class FilterPlan(SpoolRow row, FilteredMailbox mailbox, Filtered
     /// <summary>Set if an action that replaces the implicit keep was not carried out.</summary>
     public bool MustKeep { get; set; }
 
+    /// <summary>With <see cref="MustKeep"/>: the message goes to the junk folder, although it is not junk.</summary>
+    public bool IsUnwanted { get; set; }
+
     public bool IsRejected => Report.Effects.Contains(SieveEffect.Rejected);
 
     public TraceKind Kind => IsRejected ? TraceKind.Returned

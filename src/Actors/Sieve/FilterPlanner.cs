@@ -1,5 +1,6 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Actors.Sieve;
@@ -12,6 +13,7 @@ internal sealed class FilterPlanner(
     FolderTargets folders, MailboxQuotas quotas, EditedBodies edited, Redirects redirects, OutgoingActions outgoing)
 {
     private static readonly SieveAction.Store s_keep = new("INBOX", [], null) { IsKeep = true };
+    private static readonly SieveAction.Store s_junk = new("INBOX", [], null) { SpecialUse = SpecialUses.Junk };
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask FillAsync(FilterPlan plan, SieveResult result)
@@ -55,7 +57,7 @@ internal sealed class FilterPlanner(
     {
         var (mailbox, isJunk) = (plan.Mailbox.Id, plan.Message.IsJunk);
         var targets = new List<(FolderTarget Target, SieveAction.Store Action)>();
-        foreach (var store in plan.MustKeep && stores.Count == 0 ? [s_keep] : stores)
+        foreach (var store in plan.MustKeep && stores.Count == 0 ? [plan.IsUnwanted ? s_junk : s_keep] : stores)
         {
             var target = await folders.FindAsync(mailbox, store, isJunk, mayCreate: true);
             if (target.Problem is { } problem)

@@ -18,6 +18,17 @@ internal sealed record FilteredMessage(
 
     public bool IsJunk => (Stored.Traits & MessageTraits.Junk) != 0;
 
+    /// <summary>
+    /// True if our own SPF check of the sender gave "fail" or "softfail". Our field is above the sender's, begins with
+    /// SPF, and has a line for ARC, which tells it from a milter's.
+    /// </summary>
+    public bool FailsSpf => (Stored.Traits & MessageTraits.SenderChecked) != 0
+        && Header.Fields.Where(static one => one.Is("Authentication-Results"))
+            .Select(static one => one.Written.Split(';', 2, StringSplitOptions.TrimEntries)[^1])
+            .FirstOrDefault(static results => results.StartsWith("spf=", StringComparison.Ordinal)
+                && results.Contains("\tarc=", StringComparison.Ordinal))
+            ?.Split([' ', '\t', ';'], 2)[0] is "spf=fail" or "spf=softfail";
+
     public bool IsWhole => Beginning.Length >= Stored.Octets;
 
     /// <summary>The decoded body, once a script has needed it.</summary>

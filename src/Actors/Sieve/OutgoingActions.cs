@@ -88,6 +88,14 @@ internal sealed class OutgoingActions(
             return;
         }
 
+        // The address may be forged, and its owner would get the bounce (RFC 5429 §2.1).
+        if (plan.Message.Sender.Length > 0 && plan.Message.FailsSpf)
+        {
+            (plan.MustKeep, plan.IsUnwanted) = (true, true);
+            plan.Report.Add(SieveEffect.Skipped, "not bounced: the sender failed SPF");
+            return;
+        }
+
         var reason = ForeignText.OneLine(action.Reason.ReplaceLineEndings(" ")).Trim();
         var reply =
             new RemoteReply(0, "5.7.1", reason.Length == 0 ? DefaultRejection : $"{DefaultRejection}: {reason}");

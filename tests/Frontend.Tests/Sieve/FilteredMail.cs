@@ -6,9 +6,11 @@ using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Frontend.Tests.Management;
+using MailCluster.Remote.Origin;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using Xunit;
+using HeaderField = MailCluster.Frontend.Edge.Inspection.HeaderField;
 
 namespace MailCluster.Frontend.Tests.Sieve;
 
@@ -55,7 +57,8 @@ internal sealed class FilteredMail(ManagedNode node, string domain)
 
     /// <returns>The reply to the message. When it returns, the local deliveries that it caused have ended.</returns>
     public async Task<string> SendAsync(
-        string to, string subject, string header = "", string body = "text", bool isJunk = false, string from = "di@@")
+        string to, string subject, string header = "", string body = "text", bool isJunk = false, string from = "di@@",
+        OriginResult? spf = null)
     {
         var options = node.Running.Node.Options.Smtp.Bindings[0] with
         {
@@ -63,7 +66,10 @@ internal sealed class FilteredMail(ManagedNode node, string domain)
         };
         var binding = EdgeEndpoints.Smtp(
             options, "mx.example.test", node.Service<SaslOffer>(), canTls: false, canSend: true);
-        var client = new PipeClient(node.Running, binding with { Inspectors = [new Judge(isJunk)] });
+        var client = new PipeClient(node.Running, binding with
+        {
+            Inspectors = [new Judge(isJunk, spf)], AuthservId = spf is null ? null : "mx.example.test",
+        });
         await client.ReadAsync();
         await client.SendAsync("EHLO client\r\n");
         await client.ReadRepliesAsync(1);
@@ -121,10 +127,20 @@ internal sealed class FilteredMail(ManagedNode node, string domain)
 
     private string Fill(string text) => text.Replace("@@", $"@{domain}", StringComparison.Ordinal);
 
-    private sealed class Judge(bool isJunk) : IMessageInspector
+    private sealed class Judge(bool isJunk, OriginResult? spf) : IMessageInspector
     {
         public ValueTask<InspectionVerdict> InspectAsync(
             ArrivedMessage message, CancellationToken cancellationToken) =>
-            ValueTask.FromResult<InspectionVerdict>(new InspectionVerdict.Pass { IsJunk = isJunk });
+            ValueTask.FromResult<InspectionVerdict>(new InspectionVerdict.Pass
+            {
+                IsJunk = isJunk, Fields = spf is { } result ? [FieldOf(result)] : [],
+            });
+
+        private static HeaderField FieldOf(OriginResult result)
+        {
+            var field = Encoding.ASCII.GetString(ResultsField.Write(
+                "mx.example.test", [new(OriginMethod.Spf, result, "why", []), new(OriginMethod.Arc, default, "", [])]));
+            return new("Authentication-Results", field.Split(':', 2)[1].TrimEnd());
+        }
     }
 }

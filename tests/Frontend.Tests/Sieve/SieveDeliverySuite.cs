@@ -1,5 +1,8 @@
+using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Tests.Management;
+using MailCluster.Remote.Origin;
+using MailCluster.Shared.Mailboxes.Folders;
 using MimeKit;
 using Xunit;
 
@@ -200,6 +203,52 @@ public abstract class SieveDeliverySuite(ManagedNode node)
         await mail.AssertHasAsync("bob", "INBOX: both");
         await mail.AssertHasAsync("di", "INBOX: Not delivered: both", "INBOX: Not delivered: umlaut");
         Assert.Contains("für mich", Parse((await mail.ReadAsync("di"))[1]).TextBody, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_rejected_message_goes_to_the_junk_folder_and_is_not_bounced_if_its_sender_failed_SPF()
+    {
+        var mail = await FilteredMail.NewAsync(node);
+        await mail.UseAsync("ann", "reject \"No\";");
+        const string Claim = "Authentication-Results: other.test;\r\n\tspf=fail;\r\n\tarc=none\r\n";
+
+        Assert.StartsWith("550", await mail.SendAsync("ann", "one", spf: OriginResult.Fail), StringComparison.Ordinal);
+        await mail.SendAsync("ann bob", "fail", spf: OriginResult.Fail);
+        await mail.SendAsync("ann bob", "soft", spf: OriginResult.SoftFail);
+        await mail.SendAsync("ann bob", "pass", Claim, spf: OriginResult.Pass);
+        await mail.SendAsync("ann bob", "unchecked", Claim);
+
+        await mail.AssertHasAsync("ann", "Junk: fail", "Junk: soft");
+        await mail.AssertHasAsync("di", "INBOX: Not delivered: pass", "INBOX: Not delivered: unchecked");
+        await mail.AssertTracedAsync("ann", "sieve: not bounced: the sender failed SPF; filed into \"Junk\"");
+    }
+
+    [Fact]
+    public async Task A_folder_is_remembered_until_it_is_renamed_or_deleted()
+    {
+        var mail = await FilteredMail.NewAsync(node);
+        var (store, folders) = (node.Running.Node.Store, node.Service<OpenFolders>());
+        var ann = (await store.Directory.FindAccountAsync("ann", mail.Domain, Cancelled))!.Id.Mailbox;
+        await mail.UseAsync("ann", "fileinto :create \"Bills\";");
+        await mail.SendAsync("ann", "created");
+        await mail.SendAsync("ann", "found");
+        var bills = await IdAsync("Bills");
+
+        // Only a delivery without a query can miss a change that bypasses the mailbox.
+        await node.SqlAsync("UPDATE folder SET name = 'Hidden' WHERE mailbox = $1 AND name = 'Bills'", ann.Value);
+        await mail.SendAsync("ann", "remembered");
+        await folders.ChangeAsync(ann, new MailboxChange.RenameFolders([(bills, "Old")]), []);
+        await mail.SendAsync("ann", "renamed");
+        await mail.SendAsync("ann", "again");
+        string[] old = ["Old: created", "Old: found", "Old: remembered"];
+        await mail.AssertHasAsync("ann", [.. old, "Bills: renamed", "Bills: again"]);
+
+        await folders.ChangeAsync(ann, new MailboxChange.DeleteFolder(await IdAsync("Bills")), []);
+        await mail.SendAsync("ann", "deleted");
+        await mail.AssertHasAsync("ann", [.. old, "Bills: deleted"]);
+
+        async Task<Shared.FolderId> IdAsync(string name) =>
+            (await folders.ListAsync(ann, withCounts: false, Cancelled))!.Find(name)!.Id;
     }
 
     [Fact]
