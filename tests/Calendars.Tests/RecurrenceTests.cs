@@ -199,6 +199,22 @@ public sealed class RecurrenceTests
         }
     }
 
+    [Theory]
+    [InlineData("20260105T230000Z", "20260106T230000Z", "20260108T230000Z")]
+    [InlineData("20260105T183000Z", "20260106T183000Z", "20260108T183000Z")]
+    [InlineData("20260105T110000Z", "20260106T110000Z", "20260108T110000Z")]
+    [InlineData("20260106T100000Z", "20260107T100000Z", "20260109T100000Z")]
+    [InlineData("20260106T000000Z", "20260107T000000Z", "20260109T235959Z")]
+    [InlineData("20260106T230000", "20260107T230000", "20260109T225959Z")]
+    public void An_all_day_series_reads_local_midnight_in_UTC_as_that_day(string excluded, string moved, string until)
+    {
+        var calendar = Parse(
+            Event($"DTSTART;VALUE=DATE:20260105|RRULE:FREQ=DAILY;UNTIL={until}|EXDATE:{excluded}"),
+            Event($"RECURRENCE-ID:{moved}|DTSTART;VALUE=DATE:20260120"));
+
+        Assert.Equal("0105T0000 0108T0000 0109T0000 0120T0000", Starts(calendar, TimeRange.All));
+    }
+
     private static List<DateTime> LocalStarts(CalendarObject calendar, TimeRange range) =>
     [
         .. calendar.Instances(calendar.Master!, range)

@@ -7,6 +7,13 @@ internal readonly record struct CalendarTime(DateTime Local, bool IsDate, bool I
 {
     public bool IsFloating => !IsUtc && ZoneId is null;
 
+    /// <summary>
+    /// The day that this value names in an all-day series. Some clients write its local midnight in UTC, which is on
+    /// the previous day east of Greenwich. The zone is unknown, so offsets from -10 to +13 hours are assumed.
+    /// </summary>
+    public DateTime Day => IsUtc && Local is { Hour: >= 11, Minute: 0 or 15 or 30 or 45, Second: 0 }
+        ? AddDays(Local, 1).Date : Local.Date;
+
     public static CalendarTime Utc(DateTime time) => new(time, false, true, null);
 
     public static CalendarTime? From(ContentLine? line) =>

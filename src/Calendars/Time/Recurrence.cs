@@ -79,7 +79,7 @@ internal sealed class Recurrence
         var (seen, excludedDays) = (new HashSet<DateTime>(), new HashSet<DateTime>());
         foreach (var (time, _) in Dates(master, "EXDATE"))
         {
-            _ = time.IsDate || start.IsDate ? excludedDays.Add(time.Local.Date) : seen.Add(Utc(time, start));
+            _ = time.IsDate || start.IsDate ? excludedDays.Add(time.Day) : seen.Add(Utc(time, start));
         }
 
         var hasExclusionRule = master.Line("EXRULE") is not null;
@@ -124,7 +124,7 @@ internal sealed class Recurrence
 
     /// <summary>Gives a date or a floating time the form of the series' start, as some clients expect.</summary>
     public static CalendarTime InSeries(CalendarTime time, CalendarTime start) =>
-        start.IsDate ? start with { Local = time.Local.Date }
+        start.IsDate ? start with { Local = time.Day }
         : time.IsDate ? start with { Local = time.Local + start.Local.TimeOfDay }
         : time.IsFloating ? start with { Local = time.Local }
         : time;
@@ -139,7 +139,8 @@ internal sealed class Recurrence
             {
                 null => to,
                 { IsDate: true } date => CalendarTime.Add(date.Local, TimeSpan.FromSeconds(86399)),
-                { IsUtc: true } utc when !start.IsDate => _calendar.ZoneOf(start).ToLocal(utc.Local),
+                { IsUtc: true } utc when start.IsDate => utc.Day,
+                { IsUtc: true } utc => _calendar.ZoneOf(start).ToLocal(utc.Local),
                 { } local => local.Local,
             };
             foreach (var time in rule.Between(start, from, until < to ? until : to, _budget, name == "RRULE"))
