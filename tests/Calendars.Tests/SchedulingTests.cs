@@ -62,6 +62,26 @@ public sealed class SchedulingTests
     }
 
     [Fact]
+    public void Replies_for_the_series_and_for_an_instance_are_ordered_separately()
+    {
+        const string Instance = "RECURRENCE-ID:20260112T090000Z|";
+        Assert.Equal(SchedulingResult.Applied, Reply(First, 5, "ACCEPTED"));
+        Assert.Equal(SchedulingResult.Applied, Reply(Second, 5, "ACCEPTED"));
+
+        Assert.Equal(SchedulingResult.Applied, Reply(First, 3, "DECLINED", Instance));
+        Assert.Equal(SchedulingResult.Applied, Reply(Second, 3, "TENTATIVE", Instance));
+        Assert.Empty(Edit(Host, meeting => meeting.Items[_secondWeek]
+            .Edit("ATTENDEE", line => line.WithoutServerParameters())));
+        Assert.Equal(SchedulingResult.Outdated, Reply(First, 2, "TENTATIVE", Instance));
+        Assert.Equal(SchedulingResult.Outdated, Reply(First, 4, "TENTATIVE"));
+        Assert.Equal(("ACCEPTED ACCEPTED", "DECLINED TENTATIVE"), (Answers(Host), Answers(Host, _secondWeek)));
+
+        SchedulingResult Reply(string from, int day, string answer, string id = "") => Receive(Host, from, Calendar(
+            "METHOD:REPLY",
+            Event($"DTSTAMP:2026010{day}T000000Z|{id}{Organizer}|ATTENDEE;PARTSTAT={answer}:mailto:{from}")));
+    }
+
+    [Fact]
     public void A_late_message_about_one_instance_does_not_undo_a_newer_series()
     {
         var cancelled = Edit(Host, meeting => meeting.Master!.Add("EXDATE", "20260119T090000Z"));

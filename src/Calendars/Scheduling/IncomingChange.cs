@@ -285,9 +285,10 @@ internal sealed class IncomingChange(
             var id = IdIn(meeting, written, item);
             var (known, reply) = (meeting.Find(id), item.Attendee(sender));
             var line = reply is null ? null : known?.Attendee(reply.Address);
+            var last = id == Meeting.MasterId ? line?.ReceivedStamp : line?.InstanceStamp;
             var refusal = known is null ? _unknown
                 : line is null ? Unauthorized("the sender is not the attendee concerned")
-                : item.Sequence < known.Sequence || item.Stamp < line.ReceivedStamp ? _outdated
+                : item.Sequence < known.Sequence || item.Stamp < last ? _outdated
                 : null;
             if (refusal is not null)
             {
@@ -308,7 +309,9 @@ internal sealed class IncomingChange(
             {
                 target.Edit("ATTENDEE", other => other.Address != reply!.Address ? other : other.WithAnswer(answer)
                     .WithParameter("RSVP", null).WithParameter(ScheduleStatus, status)
-                    .WithParameter(Received, StampOf(item)));
+                    .WithParameter(Received, StampOf(item)).WithParameter(
+                        ReceivedForInstance,
+                        id == Meeting.MasterId ? other.Parameter(ReceivedForInstance) : StampOf(item)));
             }
 
             outcome = Applied(meeting, $"reply {answer} recorded") with { OnlyAnswers = true };

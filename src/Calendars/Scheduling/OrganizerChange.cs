@@ -95,7 +95,8 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
 
             return line.WithAnswer(answer).WithParameter(ForceSend, null)
                 .WithParameter(ScheduleStatus, old?.Parameter(ScheduleStatus))
-                .WithParameter(Received, moved ? null : old?.Parameter(Received));
+                .WithParameter(Received, moved ? null : old?.Parameter(Received))
+                .WithParameter(ReceivedForInstance, moved ? null : old?.Parameter(ReceivedForInstance));
         });
         if (stored is not null)
         {

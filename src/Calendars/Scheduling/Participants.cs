@@ -15,6 +15,12 @@ internal static class Participants
     /// </summary>
     public const string Received = "X-RECEIVED-DTSTAMP";
 
+    /// <summary>
+    /// The DTSTAMP of an attendee's last reply for this very instance. <see cref="Received"/> may have come from a
+    /// reply for the series, which has another RECURRENCE-ID and so does not outdate it (RFC 5546 §2.1.5).
+    /// </summary>
+    public const string ReceivedForInstance = "X-RECEIVED-INSTANCE-DTSTAMP";
+
     private const string Principals = "/principals/";
 
     extension(ContentLine line)
@@ -40,12 +46,15 @@ internal static class Participants
 
         public DateTime? ReceivedStamp => CalendarTime.Parse(line.Parameter(Received))?.Local;
 
+        public DateTime? InstanceStamp => CalendarTime.Parse(line.Parameter(ReceivedForInstance))?.Local;
+
         public ContentLine WithAnswer(string answer) =>
             line.Answer == answer ? line : line.WithParameter("PARTSTAT", answer);
 
         /// <summary>Removes the parameters that must not occur in a message (RFC 6638 §7).</summary>
         public ContentLine WithoutServerParameters() => line.WithParameter("SCHEDULE-AGENT", null)
-            .WithParameter(ScheduleStatus, null).WithParameter(ForceSend, null).WithParameter(Received, null);
+            .WithParameter(ScheduleStatus, null).WithParameter(ForceSend, null).WithParameter(Received, null)
+            .WithParameter(ReceivedForInstance, null);
     }
 
     extension(Component item)
