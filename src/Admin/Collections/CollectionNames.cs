@@ -7,6 +7,15 @@ internal static class CollectionNames
 {
     public const int DisplayNameLengthMax = 200;
 
+    /// <summary>Latin letters and their ASCII forms. The program runs without ICU, which could derive them.</summary>
+    private static readonly (string Letters, string Ascii)[] s_latin =
+    [
+        ("àáâãäåāăąạảấầẩẫậắằẳẵặ", "a"), ("æ", "ae"), ("çćĉċč", "c"), ("ďðđ", "d"), ("èéêëēĕėęěẹẻẽếềểễệ", "e"),
+        ("ĝğġģ", "g"), ("ĥħ", "h"), ("ìíîïĩīĭįỉịıİ", "i"), ("ĵ", "j"), ("ķ", "k"), ("ĺļľł", "l"), ("ñńņň", "n"),
+        ("òóôõöōŏőơọỏốồổỗộớờởỡợø", "o"), ("œ", "oe"), ("ŕŗř", "r"), ("śŝşšș", "s"), ("ß", "ss"), ("ţťț", "t"),
+        ("þ", "th"), ("ùúûüũūŭůűųưụủứừửữự", "u"), ("ŵ", "w"), ("ýÿŷỳỵỷỹ", "y"), ("źżž", "z"),
+    ];
+
     /// <summary>Finds a collection by the name in its URL, or else by its display name.</summary>
     public static Collection? Find(IEnumerable<Collection> all, CollectionKind kind, string name) =>
         Matching(all, kind, name).MinBy(each => each.Name != name);
@@ -21,8 +30,8 @@ internal static class CollectionNames
     /// <summary>Returns a name that is safe in URLs and file systems, and that is not among the taken ones.</summary>
     public static string Unused(string text, IEnumerable<string> taken)
     {
-        var words = string.Concat(text.Take(60).Select(static each => char.IsAsciiLetterOrDigit(each) ? each : ' '))
-            .ToLowerInvariant().Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var words = string.Concat(text.Take(60).Select(char.ToLowerInvariant).Select(ToAscii))
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var stem = words.Length > 0 ? string.Join('-', words) : "collection";
         var used = taken.Append(Collection.InboxName).Append(Collection.OutboxName).ToHashSet();
         return Enumerable.Range(1, used.Count + 1).Select(number => number == 1 ? stem : $"{stem}-{number}")
@@ -55,6 +64,11 @@ internal static class CollectionNames
             new(RefusalKind.Unavailable, "The mailbox is unavailable", "Try again in a moment."),
         _ => Refusal.Conflict("The collection was changed by another request", "Try again."),
     };
+
+    /// <summary>Drops accents, also those that follow their letter. Any other character separates words.</summary>
+    private static string ToAscii(char lower) => char.IsAsciiLetterOrDigit(lower) ? lower.ToString()
+        : lower is >= '\u0300' and <= '\u036F' ? ""
+        : Array.Find(s_latin, each => each.Letters.Contains(lower, StringComparison.Ordinal)).Ascii ?? " ";
 
     private static IEnumerable<Collection> Matching(IEnumerable<Collection> all, CollectionKind kind, string name) =>
         all.Where(each => each.Kind == kind

@@ -53,7 +53,7 @@ public abstract class CollectionAdminSuite(ManagedNode node)
         using var answer =
             await client.PostAsync($"/admin/v1/users/{ann}/collections/calendars/import", content, Cancelled);
         Has("\"alreadyThere\":2,\"skippedCount\":1", await answer.Content.ReadAsStringAsync(Cancelled));
-        Assert.Equal(["default Calendar 1", "b-ro Büro 2", "default Contacts 0"], await ListAsync(ann));
+        Assert.Equal(["default Calendar 1", "buro Büro 2", "default Contacts 0"], await ListAsync(ann));
         Assert.Empty(await node.SqlAsync("SELECT sender FROM spool WHERE sender = $1", ann));
         Assert.Equal(["default Calendar 0", "default Contacts 0"], await ListAsync($"bob@{d}"));
 
