@@ -64,12 +64,15 @@ internal sealed class ImapDialogue : IDisposable
         return ReadTo(tag);
     }
 
-    public void Append(string folder, ReadOnlySpan<byte> message)
+    public void Append(string folder, ReadOnlySpan<byte> message) => ReadTo(SendAppend(folder, message));
+
+    /// <summary>Sends an APPEND command and returns its tag.</summary>
+    public string SendAppend(string folder, ReadOnlySpan<byte> message)
     {
         string tag = Send($"APPEND {folder} {{{message.Length}+}}");
         _wire.Send(message);
         _wire.SendLine("");
-        ReadTo(tag);
+        return tag;
     }
 
     public void Dispose() => _wire.Dispose();
