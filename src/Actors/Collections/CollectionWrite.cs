@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Actors.Collections;
 
-/// <summary>What happens to an item's schedule tag when it is written. The numbers are sent between nodes.</summary>
+/// <summary>The effect of a write on an item's schedule tag. The numbers are sent between nodes.</summary>
 internal enum ScheduleTagChange
 {
     /// <summary>The item has no tag.</summary>

@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Actors.Scheduling;
 
-/// <summary>What became of a scheduling message. The names are the values of a metric's label.</summary>
+/// <summary>The result of a scheduling message. The names are the values of a metric's label.</summary>
 internal enum SchedulingResult
 {
     Applied,

@@ -11,7 +11,7 @@ internal enum SendingLimit
     DestinationRate,
 }
 
-/// <summary>What became of one attempt to send from a source pool.</summary>
+/// <summary>The result of one attempt to send from a source pool.</summary>
 internal enum PoolUse
 {
     Local,

@@ -20,7 +20,7 @@ internal enum SieveEffect
     Failed,
 }
 
-/// <summary>What the scripts did with one recipient's copy, for the trace and the metrics.</summary>
+/// <summary>The scripts' actions on one recipient's copy, for the trace and the metrics.</summary>
 internal sealed class FilterReport
 {
     private string _text = "";

@@ -79,7 +79,7 @@ internal sealed class CalendarFileItems(FileSections file, LineCleaner cleaner)
             yield break;
         }
 
-        // Of two versions of one instance, the later revision is kept (RFC 5546 §2.1.5).
+        // If an instance has two versions, the later revision is kept (RFC 5546 §2.1.5).
         var kept = new OrderedDictionary<string, (Component Item, FileSection Section)>();
         foreach (var (item, section) in sections.Select(each => (Item: cleaner.Clean(each.Parse(), out _), each))
             .OrderByDescending(static each => SequenceOf(each.Item)))

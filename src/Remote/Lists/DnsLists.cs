@@ -19,7 +19,7 @@ internal enum ListAction
     Refuse,
 }
 
-/// <summary>What all DNS lists together say about a client.</summary>
+/// <summary>The combined result of all DNS lists for a client.</summary>
 /// <param name="Explanation">The TXT record of the first block list, if the client is refused.</param>
 internal sealed record ClientScore(
     int Score, ListAction Action, ImmutableArray<ListAnswer> Answers, string Explanation = "")

@@ -8,7 +8,7 @@ using MailCluster.Remote.Origin;
 
 namespace MailCluster.Remote.Signing;
 
-/// <summary>What is needed to seal one forwarded message.</summary>
+/// <summary>The inputs for sealing one forwarded message.</summary>
 /// <param name="Domain">The domain that should seal, with A-labels.</param>
 /// <param name="Forwarder">The forwarding domain, which seals if <paramref name="Domain"/> has no key.</param>
 /// <param name="IsChecked">The Authentication-Results fields with this server's name are its own.</param>

@@ -176,6 +176,6 @@ internal sealed class BucketOwnership(
         }
     }
 
-    /// <summary>What a database would write into the marker.</summary>
+    /// <summary>The identity that a database writes into the marker.</summary>
     internal sealed record Identity(string Store, string History, string Database, long Generation, bool HasMarker);
 }

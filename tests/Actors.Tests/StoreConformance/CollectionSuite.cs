@@ -50,7 +50,7 @@ public abstract class CollectionSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal("a.ics", (await node.ApplyAsync(alice, Put("b.ics", "a"))).ConflictingName);
         Assert.Equal(CollectionOutcome.NoCollection, (await node.ApplyAsync(new MailboxId(999), first)).Outcome);
 
-        // Of several writers with the same ETag, exactly one wins.
+        // If several writers have the same ETag, exactly one wins.
         var update = first with { Condition = ItemCondition.Unchanged(item), ScheduleTag = ScheduleTagChange.Keep };
         var results = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => node.ApplyAsync(alice, update)));
         Assert.Equal(item.ScheduleTag, Assert.Single(results, result => result.IsDone).Written[0].ScheduleTag);

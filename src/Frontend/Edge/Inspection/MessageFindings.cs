@@ -3,7 +3,7 @@ using MailCluster.Remote.Origin;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
-/// <summary>What the inspectors of one message have found, for those that follow and for the commit.</summary>
+/// <summary>The inspectors' findings about one message, for later inspectors and for the commit.</summary>
 internal sealed class MessageFindings
 {
     /// <summary>Null if the listener does not check senders.</summary>
