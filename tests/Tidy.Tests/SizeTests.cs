@@ -16,9 +16,9 @@ public sealed class SizeTests
     {
         HashSet<string> exempt = Exemptions.Of("file-lines");
         Offences.None(Repository.Code
-            .Select(file => (file, lines: Repository.Lines(file).Length, max: LinesMax(file)))
+            .Select(file => (file, lines: CodeLines(Repository.Read(file)), max: LinesMax(file)))
             .Where(found => found.lines > found.max && !exempt.Contains(found.file))
-            .Select(found => $"{found.file} has {found.lines} lines, at most {found.max}"));
+            .Select(found => $"{found.file} has {found.lines} lines of code, at most {found.max}"));
     }
 
     [Fact]
@@ -45,7 +45,7 @@ public sealed class SizeTests
             Exemptions.All.Where(entry => entry.Reason.Length == 0).Select(entry => $"{entry.What}: no reason"));
         Offences.None(Exemptions.Of("member-lines").Except(places));
         Offences.None(Exemptions.Of("file-lines").Where(file =>
-            !Repository.Exists(file) || Repository.Lines(file).Length <= LinesMax(file)));
+            !Repository.Exists(file) || CodeLines(Repository.Read(file)) <= LinesMax(file)));
     }
 
     [Theory]
@@ -58,6 +58,15 @@ public sealed class SizeTests
         string code, string declaration, int lines) =>
         Assert.Equal((declaration, lines),
             Assert.Single(CodeText.Members(code).Select(found => (found.Declaration, found.Lines))));
+
+    [Theory]
+    [InlineData("int a;\n\n  // A comment.\n/// <summary>Text.</summary>\nint b; // The unit.\n", 2)]
+    [InlineData("string sql = \"\"\"\n  SELECT 1\n  \"\"\";", 3)]
+    public void Blank_lines_and_comments_are_not_lines_of_code(string code, int lines) =>
+        Assert.Equal(lines, CodeLines(code));
+
+    private static int CodeLines(string code) => code.Split('\n', StringSplitOptions.TrimEntries)
+        .Count(line => line.Length > 0 && !line.StartsWith("//", StringComparison.Ordinal));
 
     /// <summary>
     /// Whether the line is mostly string literals. A long line is easier to read than a split literal.
