@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using ActorSystem = Akka.Actor.ActorSystem;
 using MailCluster.Actors;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
@@ -35,7 +36,6 @@ using MailCluster.Shared;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using ActorSystem = Akka.Actor.ActorSystem;
 
 namespace MailCluster.Frontend;
 
@@ -231,7 +231,7 @@ internal static class Composition
         services.AddSingleton<LimitsMetrics>().AddSingleton(provider => new SourceLimits(
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<SourceLimitOptions>(),
             provider.GetRequiredService<LimitsMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
-        AddSpool(services);
+        AddSpool(services.AddSingleton(new ClusterUpgrade(() => cluster?.Member.Homes.Table?.Nodes ?? [])));
         services.AddSingleton(new DeliveryOptions()).AddSingleton<DeliveryMetrics>();
         services.AddSingleton(provider => new MessageAcceptor(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<Spool>(),
@@ -241,6 +241,7 @@ internal static class Composition
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<DeliveryAnswers>())
         {
             Filters = provider.GetRequiredService<DeliveryFilters>(),
+            Copies = provider.GetRequiredService<LocalCopies>(),
         });
         services.AddSingleton(provider => new MessageImporter(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<IMailboxStore>(),
@@ -250,13 +251,14 @@ internal static class Composition
     }
 
     private static void AddSpool(IServiceCollection services) =>
-        services.AddSingleton<SpoolMetrics>().AddSingleton(provider => new Spool(
+        services.AddSingleton<LocalCopies>().AddSingleton<SpoolMetrics>().AddSingleton(provider => new Spool(
             provider.GetRequiredService<ActorSystem>(), provider.GetRequiredService<MailboxRegion>(),
             provider.GetRequiredService<ISpoolStore>(), new SpoolOptions(),
             provider.GetRequiredService<SpoolMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(),
             provider.GetRequiredService<ElsewhereRows>(), provider.GetRequiredService<SenderReports>(),
-            provider.GetRequiredService<SpooledFilters>(), provider.GetRequiredService<SpooledInvitations>())
+            provider.GetRequiredService<SpooledFilters>(), provider.GetRequiredService<SpooledInvitations>(),
+            provider.GetRequiredService<LocalCopies>())
         {
             Quarantine = provider.GetRequiredService<Actors.Policy.QuarantineSize>(),
         });

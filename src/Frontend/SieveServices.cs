@@ -18,6 +18,6 @@ internal static class SieveServices
         services.AddSingleton<HeavyWork>().AddSingleton<ScriptCache>().AddSingleton<ScriptRunner>();
         services.AddSingleton<FolderTargets>().AddSingleton<EditedBodies>().AddSingleton<Redirects>();
         services.AddSingleton<OutgoingActions>().AddSingleton<FilterPlanner>().AddSingleton<SieveMetrics>();
-        services.AddSingleton<DeliveryFilters>().AddSingleton<SpooledFilters>();
+        services.AddSingleton<DeliveryFilters>().AddSingleton<SpooledFilters>().AddSingleton<RedirectLoops>();
     }
 }

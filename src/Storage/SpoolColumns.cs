@@ -11,7 +11,7 @@ internal static class SpoolColumns
     public const string Names =
         "id, mailbox, body, octets, wire_octets, sender, recipient, body_type, CAST(smtputf8 AS integer), "
         + "authenticated_user, queued, attempts, next_attempt, last_error, traits, destination, tenant, marks, "
-        + "notify, orcpt, ret, envid, forwarded_by";
+        + "notify, orcpt, ret, envid, forwarded_by, other_recipients";
 
     public static SpoolRow Read(ISqlRow row) => new(
         new SpoolId(row.Number(0)),
@@ -24,6 +24,7 @@ internal static class SpoolColumns
         {
             Wishes = SpoolText.Wishes(
                 TextOrNull(row, 18), TextOrNull(row, 19), TextOrNull(row, 20), TextOrNull(row, 21)),
+            Others = SpoolText.Others(TextOrNull(row, 23)),
         },
         DateTimeOffset.FromUnixTimeMilliseconds(row.Number(10)),
         (int)row.Number(11),

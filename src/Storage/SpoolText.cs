@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Storage;
@@ -59,6 +60,18 @@ internal static class SpoolText
                 _ => ReturnedPart.Unsaid,
             },
             envelopeId);
+
+    /// <summary>Writes a line for each recipient, with its address, NOTIFY= and ORCPT= in percent-encoding.</summary>
+    public static string? Others(IReadOnlyList<OtherRecipient>? others) => others is null ? null : string.Join(
+        '\n',
+        others.Select(static other => string.Join(
+            ' ', Uri.EscapeDataString(other.Address), Notify(other.Notify),
+            Uri.EscapeDataString(other.Original ?? ""))));
+
+    public static OtherRecipient[]? Others(string? text) => text?.Split('\n')
+        .Select(static line => Array.ConvertAll(line.Split(' '), Uri.UnescapeDataString))
+        .Select(static parts => new OtherRecipient(
+            parts[0], Wishes(parts[1], null, null, null).Notify, parts[2].Length == 0 ? null : parts[2])).ToArray();
 
     /// <summary>
     /// Replaces NUL characters in text from a remote server or client. PostgreSQL cannot store them ("Character Types",

@@ -22,7 +22,7 @@ internal sealed class UnitBodies
 
     public bool IsInserted(long body) => _inserted.Contains(body);
 
-    /// <summary>Whether a message or spool row that the write batch inserts refers to the body.</summary>
+    /// <summary>Whether a message, copy or spool row that the write batch inserts refers to the body.</summary>
     public bool IsReferenced(long body) => _referenced.Contains(body);
 
     public void Read(IReadOnlyList<StoreOperation> operations)
@@ -36,6 +36,10 @@ internal sealed class UnitBodies
             {
                 case StoreOperation.InsertBody body:
                     _inserted.Add(body.Body.Value);
+                    break;
+                case StoreOperation.InsertCopyBody copy:
+                    _inserted.Add(copy.Body.Value);
+                    _referenced.Add(copy.Source.Value);
                     break;
                 case StoreOperation.InsertMessage message:
                     _referenced.Add(message.Body.Value);
@@ -72,14 +76,16 @@ internal sealed class UnitBodies
         var body = 0L;
         for (var index = 0; index < operations.Count; index++)
         {
-            if (operations[index] is StoreOperation.InsertMessage message && !IsInserted(message.Body.Value))
+            var used = (operations[index] as StoreOperation.InsertMessage)?.Body
+                ?? (operations[index] as StoreOperation.InsertCopyBody)?.Source;
+            if (used?.Value is { } stored && !IsInserted(stored))
             {
-                if (body != 0 && body != message.Body.Value)
+                if (body != 0 && body != stored)
                 {
                     return 0;
                 }
 
-                body = message.Body.Value;
+                body = stored;
             }
         }
 

@@ -125,13 +125,14 @@ public sealed class BodyHashTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Finds the end of our Return-Path and Received fields. No test message begins with such a field.
+    /// Finds the end of our trace and delivery fields. No test message begins with such a field.
     /// </summary>
     private static int TraceEnd(byte[] received)
     {
         Assert.True(received.AsSpan().StartsWith("Return-Path: <"u8), "no trace on top");
         int at = 0;
         while (Line(at) is var line && (line.StartsWith("Return-Path:"u8) || line.StartsWith("Received:"u8)
+            || line.StartsWith("Delivered-To:"u8) || line.StartsWith("X-Original-To:"u8)
             || (at > 0 && line.Length > 0 && line[0] is (byte)' ' or (byte)'\t')))
         {
             at += line.Length;

@@ -243,14 +243,14 @@ public sealed class OutboundClientTests(OutboundClientHosts fixture) : IClassFix
 
     private string[] Recipients(int user) => [.. fixture.Friends, Node.User(user)];
 
-    /// <summary>Checks that the remote servers have the sender's own copy, without our Return-Path.</summary>
+    /// <summary>Checks that the remote servers have the sender's own copy, without the fields of its delivery.</summary>
     /// <returns>The sender's complete copy.</returns>
     private string AssertSame(int user, string content)
     {
         string own = Assert.Single(Node.Mailbox(user)).Text;
         Assert.Contains(content, OutboundClientHosts.Lines(own), StringComparison.Ordinal);
         Assert.StartsWith("Return-Path: <", own, StringComparison.Ordinal);
-        string sent = own[(own.IndexOf('\n', StringComparison.Ordinal) + 1)..];
+        string sent = own.Split('\n', 4)[3];
         fixture.AssertArrived("\n" + OutboundClientHosts.Lines(sent));
         return own;
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the released versions into artifacts/VERSION, once, for UpgradeTests and FullStopUpgradeTests.
+# Builds the released versions into artifacts/VERSION, once, for the tests of the group "upgrades".
 # A shallow clone or an export lacks their commits: then nothing is built, and that is no failure.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -25,3 +25,4 @@ build() (
 
 build 0.3.0 c44cc539b36296b90fb826cee7cd628ba54e9d8f
 build 0.4.0 55e07b583c14517c86cf9715cf0bd65bf1b11358
+build 0.6.0 b70cc9e3fb372b620221410cb5b771f60ab0beea

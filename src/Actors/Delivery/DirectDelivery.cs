@@ -26,6 +26,9 @@ internal readonly record struct DirectEnd(CommitOutcome Outcome, ImmutableArray<
 internal sealed class DirectDelivery(
     MailboxRegion region, DeliveryOptions options, TimeProvider time, DeliveryMetrics metrics, ILogger log)
 {
+    /// <summary>Must be set if a command can have <see cref="MailboxCommand.Deliver.Fields"/>.</summary>
+    public LocalCopies? Copies { get; set; }
+
     /// <summary>
     /// Returns whether this node owns all the mailboxes. Only then can a single commit deliver to them.
     /// </summary>
@@ -122,7 +125,9 @@ internal sealed class DirectDelivery(
         StoreOperation.InsertBody body, MailboxCommand.Deliver command, ImmutableArray<MailboxId> mailboxes,
         TimeSpan patience)
     {
-        var delivery = new Deliver(region, mailboxes, body, command);
+        var (own, copies) =
+            command.Fields is null ? (command, []) : Copies!.CopyAll(command, body.Head.Span, mailboxes);
+        var delivery = new Deliver(region, mailboxes, body, own, copies);
         delivery.Begin();
         using var deadline = time.CreateTimer(
             static state => ((Contribution)state!).GiveUp(),

@@ -41,6 +41,8 @@ public sealed class ElsewhereRows(
         var marks = (envelope.RequiresTls ? SpoolMarks.RequiresTls : SpoolMarks.None)
             | (isJunk ? SpoolMarks.HeldByOperator : SpoolMarks.None);
         var rows = ImmutableArray.CreateBuilder<SpoolRow>();
+        var aliases = envelope.Recipients.SelectMany(static recipient => recipient.Elsewhere).ToLookup(
+            static target => target.Address, static target => new OtherRecipient(target.ForwardedBy ?? target.Address));
         foreach (var (to, target) in envelope.Recipients
             .SelectMany(static recipient => recipient.Elsewhere, static (to, target) => (To: to, Target: target))
             .DistinctBy(static copy => copy.Target.Address)
@@ -57,6 +59,7 @@ public sealed class ElsewhereRows(
                     sender, target.Address, envelope.Body, envelope.SmtpUtf8, envelope.User?.Address)
                 {
                     Wishes = WishesOf(envelope, to, target),
+                    Others = Spool.OthersOf(aliases[target.Address]),
                 },
                 now,
                 0,
@@ -71,20 +74,6 @@ public sealed class ElsewhereRows(
         }
 
         return rows.DrainToImmutable();
-    }
-
-    /// <summary>
-    /// Returns each row once per alias that leads to it, for the trace. Aliases with the same target share one row.
-    /// </summary>
-    internal static ImmutableArray<SpoolRow> ForEachAlias(AcceptedMessage message, ImmutableArray<SpoolRow> rows)
-    {
-        var aliases = message.Envelope.Recipients.SelectMany(static recipient => recipient.Elsewhere)
-            .ToLookup(static target => target.Address, static target => target.ForwardedBy);
-        return
-        [
-            .. rows.SelectMany(row => aliases[row.Envelope.Recipient].Distinct()
-                .Select(alias => row with { Remote = row.Remote! with { ForwardedBy = alias } })),
-        ];
     }
 
     /// <summary>

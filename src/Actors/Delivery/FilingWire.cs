@@ -6,17 +6,23 @@ using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>Encodes the folders and flags that filters have chosen, for the node that owns the mailboxes.</summary>
+/// <summary>Encodes the folders, flags and delivery fields of each copy, for the mailboxes' owner.</summary>
 internal static class FilingWire
 {
     public static ByteString Write(MailboxCommand.Deliver command)
     {
-        if (command.Filings is not { } filings)
+        if (command is { Filings: null, Fields: null })
         {
             return ByteString.Empty;
         }
 
         var list = new FilingList();
+        foreach (var (mailbox, fields) in command.Fields ?? ImmutableDictionary<MailboxId, string>.Empty)
+        {
+            list.DeliveryFields[mailbox.Value] = fields;
+        }
+
+        var filings = command.Filings ?? ImmutableDictionary<MailboxId, ImmutableArray<FiledCopy>>.Empty;
         list.Copies.AddRange(filings.SelectMany(static filing => filing.Value, static (filing, copy) => new Filing
         {
             Mailbox = filing.Key.Value,
@@ -26,6 +32,10 @@ internal static class FilingWire
         }));
         return list.ToByteString();
     }
+
+    public static Dictionary<MailboxId, string>? ReadFields(ByteString bytes) =>
+        bytes.IsEmpty || FilingList.Parser.ParseFrom(bytes).DeliveryFields is not { Count: > 0 } fields ? null
+        : fields.ToDictionary(static each => new MailboxId(each.Key), static each => each.Value);
 
     public static Dictionary<MailboxId, ImmutableArray<FiledCopy>>? Read(ByteString bytes) => bytes.IsEmpty ? null
         : FilingList.Parser.ParseFrom(bytes).Copies.GroupBy(static copy => copy.Mailbox).ToDictionary(

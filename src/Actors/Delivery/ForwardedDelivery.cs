@@ -111,9 +111,7 @@ internal sealed class ForwardedDelivery
             var end = await _relay.AskOnceAsync<MessageDelivered>(EntityAddress.Of(mailboxes[0]), ask, patience * 2);
 
             _metrics.Forwarded(end.Delivered ? ForwardVerdict.Delivered : ForwardVerdict.Returned);
-            return end.Delivered
-                ? new ForwardEnd(true, [], false)
-                : new ForwardEnd(false, [.. end.Mailboxes.Select(static mailbox => new MailboxId(mailbox))], false);
+            return new(end.Delivered, [.. end.Mailboxes.Select(static mailbox => new MailboxId(mailbox))], false);
         }
         catch (AskFailedException failure)
         {
@@ -157,6 +155,7 @@ internal sealed class ForwardedDelivery
                 new MailboxCommand.Deliver(body, checked((uint)deliver.Octets), deliver.WireOctets, traits)
                 {
                     Filings = FilingWire.Read(deliver.Filings),
+                    Fields = FilingWire.ReadFields(deliver.Filings),
                 },
                 mailboxes,
                 envelope.TimeLeft(_relay.Time) / 2,
@@ -192,7 +191,7 @@ internal sealed class ForwardedDelivery
 
 /// <param name="IsDelivered">True if the message is durably delivered.</param>
 /// <param name="Mailboxes">
-/// If it was not delivered, the mailboxes that must get it another way. Empty if all were removed.
+/// The mailboxes that still exist. If the message was not delivered, they must get it another way.
 /// </param>
 /// <param name="IsUnknown">True if the message may have been delivered, or may still be.</param>
 internal readonly record struct ForwardEnd(bool IsDelivered, ImmutableArray<MailboxId> Mailboxes, bool IsUnknown);

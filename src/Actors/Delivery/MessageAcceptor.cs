@@ -58,8 +58,11 @@ public sealed partial class MessageAcceptor
     /// <summary>If null, no Sieve script runs before the commit.</summary>
     internal DeliveryFilters? Filters { get; init; }
 
+    /// <summary>If null, local copies get no delivery fields.</summary>
+    internal LocalCopies? Copies { get => _direct.Copies; init => _direct.Copies = value; }
+
     /// <summary>
-    /// Commits the message. A recipient that was removed after RCPT is skipped, logged and counted, and the others get
+    /// Commits the message. A recipient that was removed after RCPT is bounced, logged and counted, and the others get
     /// the message. If all were removed, the message is not accepted, and the sender's next attempt gets a 550.
     /// </summary>
     /// <param name="acknowledgementDelay">
@@ -74,7 +77,6 @@ public sealed partial class MessageAcceptor
         var received = message;
         message = (message.Traits & MessageTraits.Junk) != 0 ? message.WithoutUserForwards() : message;
         var mailboxes = message.Mailboxes();
-        var body = message.Content();
         var command = new MailboxCommand.Deliver(
             message.Body, checked((uint)message.Octets), message.WireOctets, message.Traits);
         var (verdict, isSpooled) = (AcceptVerdict.Unavailable, false);
@@ -92,14 +94,17 @@ public sealed partial class MessageAcceptor
         // The spool applies a calendar part, on the node that owns the mailbox.
         isOurs &= filtered != FilterDecision.ToSpool && (message.Traits & MessageTraits.Scheduling) == 0;
         command = filtered?.Filings is { } filings ? command with { Filings = filings } : command;
-        if (isOurs && _direct.IsHome(mailboxes))
+        using var direct = !isOurs ? null
+            : Copies is null ? new(message.Content(), command) : await Copies.PrepareAsync(message, command, mailboxes);
+        (var body, command, _) = direct.GetValueOrDefault();
+        if (direct is not null && _direct.IsHome(mailboxes))
         {
             var end = await _direct.DeliverAsync(body, command, mailboxes, patience, message.Span);
             isSpooled = end is { Outcome: CommitOutcome.Refused, Mailboxes.IsEmpty: false };
             verdict = isSpooled ? await SpoolAsync(end.Mailboxes) : VerdictOf(end.Outcome);
             mailboxes = end.Mailboxes;
         }
-        else if (isOurs && _forwarded?.HomeOf(body, command, mailboxes) is { } home)
+        else if (direct is not null && _forwarded?.HomeOf(body, command, mailboxes) is { } home)
         {
             var end = await _forwarded.AskAsync(home, body, command, mailboxes, patience, message.Span);
             isSpooled = !end.IsDelivered && !end.Mailboxes.IsEmpty;
@@ -169,9 +174,9 @@ public sealed partial class MessageAcceptor
             _trace.Add(new TraceEvent(default, TraceKind.MessageId, message.Body, Reason: id));
         }
 
-        if (!isSpooled && _trace is not null)
+        if (_trace is not null)
         {
-            Trace(_trace, message, mailboxes, filtered);
+            Trace(_trace, message, isSpooled, mailboxes, filtered);
         }
 
         if (_answers is not null)
@@ -184,7 +189,8 @@ public sealed partial class MessageAcceptor
     /// Adds one trace event per recipient and mailbox. Spooled copies are traced when the spool delivers them.
     /// </summary>
     private static void Trace(
-        MailTrace trace, AcceptedMessage message, ImmutableArray<MailboxId> mailboxes, FilterDecision? filtered)
+        MailTrace trace, AcceptedMessage message, bool isSpooled, ImmutableArray<MailboxId> mailboxes,
+        FilterDecision? filtered)
     {
         var envelope = message.Envelope;
         var sender = TraceHeaders.AddressOf(envelope.From);
@@ -193,11 +199,13 @@ public sealed partial class MessageAcceptor
             var address = TraceHeaders.AddressOf(recipient.Path);
             foreach (var mailbox in recipient.Mailboxes)
             {
-                if (mailboxes.Length == 1 ? mailboxes[0] == mailbox : mailboxes.BinarySearch(mailbox, ByNumber) >= 0)
+                var exists = mailboxes is [var only] ? only == mailbox : mailboxes.BinarySearch(mailbox, ByNumber) >= 0;
+                if (!exists || !isSpooled)
                 {
                     trace.Add(new TraceEvent(
-                        default, TraceKind.Delivered, message.Body, mailbox, message.Octets, message.Source, sender,
-                        address, envelope.User?.Address ?? "", filtered?.ReasonFor(mailbox) ?? ""));
+                        default, exists ? TraceKind.Delivered : TraceKind.Returned, message.Body, mailbox,
+                        message.Octets, message.Source, sender, address, envelope.User?.Address ?? "",
+                        exists ? filtered?.ReasonFor(mailbox) ?? "" : SpoolSender.Removed));
                 }
             }
         }

@@ -53,7 +53,7 @@ public sealed partial class Spool
     internal Spool(
         ActorSystem system, MailboxRegion region, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics,
         ILoggerFactory log, MailTrace? trace, ElsewhereRows? elsewhere, SenderReports? reports, SpooledFilters? filters,
-        SpooledInvitations? invitations = null)
+        SpooledInvitations? invitations = null, LocalCopies? copies = null)
     {
         _store = store;
         _elsewhere = elsewhere;
@@ -69,6 +69,7 @@ public sealed partial class Spool
         {
             Filters = filters,
             Invitations = invitations,
+            Copies = copies,
         };
         _actor = system.ActorOf(
             SpoolActor.Props(courier, store, options, metrics, region.Homes, _time), "spool");
@@ -122,7 +123,7 @@ public sealed partial class Spool
 
         DeliveryLog.Spooled(_log, message.Body.Value, rows.Length + elsewhere.Length);
         Trace(message, rows, "accepted, not in the mailbox yet");
-        Trace(message, ElsewhereRows.ForEachAlias(message, elsewhere), "accepted, not at its host yet");
+        Trace(message, elsewhere, "accepted, not at its host yet");
         _elsewhere?.Committed(elsewhere);
         if (rows.IsEmpty)
         {
@@ -195,14 +196,14 @@ public sealed partial class Spool
         foreach (var row in rows)
         {
             var text = message.Note is null ? row.LastError ?? reason : $"{row.LastError ?? reason} ({message.Note})";
-            _trace?.Add(SpoolSender.EventOf(row, TraceKind.Waiting, text) with { Source = message.Source });
+            SpoolSender.Trace(_trace, row, TraceKind.Waiting, text, message.Source);
         }
     }
 
     private void WakeHere(ImmutableArray<MailboxId> mailboxes) => _actor.Tell(new SpoolProtocol.Arrived(mailboxes));
 
     /// <summary>
-    /// Creates one row per mailbox. If two recipients resolve to the same mailbox, the row names the first.
+    /// Creates one row per mailbox. If several recipients resolve to the same mailbox, the row names them all.
     /// </summary>
     internal ImmutableArray<SpoolRow> Rows(AcceptedMessage message, ImmutableArray<MailboxId> mailboxes)
     {
@@ -210,9 +211,12 @@ public sealed partial class Spool
         var sender = TraceHeaders.AddressOf(envelope.From);
         var now = _time.GetUtcNow();
         var rows = ImmutableArray.CreateBuilder<SpoolRow>(mailboxes.Length);
+        var recipients = envelope.Recipients
+            .SelectMany(static to => to.Mailboxes, static (to, mailbox) => (To: to, Mailbox: mailbox))
+            .ToLookup(static copy => copy.Mailbox, static copy => copy.To);
         foreach (var mailbox in mailboxes)
         {
-            var recipient = envelope.Recipients.First(recipient => recipient.Mailboxes.Contains(mailbox));
+            var recipient = recipients[mailbox].First();
             rows.Add(new SpoolRow(
                 _store.NextId(),
                 mailbox,
@@ -224,6 +228,8 @@ public sealed partial class Spool
                     envelope.User?.Address)
                 {
                     Wishes = WishesOfCopy(envelope, recipient),
+                    Others = OthersOf(recipients[mailbox].Select(to => new OtherRecipient(
+                        TraceHeaders.AddressOf(to.Path), WishesOfCopy(envelope, to).Notify, to.OriginalRecipient))),
                 },
                 now,
                 0,
@@ -235,6 +241,10 @@ public sealed partial class Spool
 
         return rows.MoveToImmutable();
     }
+
+    /// <summary>Returns <see cref="SpoolEnvelope.Others"/> for the copy that all these recipients share.</summary>
+    internal static OtherRecipient[]? OthersOf(IEnumerable<OtherRecipient> all) =>
+        all.DistinctBy(static to => to.Address).Skip(1).ToArray() is [_, ..] and var others ? others : null;
 
     /// <summary>Returns whether the recipient is an alias with more than one target.</summary>
     internal static bool IsExpanded(SmtpRecipient recipient) =>

@@ -33,7 +33,8 @@ internal sealed class SpoolSender(
     Action<ImmutableArray<SpoolRow>> committed,
     ILogger log)
 {
-    private const string Removed = "the mailbox was removed";
+    public const string Removed = "the mailbox was removed";
+
     private const string Silent = "the mailbox did not answer in time";
     private const string Refused = "the mailbox could not take the message";
     private static readonly RemoteReply Delivered = new(0, "2.0.0", "Delivered to the mailbox");
@@ -41,6 +42,8 @@ internal sealed class SpoolSender(
     public SpooledFilters? Filters { get; init; }
 
     public SpooledInvitations? Invitations { get; init; }
+
+    public LocalCopies? Copies { get; init; }
 
     /// <param name="works">
     /// True if the mailbox has just accepted messages. Rows that are still in backoff are then delivered too.
@@ -87,6 +90,15 @@ internal sealed class SpoolSender(
         default, kind, row.Body, row.Mailbox, row.Octets, "", row.Envelope.Sender,
         row.Remote?.ForwardedBy ?? row.Envelope.Recipient, row.Envelope.AuthenticatedUser ?? "",
         row.Remote?.ForwardedBy is null ? reason : TraceForwarding.Reason(row.Envelope.Recipient, reason));
+
+    /// <summary>Adds an event for each envelope recipient of the row.</summary>
+    public static void Trace(MailTrace? trace, SpoolRow row, TraceKind kind, string reason, string source = "")
+    {
+        foreach (var each in row.ForEachRecipient())
+        {
+            trace?.Add(EventOf(each, kind, reason) with { Source = source });
+        }
+    }
 
     public void ReadFailed(Exception failure) => DeliveryLog.SpoolNotRead(log, failure);
 
@@ -143,10 +155,12 @@ internal sealed class SpoolSender(
     private async ValueTask<List<(SpoolRow Row, RowEnd End)>> DeliverAsync(
         ImmutableArray<SpoolRow> rows, TimeSpan patience)
     {
-        var deliveries = new Deliver[rows.Length];
+        var (deliveries, copies) = (new Deliver[rows.Length], await CopyAsync(rows));
         for (var i = 0; i < deliveries.Length; i++)
         {
-            deliveries[i] = new(region, [rows[i].Mailbox], new StoreOperation.TakeSpooled(rows[i].Id), New(rows[i]));
+            deliveries[i] = new(
+                region, [rows[i].Mailbox], new StoreOperation.TakeSpooled(rows[i].Id), copies[i].Message,
+                copies[i].More);
             deliveries[i].Begin();
         }
 
@@ -168,7 +182,7 @@ internal sealed class SpoolSender(
             var outcome = await deliveries[i].Unit.Completion;
             if (outcome == CommitOutcome.Committed)
             {
-                await EndedAsync(rows[i], TraceKind.Delivered, "");
+                await EndedAsync(rows[i], new(outcome));
             }
             else
             {
@@ -189,12 +203,12 @@ internal sealed class SpoolSender(
             // After a failure that does not depend on the message, the other rows would fail too.
             var end = failed is [.., (_, { IsAboutMessage: false } last)] ? last
                 : mailbox is null || SpooledInvitations.IsCalendarOnly(row)
-                    ? await Invitations!.DeliverAsync(row, New(row), guard, options.VisitDeadline)
+                    ? await Invitations!.DeliverAsync(row, (await CopyAsync([row]))[0], guard, options.VisitDeadline)
                     : await Filters!.DeliverAsync(mailbox, row, New(row), guard, options.VisitDeadline);
             if (end.Outcome == CommitOutcome.Committed)
             {
                 committed(end.Added);
-                await EndedAsync(row, end.Kind, end.Reason);
+                await EndedAsync(row, end);
             }
             else
             {
@@ -205,17 +219,43 @@ internal sealed class SpoolSender(
         return failed;
     }
 
-    private ValueTask EndedAsync(SpoolRow row, TraceKind kind, string reason)
+    /// <summary>Returns each row's message with its delivery fields, and the operations that store those.</summary>
+    private async ValueTask<(MailboxCommand.Deliver Message, StoreOperation[] More)[]> CopyAsync(
+        ImmutableArray<SpoolRow> rows)
+    {
+        var copies = rows.Select(static row => (Message: New(row), More: Array.Empty<StoreOperation>())).ToArray();
+        if (Copies is not null && !SpooledInvitations.IsCalendarOnly(rows[0])
+            && await Copies.FindAddressAsync(rows[0].Mailbox) is { } address)
+        {
+            var beginnings = await Copies.ReadBeginningsAsync(rows);
+            for (var i = 0; i < copies.Length; i++)
+            {
+                var (message, insert) = Copies.Copy(
+                    copies[i].Message, beginnings[i].Span, DeliveryFields.Of(address, rows[i].Envelope.Recipient));
+                copies[i] = (message, [insert]);
+            }
+        }
+
+        return copies;
+    }
+
+    private async ValueTask EndedAsync(SpoolRow row, RowEnd end)
     {
         tells.Ended(row.Mailbox, [row.Id]);
         metrics.Attempted(SpoolVerdict.Delivered);
-        if (!SpooledInvitations.IsCalendarOnly(row))
+        var recipients = row.ForEachRecipient();
+        for (var i = 0; i < recipients.Length && !SpooledInvitations.IsCalendarOnly(row); i++)
         {
-            trace?.Add(EventOf(row, kind, reason));
+            var report = end.Reports?[i];
+            var kind = report?.Kind ?? TraceKind.Delivered;
+            var reason = report?.Reason is { Length: > 0 } filtered
+                ? end.Reason.Length == 0 ? filtered : $"{filtered}; {end.Reason}" : end.Reason;
+            trace?.Add(EventOf(recipients[i], kind, reason));
+            if (recipients[i].Envelope.Wishes.WantsSuccess && kind != TraceKind.Returned)
+            {
+                await TellAsync(ReportedAction.Delivered, recipients[i], Delivered);
+            }
         }
-
-        return row.Envelope.Wishes.WantsSuccess && kind != TraceKind.Returned
-            ? TellAsync(ReportedAction.Delivered, row, Delivered) : default;
     }
 
     private static MailboxCommand.Deliver New(SpoolRow row) => new(
@@ -247,7 +287,7 @@ internal sealed class SpoolSender(
             else
             {
                 metrics.Attempted(SpoolVerdict.Deferred);
-                trace?.Add(EventOf(row, TraceKind.Waiting, error));
+                Trace(trace, row, TraceKind.Waiting, error);
             }
         }
 
@@ -285,7 +325,8 @@ internal sealed class SpoolSender(
             return;
         }
 
-        var report = await reports.WriteAsync(action, [new ReportedCopy(row, "", reply)]);
+        var report = await reports.WriteAsync(
+            action, [.. row.ForEachRecipient().Select(each => new ReportedCopy(each, "", reply))]);
         if (report.Operations.IsEmpty)
         {
             return;
@@ -303,7 +344,7 @@ internal sealed class SpoolSender(
     {
         tells.Ended(row.Mailbox, [row.Id]);
         metrics.Attempted(SpoolVerdict.Parked);
-        trace?.Add(EventOf(row, TraceKind.Waiting, $"given up: {error}"));
+        Trace(trace, row, TraceKind.Returned, $"given up: {error}");
         DeliveryLog.Parked(log, row.Id.Value, row.Mailbox.Value, error);
     }
 

@@ -37,7 +37,7 @@ internal static class DeliveryJoins
         var (events, then, namesKeywords) = (ImmutableArray<MailboxEvent>.Empty, (Action?)null, false);
         foreach (var copy in copies)
         {
-            var decision = Decide(copy.Folder, copy.ToMessage(deliver.Command, now), folders, now);
+            var decision = Decide(copy.Folder, copy.ToMessage(deliver.Command.For(state.Mailbox), now), folders, now);
             if (decision.Event is not { } added)
             {
                 deliver.TryGiveUp();

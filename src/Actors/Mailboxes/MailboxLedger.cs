@@ -132,7 +132,7 @@ internal sealed class MailboxLedger(
     public void Deliver(Deliver deliver, DateTimeOffset now)
     {
         var copies = deliver.Command.Filings?.GetValueOrDefault(state.Mailbox) ?? default;
-        var decision = MailboxDecider.Decide(state, deliver.Command, now, folders.Junk);
+        var decision = MailboxDecider.Decide(state, deliver.Command.For(state.Mailbox), now, folders.Junk);
         if (decision.Event is not MailboxEvent.MessageAdded added)
         {
             if (decision.Refusal == MailboxRefusal.UidsExhausted)

@@ -486,8 +486,8 @@ internal sealed class OutboundDispatcher(
         }
     }
 
-    private void Trace(ReportedCopy copy, TraceKind kind) => trace?.Add(Delivery.SpoolSender.EventOf(
-        copy.Row, kind, copy.Note is null ? ReasonOf(copy) : $"{ReasonOf(copy)} ({copy.Note})"));
+    private void Trace(ReportedCopy copy, TraceKind kind) => Delivery.SpoolSender.Trace(
+        trace, copy.Row, kind, copy.Note is null ? ReasonOf(copy) : $"{ReasonOf(copy)} ({copy.Note})");
 
     private static string ReasonOf(ReportedCopy copy) =>
         copy.Host.Length > 0 ? $"{copy.Host}: {copy.Reply}" : copy.Reply.ToString();

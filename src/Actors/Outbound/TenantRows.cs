@@ -170,6 +170,7 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
         && left.Envelope.Wishes.Return == right.Envelope.Wishes.Return
         && left.Envelope.Wishes.EnvelopeId == right.Envelope.Wishes.EnvelopeId
         && left.Remote!.ForwardedBy == right.Remote!.ForwardedBy
+        && left.Traits == right.Traits
         && left.Remote!.HasFailed == right.Remote!.HasFailed
         && (left.Remote!.Marks & SpoolMarks.RequiresTls) == (right.Remote!.Marks & SpoolMarks.RequiresTls);
 }

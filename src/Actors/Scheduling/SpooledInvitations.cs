@@ -30,7 +30,7 @@ internal sealed partial class SpooledInvitations(
 
     /// <summary>Delivers a row without running Sieve scripts.</summary>
     public async ValueTask<RowEnd> DeliverAsync(
-        SpoolRow row, MailboxCommand.Deliver command, ShardEpoch guard, TimeSpan patience)
+        SpoolRow row, (MailboxCommand.Deliver Message, StoreOperation[] More) copy, ShardEpoch guard, TimeSpan patience)
     {
         InvitationOutcome? outcome;
         try
@@ -55,7 +55,7 @@ internal sealed partial class SpooledInvitations(
             return new(await unit.Completion);
         }
 
-        var delivery = new Deliver(region, [row.Mailbox], take, command);
+        var delivery = new Deliver(region, [row.Mailbox], take, copy.Message, copy.More);
         delivery.Begin();
         var isLate = false;
         using var deadline = time.CreateTimer(
@@ -116,7 +116,7 @@ internal sealed partial class SpooledInvitations(
         metrics.Received(result);
         var note = result == SchedulingResult.Applied
             ? $"calendar updated: {reason}" : $"calendar not updated: {reason}";
-        return end with { Reason = end.Reason.Length == 0 ? note : $"{end.Reason}; {note}" };
+        return end with { Reason = note };
     }
 
     [LoggerMessage(4800, LogLevel.Error,

@@ -75,14 +75,17 @@ internal sealed class DeliveryFilters(
                 }
 
                 decision ??= new();
-                if (decision.Reports.Count == MailboxesMax
+                var recipients = envelope.Recipients.Where(to => to.Mailboxes.Contains(id))
+                    .Select(static to => TraceHeaders.AddressOf(to.Path)).Distinct().Take(2).ToList();
+
+                // The spool runs the scripts for each of several recipients, and merges the results.
+                if (recipients is not [var recipient] || decision.Reports.Count == MailboxesMax
                     || (accepted.Chunks > 0 && !FilteredMessage.HasHeader(accepted.Head.Span)))
                 {
                     return FilterDecision.ToSpool;
                 }
 
                 message ??= FilteredMessage.Of(command, accepted.Head, TraceHeaders.AddressOf(envelope.From), content);
-                var recipient = TraceHeaders.AddressOf(envelope.Recipients.First(to => to.Mailboxes.Contains(id)).Path);
                 var result = await runner.RunAsync(
                     mailbox, message, recipient, isAlone ? RunEffort.Thorough : RunEffort.Quick);
                 if (isAlone && result is { Actions: [SieveAction.Reject reject] } && ReplyOf(reject) is { } refusal)

@@ -10,36 +10,49 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Actors.Sieve;
 
 /// <summary>Copies a message under another header. Stored bodies are shared, so they are never changed.</summary>
-internal sealed class EditedBodies(IBodyStore bodies, ICommitter committer)
+/// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
+internal sealed class EditedBodies(IBodyStore bodies, ICommitter committer, LocalCopies copies)
 {
-    /// <summary>The number of different headers that the actions for one message may use.</summary>
-    public const int VersionsMax = 8;
-
     private const string NotWritten = "An edited message could not be written.";
 
+    /// <summary>Returns the body of a redirected copy, which lacks the fields of the local one.</summary>
     /// <param name="header">Null if the script has not edited it.</param>
     /// <param name="isRedirected">Adds a Delivered-To field with the user's address (RFC 9228).</param>
-    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<MailboxCommand.Deliver> GetAsync(FilterPlan plan, SieveHeader? header, bool isRedirected)
+    public ValueTask<MailboxCommand.Deliver> GetAsync(FilterPlan plan, SieveHeader? header, bool isRedirected) =>
+        GetAsync(
+            plan, header, isRedirected ? $"Delivered-To: {DomainName.FoldAddress(plan.Mailbox.Address)}\r\n" : "");
+
+    /// <summary>Returns the body of a local copy for this envelope recipient.</summary>
+    public async ValueTask<MailboxCommand.Deliver> GetLocalAsync(FilterPlan plan, SieveHeader? header, string recipient)
+    {
+        var fields = plan.Mailbox.FieldsFor(recipient);
+        if (header is null && fields.Length > 0 && !plan.Edited.ContainsKey((null, fields)))
+        {
+            var (copy, insert) = copies.Copy(plan.Message.Stored, plan.Message.Beginning.Span, fields);
+            plan.Edited[(null, fields)] = copy;
+            plan.Bodies.Add(insert);
+        }
+
+        return await GetAsync(plan, header, fields);
+    }
+
+    private async ValueTask<MailboxCommand.Deliver> GetAsync(FilterPlan plan, SieveHeader? header, string added)
     {
         var message = plan.Message;
-        if (header is null && !isRedirected)
+        if (header is null && added.Length == 0)
         {
             return message.Stored;
         }
 
-        header ??= message.Header;
-        if (!plan.Edited.TryGetValue((header, isRedirected), out var edited))
+        if (!plan.Edited.TryGetValue((header, added), out var edited))
         {
-            var added = isRedirected ? RawText.From($"Delivered-To: {DomainName.FoldAddress(plan.Mailbox.Address)}\r\n")
-                : "";
-
             // Our Return-Path stays the first field, where it is removed when the message leaves (RFC 5321 §4.4).
             var first = message.Header.Fields is [var path, ..] && path.Is("Return-Path") ? path : null;
-            var fields = header.Fields.Where(field => field != first).Select(static field => field.Lines);
-            edited = await CopyAsync(plan, FieldText.Bytes(first?.Lines + added + string.Concat(fields)));
+            var fields = (header ?? message.Header).Fields.Where(field => field != first && !field.IsOfDelivery)
+                .Select(static field => field.Lines);
+            edited = await CopyAsync(plan, FieldText.Bytes(first?.Lines + RawText.From(added) + string.Concat(fields)));
             edited = Ascii.IsValid(added) ? edited : edited with { Traits = edited.Traits | MessageTraits.Utf8Header };
-            plan.Edited[(header, isRedirected)] = edited;
+            plan.Edited[(header, added)] = edited;
         }
 
         return edited;

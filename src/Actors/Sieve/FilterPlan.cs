@@ -2,14 +2,14 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sieve;
-using MailCluster.Shared.Tracing;
 
 namespace MailCluster.Actors.Sieve;
 
 /// <summary>Everything that the scripts do with one spool row. It is committed with the removal of that row.</summary>
 internal sealed class FilterPlan(SpoolRow row, FilteredMailbox mailbox, FilteredMessage message, DateTimeOffset now)
 {
-    public SpoolRow Row => row;
+    /// <summary>The row as the envelope recipient whose actions are being planned would have it alone.</summary>
+    public SpoolRow Row { get; private set; } = row;
 
     public FilteredMailbox Mailbox => mailbox;
 
@@ -17,7 +17,10 @@ internal sealed class FilterPlan(SpoolRow row, FilteredMailbox mailbox, Filtered
 
     public DateTimeOffset Now => now;
 
-    public FilterReport Report { get; } = new();
+    /// <summary>One report for each envelope recipient so far, in their order.</summary>
+    public List<FilterReport> Reports { get; } = [];
+
+    public FilterReport Report => Reports[^1];
 
     public List<FiledCopy> Copies { get; } = [];
 
@@ -27,8 +30,8 @@ internal sealed class FilterPlan(SpoolRow row, FilteredMailbox mailbox, Filtered
     /// <summary>The bodies whose chunks have to be discarded if the plan is not committed.</summary>
     public List<BodyStaging> Staged { get; } = [];
 
-    /// <summary>The edited bodies by their header, with and without our Delivered-To field.</summary>
-    public Dictionary<(SieveHeader Header, bool IsRedirected), MailboxCommand.Deliver> Edited { get; } = [];
+    /// <summary>The edited bodies by their header and the fields that were added to it.</summary>
+    public Dictionary<(SieveHeader? Header, string Fields), MailboxCommand.Deliver> Edited { get; } = [];
 
     /// <summary>The new spool rows: redirected copies, replies, notifications and bounces.</summary>
     public List<SpoolRow> Rows { get; } = [];
@@ -44,9 +47,10 @@ internal sealed class FilterPlan(SpoolRow row, FilteredMailbox mailbox, Filtered
     /// <summary>With <see cref="MustKeep"/>: the message goes to the junk folder, although it is not junk.</summary>
     public bool IsUnwanted { get; set; }
 
-    public bool IsRejected => Report.Effects.Contains(SieveEffect.Rejected);
-
-    public TraceKind Kind => IsRejected ? TraceKind.Returned
-        : Copies.Count == 0 && !Report.Effects.Contains(SieveEffect.Redirected) ? TraceKind.Removed
-        : TraceKind.Delivered;
+    /// <summary>Turns to the next envelope recipient.</summary>
+    public void Begin(SpoolRow recipient)
+    {
+        (Row, MustKeep, IsUnwanted) = (recipient, false, false);
+        Reports.Add(new());
+    }
 }

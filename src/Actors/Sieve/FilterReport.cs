@@ -1,4 +1,5 @@
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Shared.Tracing;
 
 namespace MailCluster.Actors.Sieve;
 
@@ -29,6 +30,10 @@ internal sealed class FilterReport
 
     /// <summary>The reason in the trace. It is empty if the scripts only kept the message.</summary>
     public string Reason => _text.Length == 0 ? "" : $"sieve: {_text}";
+
+    /// <summary>The recipient's outcome (invariant I14).</summary>
+    public TraceKind Kind => Effects.Contains(SieveEffect.Rejected) ? TraceKind.Returned
+        : Effects.Contains(SieveEffect.Discarded) ? TraceKind.Removed : TraceKind.Delivered;
 
     public void Add(SieveEffect effect, string? text = null)
     {

@@ -96,4 +96,9 @@ internal sealed record FilteredMessage(
 internal sealed record FilteredMailbox(MailboxId Id, TenantId Tenant, string Address, SieveScript[] Scripts)
 {
     public HeavyWork.Share Share => new(Tenant, Id);
+
+    /// <summary>False while a cluster is being upgraded, when local copies get no delivery fields.</summary>
+    public bool GetsFields { get; init; } = true;
+
+    public string FieldsFor(string recipient) => GetsFields ? DeliveryFields.Of(Address, recipient) : "";
 }

@@ -5,9 +5,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sieve;
-using MailCluster.Shared.Sieve.Running;
 using MailCluster.Shared.Smtp;
-using MailCluster.Shared.Text;
 using MimeKit;
 
 namespace MailCluster.Actors.Sieve;
@@ -17,19 +15,14 @@ namespace MailCluster.Actors.Sieve;
 /// sender and a Delivered-To field when it leaves. A redirect that is not carried out keeps the message.
 /// </summary>
 internal sealed class Redirects(
-    RecipientRoutes routes, MailboxQuotas quotas, ISpoolStore spool, ISieveDeliveryStore store, EditedBodies edited)
+    RecipientRoutes routes, MailboxQuotas quotas, ISpoolStore spool, RedirectLoops loops, EditedBodies edited)
 {
-    /// <summary>How long a user's redirect of a message is remembered. It exceeds the lifetime of the spool.</summary>
-    private static readonly TimeSpan s_memory = TimeSpan.FromDays(7);
-
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask AddAsync(FilterPlan plan, SieveAction.Redirect action)
     {
-        var mark = MarkOf(plan, action);
-        if (plan.Message.IsJunk || IsLoop(plan, action.Address)
-            || (mark is not null && await store.HasMarkAsync(plan.Mailbox.Id, mark.Key, plan.Now)))
+        if (plan.Message.IsJunk)
         {
-            Keep(plan, action, SieveEffect.Skipped, plan.Message.IsJunk ? "the message is junk" : "it would be a loop");
+            Keep(plan, action, SieveEffect.Skipped, "the message is junk");
             return;
         }
 
@@ -40,6 +33,12 @@ internal sealed class Redirects(
         }
 
         var verdict = await routes.AnywhereAsync(action.Address, plan.Mailbox.Tenant, CancellationToken.None);
+        if (await loops.CheckAsync(plan, action, (verdict as RecipientVerdict.Local)?.Elsewhere ?? []) is not { } pass)
+        {
+            Keep(plan, action, SieveEffect.Skipped, "it would be a loop");
+            return;
+        }
+
         if (verdict is RecipientVerdict.Local { Elsewhere.IsEmpty: true } local)
         {
             verdict = await quotas.CheckAsync(local, plan.Row.Octets, CancellationToken.None);
@@ -72,11 +71,12 @@ internal sealed class Redirects(
                 ? await edited.GetAsync(plan, action.Header, false) : body;
             plan.Rows.Add(RowOf(plan, own, default, target.Address) with
             {
+                Traits = own.Traits | pass.Traits,
                 Remote = new RemoteCopy(target.Queue, ForwardedBy: target.ForwardedBy ?? plan.Mailbox.Address),
             });
         }
 
-        plan.Marks.AddRange(mark is null ? [] : [mark]);
+        plan.Marks.AddRange(pass.Marks);
         plan.Report.Add(SieveEffect.Redirected, $"redirected to <{action.Address}>");
     }
 
@@ -87,30 +87,6 @@ internal sealed class Redirects(
     {
         plan.MustKeep = true;
         plan.Report.Add(effect, $"not redirected to <{action.Address}>: {why}");
-    }
-
-    /// <summary>Returns whether the user or the target has already passed this message on.</summary>
-    private static bool IsLoop(FilterPlan plan, string target)
-    {
-        string[] ends = [DomainName.FoldAddress(plan.Mailbox.Address), DomainName.FoldAddress(target)];
-        return ends[0] == ends[1] || plan.Message.Header.Fields.Any(field => field.Is("Delivered-To")
-            && ends.Contains(DomainName.FoldAddress(RawText.ToText(field.Written).Trim('<', '>'))));
-    }
-
-    /// <summary>
-    /// Users who redirect to each other could multiply a message along every path between them. Each of them therefore
-    /// passes on only the first copy that another user has redirected. Our Received field identifies the message.
-    /// </summary>
-    private static DuplicateMark? MarkOf(FilterPlan plan, SieveAction.Redirect action)
-    {
-        var fields = plan.Message.Header.Fields;
-        return fields is [_, var second, ..] && second.Is("Delivered-To")
-            ? new(
-                SieveState.Hash("redirect", action.Address, ValueOf("Received") ?? ValueOf("Message-ID")),
-                plan.Now + s_memory)
-            : null;
-
-        string? ValueOf(string name) => fields.FirstOrDefault(field => field.Is(name))?.Written;
     }
 
     /// <summary>

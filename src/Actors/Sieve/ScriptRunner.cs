@@ -1,4 +1,6 @@
+using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
@@ -24,7 +26,7 @@ internal enum RunEffort
 /// <remarks>The methods throw <see cref="Storage.StoreUnavailableException"/>.</remarks>
 internal sealed class ScriptRunner(
     ScriptCache scripts, ISieveDeliveryStore store, ISieveContent content, FolderTargets folders, MailboxQuotas quotas,
-    AccountDirectory directory, HeavyWork heavy, SieveHost host, TimeProvider time)
+    AccountDirectory directory, HeavyWork heavy, SieveHost host, ClusterUpgrade upgrade, TimeProvider time)
 {
     private const long QuickWork = 1_000_000;
 
@@ -53,7 +55,10 @@ internal sealed class ScriptRunner(
         var own = await scripts.FindActiveAsync(SieveOwner.Of(mailbox), share);
         return (ofHost ?? ofTenant ?? own) is null ? null : new(
             mailbox, tenant, user.Address,
-            (ofHost ?? ofTenant) is null ? [own!] : [.. new[] { ofHost, ofTenant, own }.OfType<SieveScript>()]);
+            (ofHost ?? ofTenant) is null ? [own!] : [.. new[] { ofHost, ofTenant, own }.OfType<SieveScript>()])
+        {
+            GetsFields = upgrade.IsComplete,
+        };
     }
 
     /// <param name="recipient">The address in RCPT.</param>
@@ -73,8 +78,13 @@ internal sealed class ScriptRunner(
         () => RunAsync(
             mailbox, message, NewInput(mailbox, message, recipient, SieveLimits.Work), effort, isQuick: false));
 
-    private SieveInput NewInput(FilteredMailbox mailbox, FilteredMessage message, string recipient, long work) =>
-        new(message.Header, message.Stored.WireOctets, message.Sender, recipient, time.GetLocalNow())
+    /// <summary>Scripts see the header and the size that the local copy will have.</summary>
+    private SieveInput NewInput(FilteredMailbox mailbox, FilteredMessage message, string recipient, long work)
+    {
+        var fields = mailbox.FieldsFor(recipient);
+        return new(
+            message.Header.WithDelivery(fields), message.Stored.WireOctets + Encoding.UTF8.GetByteCount(fields),
+            message.Sender, recipient, time.GetLocalNow())
         {
             SpamPercent = message.SpamPercent,
             Body = message.Body,
@@ -87,6 +97,7 @@ internal sealed class ScriptRunner(
                 _ => null,
             },
         };
+    }
 
     private async ValueTask<SieveResult?> RunAsync(
         FilteredMailbox mailbox, FilteredMessage message, SieveInput input, RunEffort effort, bool isQuick)

@@ -6,9 +6,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Smtp;
-using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Sieve;
@@ -20,8 +18,10 @@ internal sealed record RowEnd(CommitOutcome Outcome, bool IsElsewhere = false, b
     /// <summary>True if another message for the same mailbox may still succeed.</summary>
     public bool IsAboutMessage => Outcome == CommitOutcome.Refused && !IsElsewhere && !IsLate;
 
-    public TraceKind Kind { get; init; } = TraceKind.Delivered;
+    /// <summary>What the scripts did for each of <see cref="SpoolRow.ForEachRecipient"/>. Null if none ran.</summary>
+    public IReadOnlyList<FilterReport>? Reports { get; init; }
 
+    /// <summary>A note for the trace that applies to all recipients.</summary>
     public string Reason { get; init; } = "";
 
     /// <summary>The spool rows that the commit has added.</summary>
@@ -53,20 +53,12 @@ internal sealed class SpooledFilters(
         try
         {
             var message = await FilteredMessage.ReadAsync(command, row.Envelope.Sender, bodies, content);
-            plan = new(row, mailbox, message, time.GetUtcNow());
-            try
+            var scripts = mailbox.Scripts.Length;
+            do
             {
-                await planner.FillAsync(
-                    plan, (await runner.RunAsync(mailbox, message, row.Envelope.Recipient, RunEffort.Complete))!);
+                plan = new(row, mailbox, message, time.GetUtcNow());
             }
-            catch (Exception failure) when (failure is not StoreUnavailableException)
-            {
-                SieveLog.Crashed(log, row.Body.Value, failure);
-                plan.Staged.ForEach(static staged => staged.Discard());
-                plan = new(row, mailbox, message, plan.Now) { MustKeep = true };
-                plan.Report.Add(SieveEffect.Failed, "internal error, see the log");
-                await planner.FillAsync(plan, new SieveResult([], [], null, null));
-            }
+            while (!await TryPlanAsync(plan, scripts--));
 
             var invitation = invitations is null ? null : await invitations.ApplyAsync(row, plan.Copies);
             end = await CommitAsync(plan, guard, patience);
@@ -86,6 +78,34 @@ internal sealed class SpooledFilters(
         }
     }
 
+    /// <summary>
+    /// Plans with the first <paramref name="scripts"/> scripts. Returns false after an internal error. The caller then
+    /// leaves out the last script, so that a user's script cannot cancel the others, and the message is kept at worst.
+    /// </summary>
+    private async ValueTask<bool> TryPlanAsync(FilterPlan plan, int scripts)
+    {
+        var mailbox = plan.Mailbox with { Scripts = plan.Mailbox.Scripts[..scripts] };
+        try
+        {
+            await planner.FillAsync(
+                plan, async row =>
+                    (await runner.RunAsync(mailbox, plan.Message, row.Envelope.Recipient, RunEffort.Complete))!);
+        }
+        catch (Exception failure) when (failure is not StoreUnavailableException && scripts > 0)
+        {
+            SieveLog.Crashed(log, plan.Row.Body.Value, failure);
+            plan.Staged.ForEach(static staged => staged.Discard());
+            return false;
+        }
+
+        if (scripts < plan.Mailbox.Scripts.Length)
+        {
+            plan.Reports.ForEach(static report => report.Add(SieveEffect.Failed, "internal error, see the log"));
+        }
+
+        return true;
+    }
+
     private async ValueTask<RowEnd> CommitAsync(FilterPlan plan, ShardEpoch guard, TimeSpan patience)
     {
         var rows = plan.Rows.ToImmutableArray();
@@ -103,10 +123,10 @@ internal sealed class SpooledFilters(
 
         if (end.Outcome == CommitOutcome.Committed)
         {
-            metrics.Count(plan.Report);
+            plan.Reports.ForEach(metrics.Count);
         }
 
-        return end with { Kind = plan.Kind, Reason = plan.Report.Reason, Added = [.. rows, .. plan.BounceRows] };
+        return end with { Reports = plan.Reports, Added = [.. rows, .. plan.BounceRows] };
     }
 
     /// <summary>Describes the mail of the scripts as the user's own, for the log of held mail.</summary>

@@ -34,6 +34,14 @@ public sealed record StoredMessage(
     long Octets, ImmutableArray<StoredCopy> Copies, ImmutableArray<SpoolRow> Waiting,
     DateTimeOffset? UnreferencedSince);
 
+/// <summary>Relates the bodies of local copies to the shared body, whose id is the message's queue id.</summary>
+internal interface ICopyBodies
+{
+    /// <summary>Lists the stored copies that are among these bodies or have their source among them.</summary>
+    ValueTask<ImmutableArray<(BodyId Copy, BodyId Source)>> ListCopiesAsync(
+        IEnumerable<BodyId> bodies, CancellationToken cancellationToken);
+}
+
 /// <summary>Stores the message trace and the mailbox traffic counts of all nodes.</summary>
 public interface ITraceStore
 {

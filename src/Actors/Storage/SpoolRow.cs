@@ -14,7 +14,13 @@ public sealed record SpoolEnvelope(
     string Sender, string Recipient, SmtpBodyKind Body, bool SmtpUtf8, string? AuthenticatedUser)
 {
     public ReportWishes Wishes { get; init; } = ReportWishes.None;
+
+    /// <summary>The further envelope recipients that share this copy. It is null if there are none.</summary>
+    internal IReadOnlyList<OtherRecipient>? Others { get; init; }
 }
+
+/// <summary>An envelope recipient that leads to the same mailbox or remote address as an earlier one.</summary>
+internal sealed record OtherRecipient(string Address, NotifyOn Notify = NotifyOn.None, string? Original = null);
 
 /// <summary>The flags of a queued copy for a remote recipient. The numbers are stored.</summary>
 [Flags]
@@ -99,4 +105,21 @@ public sealed record SpoolRow(
     /// those rows this is the time of acceptance.
     /// </summary>
     public DateTimeOffset? DueSince => NextAttempt == DateTimeOffset.UnixEpoch ? Queued : NextAttempt;
+
+    /// <summary>Returns the row as each of its envelope recipients would have it alone.</summary>
+    internal SpoolRow[] ForEachRecipient() => Envelope.Others is not { } others ? [this] :
+    [
+        this with { Envelope = Envelope with { Others = null } },
+        .. others.Select(other => this with
+        {
+            Envelope = Envelope with
+            {
+                Recipient = Mailbox != default ? other.Address : Envelope.Recipient,
+                Wishes = Envelope.Wishes with { Notify = other.Notify, OriginalRecipient = other.Original },
+                Others = null,
+            },
+            Remote = Mailbox != default || Remote is null ? Remote
+                : Remote with { ForwardedBy = other.Address == Envelope.Recipient ? null : other.Address },
+        }),
+    ];
 }

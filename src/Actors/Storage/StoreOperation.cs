@@ -29,6 +29,18 @@ public abstract record StoreOperation
     }
 
     /// <summary>
+    /// Commits a body that consists of <paramref name="Head"/> and the rest of a shared body, which is stored only once.
+    /// </summary>
+    /// <param name="Source">A body that has no source itself. It is in this write batch or already in the store.</param>
+    /// <param name="Added">The number of bytes at the end of the head that the source does not have.</param>
+    /// <param name="Octets">The size of the source plus <paramref name="Added"/>.</param>
+    internal sealed record InsertCopyBody(BodyId Body, BodyId Source, byte[] Head, int Added, long Octets)
+        : StoreOperation
+    {
+        public override long Weight => 256 + Head.Length;
+    }
+
+    /// <summary>
     /// Stages chunk <paramref name="Sequence"/> (from 1) of a body that is still arriving. Every chunk but the last is
     /// full.
     /// </summary>

@@ -50,8 +50,32 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
             filter = filter with { MessageId = null, Messages = await FindMessagesAsync(filter, cancellationToken) };
         }
 
-        return filter.Messages is [] ? new([], null) : await SearchAsync(filter, before, limit, cancellationToken);
+        if (filter.Messages is [])
+        {
+            return new([], null);
+        }
+
+        // Clients fetch and remove a local copy under the id of its own body.
+        var wanted = filter.Messages ?? (filter.Message is { } one ? [one] : []);
+        var copies = await FindSourcesAsync(wanted, cancellationToken);
+        filter = copies.Count == 0 ? filter : filter with { Message = null, Messages = [.. wanted.Union(copies.Keys)] };
+        var page = await SearchAsync(filter, wanted, copies, before, limit, cancellationToken);
+        copies = !wanted.IsEmpty ? copies : await FindSourcesAsync(
+            [
+                .. page.Events.Where(static what => what.Kind is TraceKind.Fetched or TraceKind.Removed)
+                    .Select(static what => what.Message).Distinct(),
+            ],
+            cancellationToken);
+        return page with { Events = [.. page.Events.Select(what => WithQueueId(what, copies))] };
     }
+
+    private static TraceEvent WithQueueId(TraceEvent what, Dictionary<BodyId, BodyId> sources) =>
+        sources.TryGetValue(what.Message, out var source) ? what with { Message = source } : what;
+
+    private async ValueTask<Dictionary<BodyId, BodyId>> FindSourcesAsync(
+        ImmutableArray<BodyId> bodies, CancellationToken cancellationToken) =>
+        bodies.IsEmpty || store is not ICopyBodies stored
+            ? [] : (await stored.ListCopiesAsync(bodies, cancellationToken)).Distinct().ToDictionary();
 
     /// <summary>Resolves a Message-ID header. The message may have been accepted before the filter's start.</summary>
     private async Task<ImmutableArray<BodyId>> FindMessagesAsync(
@@ -65,7 +89,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
         TracePlace? before = null;
         do
         {
-            var page = await SearchAsync(entries, before, MessagesPerIdMax - messages.Count, cancellationToken);
+            var page = await SearchAsync(entries, [], [], before, MessagesPerIdMax - messages.Count, cancellationToken);
             messages.AddRange(page.Events.Select(static entry => entry.Message));
             before = page.Next;
         }
@@ -73,8 +97,10 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
         return messages.ToImmutable();
     }
 
+    /// <param name="messages">The messages whose stored state supplements the trace.</param>
     private async Task<TracePage> SearchAsync(
-        TraceFilter filter, TracePlace? before, int limit, CancellationToken cancellationToken)
+        TraceFilter filter, ImmutableArray<BodyId> messages, Dictionary<BodyId, BodyId> sources, TracePlace? before,
+        int limit, CancellationToken cancellationToken)
     {
         var found = new Found(before ?? TracePlace.Last, limit);
         var from = TracePacking.IdOf((filter.Since ?? DateTimeOffset.UnixEpoch.AddDays(1)) - MailTrace.BlockSpan);
@@ -91,7 +117,9 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
                     return found.Page();
                 }
 
-                await ReadAsync(some, filter, found.Add, cancellationToken);
+                await ReadAsync(
+                    some, filter, (block, index, what) => found.Add(block, index, WithQueueId(what, sources)),
+                    cancellationToken);
                 events += some.Sum(static block => block.Events);
             }
 
@@ -117,7 +145,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
 
         if (before is null && filter.Kind != TraceKind.MessageId)
         {
-            foreach (var message in filter.Messages ?? (filter.Message is { } one ? [one] : []))
+            foreach (var message in messages)
             {
                 await AddStoredAsync(message, filter, found, cancellationToken);
             }

@@ -60,11 +60,7 @@ internal sealed class QuarantineRows(
         foreach (var entry in entries)
         {
             Count(entry.Tenant, 1);
-            trace.Add(
-                SpoolSender.EventOf(entry.Row, TraceKind.Waiting, $"quarantined: {entry.Reason}") with
-                {
-                    Source = source,
-                });
+            SpoolSender.Trace(trace, entry.Row, TraceKind.Waiting, $"quarantined: {entry.Reason}", source);
         }
 
         metrics.Quarantine("added", entries.Count);
@@ -88,7 +84,7 @@ internal sealed class QuarantineRows(
             return false;
         }
 
-        trace.Add(SpoolSender.EventOf(row, TraceKind.Waiting, "released from the quarantine"));
+        SpoolSender.Trace(trace, row, TraceKind.Waiting, "released from the quarantine");
         delivery.Committed([released]);
         await LeftAsync(entry, "released");
         return true;
@@ -102,7 +98,7 @@ internal sealed class QuarantineRows(
             return false;
         }
 
-        trace.Add(SpoolSender.EventOf(entry.Row, TraceKind.Removed, "deleted from the quarantine"));
+        SpoolSender.Trace(trace, entry.Row, TraceKind.Removed, "deleted from the quarantine");
         await LeftAsync(entry, "removed");
         return true;
     }
@@ -118,7 +114,7 @@ internal sealed class QuarantineRows(
 
         foreach (var row in rows)
         {
-            trace.Add(SpoolSender.EventOf(row, TraceKind.Removed, reason));
+            SpoolSender.Trace(trace, row, TraceKind.Removed, reason);
         }
 
         return true;

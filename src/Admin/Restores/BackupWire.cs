@@ -35,7 +35,7 @@ internal sealed class BackupWire(IAsyncEnumerable<BackupEntry> entries, Action<l
         var piece = new byte[PieceOctets];
         while (await ReadItemAsync(input, cancellationToken) is { } item)
         {
-            var octets = item.Message?.Seal?.FrameOctets ?? item.Message?.Octets ?? 0;
+            var octets = item.Message?.ContentOctets ?? 0;
             await using var content = new PieceStream(octets, PiecesAsync(octets));
             yield return new(item, content);
             await content.CopyToAsync(Stream.Null, cancellationToken);

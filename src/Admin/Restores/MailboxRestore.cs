@@ -66,7 +66,8 @@ internal sealed class MailboxRestore(MailboxId mailbox, IMailStore store, OpenFo
     public async Task<bool> RestoreAsync(SavedMessage message, Stream content, CancellationToken cancellationToken)
     {
         await using var unsealed = message.Seal?.Open(store.Bodies, content);
-        content = unsealed ?? content;
+        await using var copy = message.Head?.Open(unsealed ?? content, message.Octets);
+        content = copy ?? unsealed ?? content;
         using var body =
             new UploadedBody(new BodyStaging(store.Bodies, store.Committer) { MayBeLocal = true }, headOctets);
         await body.ReadHeadAsync(content, cancellationToken);

@@ -76,7 +76,7 @@ internal sealed class SieveTester(
 
     private static string Edits(SieveHeader? edited, SieveHeader original) => edited is null ? "" : string.Join(
         "; ",
-        edited.Fields.Except(original.Fields)
+        edited.Fields.Except(original.Fields).Where(static field => !field.IsOfDelivery)
             .Select(static field => $"adds {field.Name}: {RawText.ToLine(field.Decoded)}")
             .Concat(original.Fields.Except(edited.Fields).Select(static field => $"deletes {field.Name}")));
 

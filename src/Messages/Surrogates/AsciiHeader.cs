@@ -34,6 +34,7 @@ internal static class AsciiHeader
         "Message-ID", "In-Reply-To", "References", "Resent-Message-ID", "Content-ID", "Content-Location", "Received",
         "Date", "Resent-Date", "MIME-Version", "Content-Transfer-Encoding", "DKIM-Signature", "Authentication-Results",
         "Received-SPF", "ARC-Seal", "ARC-Message-Signature", "ARC-Authentication-Results", "Delivered-To",
+        "X-Original-To",
         "List-Id", "List-Help", "List-Post", "List-Owner", "List-Archive", "List-Subscribe", "List-Unsubscribe");
 
     /// <summary>Structured fields that are still understood with encoded words outside their comments.</summary>

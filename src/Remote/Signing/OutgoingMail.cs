@@ -68,7 +68,8 @@ public sealed class OutgoingMail : IOutgoingMail
         var (normalization, signed) = await _signed.GetAsync(form, _ => SignAsync(received, form), cancellationToken)
             .ConfigureAwait(false);
         var stored = NormalizedOctets.Apply(received, normalization);
-        if (transfer.ForwardedBy is { } alias && signed.DeliveredTo.Contains(DomainName.FoldAddress(alias)))
+        if (transfer.ForwardedBy is { } alias && (transfer.Traits & MessageTraits.LoopChecked) == 0
+            && signed.DeliveredTo.Contains(DomainName.FoldAddress(alias)))
         {
             return ForwardLoop.Found;
         }

@@ -22,6 +22,14 @@ public abstract record MailboxCommand
     {
         /// <summary>The copies for those mailboxes whose filters have chosen folders or flags.</summary>
         internal IReadOnlyDictionary<MailboxId, ImmutableArray<FiledCopy>>? Filings { get; init; }
+
+        /// <summary>The <see cref="DeliveryFields"/> that each mailbox's copy still has to get.</summary>
+        internal IReadOnlyDictionary<MailboxId, string>? Fields { get; init; }
+
+        /// <summary>The bodies that take the place of the shared one, once the fields have been added.</summary>
+        internal IReadOnlyDictionary<MailboxId, Deliver>? Copies { get; init; }
+
+        internal Deliver For(MailboxId mailbox) => Copies?.GetValueOrDefault(mailbox) ?? this;
     }
 
     /// <summary>

@@ -36,6 +36,9 @@ public enum MessageTraits
 
     /// <summary>With <see cref="Scheduling"/>: the message updates a calendar and is not delivered as mail.</summary>
     CalendarOnly = 128,
+
+    /// <summary>The redirect of this outbound copy is known not to be a loop, whatever its Delivered-To says.</summary>
+    LoopChecked = 256,
 }
 
 /// <summary>One message in a POP3 maildrop. It takes 32 bytes, so that large mailboxes need little memory.</summary>

@@ -12,6 +12,9 @@ internal sealed class SieveField(string name, string lines, Func<string, string>
 
     public string Lines => lines;
 
+    /// <summary>True for the fields that this delivery adds to the local copy. The stored message lacks them.</summary>
+    public bool IsOfDelivery { get; init; }
+
     /// <summary>The unfolded and trimmed value in raw text.</summary>
     public string Written => field ??= FieldText.Trim(lines[(lines.IndexOf(':') + 1)..]
         .Replace("\r\n", "", StringComparison.Ordinal).Replace("\n", "", StringComparison.Ordinal));
@@ -86,6 +89,14 @@ internal sealed class SieveHeader
             : Fields;
         return new(fields.Add(added), _decode);
     }
+
+    /// <summary>Returns the header of the local copy that has these <see cref="Mailboxes.DeliveryFields"/>.</summary>
+    public SieveHeader WithDelivery(string fields) => new(
+        Fields.InsertRange(
+            Fields is [var path, ..] && path.Is("Return-Path") ? 1 : 0,
+            Parse(Encoding.UTF8.GetBytes(fields), _decode).Fields
+                .Select(field => new SieveField(field.Name, field.Lines, _decode) { IsOfDelivery = true })),
+        _decode);
 
     public SieveHeader Remove(HashSet<SieveField> removed) =>
         removed.Count == 0 ? this : new(Fields.RemoveAll(removed.Contains), _decode);

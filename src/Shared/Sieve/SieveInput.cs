@@ -59,6 +59,9 @@ internal sealed record SieveInput(SieveHeader Header, long Size, string From, st
     /// <summary>The value is null for a script that does not exist.</summary>
     public Dictionary<SieveNeed.Script, SieveScript?> Scripts => field ??= [];
 
+    /// <summary>The scripts that had finished when a later one needed data. The next run continues after them.</summary>
+    public SieveProgress? Progress { get; set; }
+
     /// <summary>Repeated runs share one budget.</summary>
     public WorkBudget Work { get; init; } = new(SieveLimits.Work);
 }

@@ -19,6 +19,10 @@ internal static class SieveLimits
     public const int NotifiedAddresses = 10;
 
     public const int HeaderEdits = 256;
+
+    /// <summary>The edited headers among the actions of one script. Each one is a stored copy of the message.</summary>
+    public const int HeaderVersions = 8;
+
     public const int DuplicateKeys = 16;
     public const int Variables = 1024;
 

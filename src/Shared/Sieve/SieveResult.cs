@@ -5,6 +5,12 @@ namespace MailCluster.Shared.Sieve;
 /// <summary>Something to do with the message. The interpreter only decides, and the delivery carries it out.</summary>
 internal abstract record SieveAction
 {
+    /// <summary>The owner of the active script that took the action, directly or through an included script.</summary>
+    public SieveLevel Level { get; init; } = SieveLevel.User;
+
+    /// <summary>The edited header that the action's copy has, or null.</summary>
+    public SieveHeader? EditedHeader => (this as Store)?.Header ?? (this as Redirect)?.Header;
+
     /// <summary>"keep" or "fileinto". A result has at most one for each folder.</summary>
     /// <param name="Flags">System flags in their usual spelling, and keywords.</param>
     /// <param name="Header">The edited header, or null if it is unchanged.</param>
@@ -23,7 +29,7 @@ internal abstract record SieveAction
     public sealed record Redirect(string Address, SieveHeader? Header) : SieveAction;
 
     /// <summary>Only cancels the implicit keep. It is listed so that the trace can name it.</summary>
-    public sealed record Discard : SieveAction;
+    public sealed record Discard(string Script, int Line) : SieveAction;
 
     /// <param name="Reason">May have several lines and any characters.</param>
     /// <param name="IsExtended">"ereject", whose reason may be altered to fit an SMTP reply (RFC 5429 §2.1).</param>

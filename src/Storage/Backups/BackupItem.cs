@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
 
@@ -65,6 +66,12 @@ internal sealed record SavedMessage(
 {
     /// <summary>Null if the content of the entry is the message itself.</summary>
     public SavedSeal? Seal { get; init; }
+
+    /// <summary>If set, the content of the entry is the shared body, which lacks this copy's delivery fields.</summary>
+    public SavedHead? Head { get; init; }
+
+    [JsonIgnore]
+    public long ContentOctets => Seal?.FrameOctets ?? Octets - (long)(Head?.Added ?? 0);
 }
 
 internal sealed record SavedAlias(string LocalPart, SavedTarget[] Targets);

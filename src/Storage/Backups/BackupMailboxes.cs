@@ -50,13 +50,16 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
             session => session.ListAsync(list, Read, user.Id, after, MessagesPerPage), cancellationToken)
             .ConfigureAwait(false) is [.., var last] page; after = last.Number)
         {
-            foreach (var (_, body, message) in page)
+            foreach (var (_, own, listed) in page)
             {
+                var (body, message) = !schema.Has("body_tail.source") ? (own, listed) : await backup.ReadAsync(
+                    session => FindSourceAsync(session, own, listed), cancellationToken).ConfigureAwait(false);
                 var seal = !hasSealed ? null : await backup.ReadAsync(
                     session => SavedSeal.FindAsync(session, body), cancellationToken).ConfigureAwait(false);
+                var saved = message with { Seal = seal };
                 await using var content =
-                    new PieceStream(seal?.FrameOctets ?? message.Octets, PiecesAsync(body, seal, cancellationToken));
-                yield return new(new(Message: message with { Seal = seal }), content);
+                    new PieceStream(saved.ContentOctets, PiecesAsync(body, seal, cancellationToken));
+                yield return new(new(Message: saved), content);
             }
         }
 
@@ -69,6 +72,14 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
             ],
             [.. copies[row.Number(1)]]));
     }
+
+    /// <summary>Returns the shared body of a local copy, and the message with the copy's own head.</summary>
+    private static async ValueTask<(long Body, SavedMessage Message)> FindSourceAsync(
+        ISqlSession session, long body, SavedMessage message) =>
+        await session.ListAsync(
+            "SELECT t.source, t.added, b.head FROM body_tail t JOIN body b ON b.id = t.body WHERE t.body = $1",
+            row => (row.Number(0), message with { Head = new(row.Octets(2), (int)row.Number(1)) }), body)
+            .ConfigureAwait(false) is [var copy] ? copy : (body, message);
 
     private async ValueTask<SavedUser> CompleteAsync(ISqlSession session, SavedDomain domain, SavedUser user)
     {

@@ -143,6 +143,13 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
         var wanted = (int)Math.Clamp(row.Octets - offset, 0, destination.Length);
         var done = Math.Min(row.Head.Length, wanted);
         row.Head.AsMemory(0, done).CopyTo(destination);
+        if (done < wanted && row.Tail is { } tail)
+        {
+            return done + await ReadAsync(
+                tail.Source, offset + done - tail.Added, destination[done..wanted], cancellationToken)
+                .ConfigureAwait(false);
+        }
+
         while (done < wanted)
         {
             var (index, within) = Math.DivRem(offset + done - row.HeadOctets, BodyLayout.ChunkOctets);

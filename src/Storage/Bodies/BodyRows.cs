@@ -7,7 +7,10 @@ namespace MailCluster.Storage.Bodies;
 /// <param name="HeadOctets">The size of the whole head.</param>
 /// <param name="Head">The descriptor of a sealed body, or the requested part of a plain head.</param>
 /// <param name="Name">The name of a sealed body's frames, if it has any.</param>
-internal sealed record BodyRow(long Id, long Octets, bool IsSealed, int HeadOctets, byte[] Head, string? Name);
+internal sealed record BodyRow(long Id, long Octets, bool IsSealed, int HeadOctets, byte[] Head, string? Name)
+{
+    public BodyTail? Tail { get; init; }
+}
 
 /// <summary>The form in which a body is stored.</summary>
 internal sealed record BodyForm(long Id, long Octets, bool IsSealed, string? Name);
@@ -22,7 +25,9 @@ internal sealed class BodyRows(ISqlEngine engine, bool isSqlite)
 
     private const string Columns =
         "SELECT b.id, b.octets, b.chunks, length(b.head), "
-        + "CASE WHEN b.chunks < 0 THEN b.head ELSE substr(b.head, $1, $2) END, b.object FROM ";
+        + "CASE WHEN b.chunks < 0 THEN b.head ELSE substr(b.head, $1, $2) END, b.object, t.source, t.added FROM ";
+
+    private const string WithTail = "LEFT JOIN body_tail t ON t.body = b.id ";
 
     private const string Forms = "SELECT id, octets, chunks, object FROM body WHERE id ";
 
@@ -41,35 +46,39 @@ internal sealed class BodyRows(ISqlEngine engine, bool isSqlite)
     public ValueTask<BodyRow?> FindAsync(long body, long offset, int octets, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => session.FindAsync(
-                Columns + "body b WHERE b.id = $3", Row, (int)Math.Min(offset, 1 << 30) + 1, octets, body),
+                $"{Columns}body b {WithTail}WHERE b.id = $3", Row, (int)Math.Min(offset, 1 << 30) + 1, octets, body),
             cancellationToken);
 
     /// <summary>Returns null if the message is no longer in its mailbox.</summary>
     public ValueTask<BodyRow?> FindOfMessageAsync(
         long mailbox, long number, long body, int octets, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.FindAsync(
-            Columns + "message m JOIN body b ON b.id = m.body "
+            Columns + "message m JOIN body b ON b.id = m.body " + WithTail
             + "WHERE m.mailbox = $3 AND m.number = $4 AND m.body + 0 = $5 AND b.id = $5",
             Row, 1, octets, mailbox, number, body),
         cancellationToken);
 
     public ValueTask<ImmutableArray<BodyRow>> ListAsync(
         long[] bodies, int octets, CancellationToken cancellationToken) => engine.ReadAsync(
-        session => session.ListAsync(Columns + "body b WHERE b.id = ANY ($3)", Row, 1, octets, bodies),
+        session => session.ListAsync($"{Columns}body b {WithTail}WHERE b.id = ANY ($3)", Row, 1, octets, bodies),
         cancellationToken);
 
     /// <summary>Returns a staged body that is sealed. Its size is that of the chunks alone.</summary>
     public ValueTask<BodyRow?> FindStagedAsync(long body, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.FindAsync(
-            "SELECT body, octets, -1, 0, sealed, object FROM staged WHERE body = $1 AND sealed IS NOT NULL", Row, body),
+            "SELECT body, octets, -1, 0, sealed, object, NULL, NULL FROM staged WHERE body = $1 AND sealed IS NOT NULL",
+            Row, body),
         cancellationToken);
 
     public ValueTask<BodyForm?> FindFormAsync(long body, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => session.FindAsync(Forms + "= $1", Form, body), cancellationToken);
 
+    /// <summary>Omits bodies with a tail, which take the form of their source.</summary>
     public ValueTask<ImmutableArray<BodyForm>> ListFormsAsync(
         long after, long limit, CancellationToken cancellationToken) => engine.ReadAsync(
-        session => session.ListAsync(Forms + "> $1 ORDER BY id LIMIT $2", Form, after, limit), cancellationToken);
+        session => session.ListAsync(
+            Forms + "> $1 AND (chunks <> 0 OR octets = length(head)) ORDER BY id LIMIT $2", Form, after, limit),
+        cancellationToken);
 
     /// <summary>Returns how far an id is from the lowest to the highest, from 0 to 1.</summary>
     public async ValueTask<double> PositionAsync(long body, CancellationToken cancellationToken)
@@ -159,7 +168,10 @@ internal sealed class BodyRows(ISqlEngine engine, bool isSqlite)
 
     private static BodyRow Row(ISqlRow row) => new(
         row.Number(0), row.Number(1), row.Number(2) < 0, (int)row.Number(3), row.IsNull(4) ? [] : row.Octets(4),
-        row.IsNull(5) ? null : row.Text(5));
+        row.IsNull(5) ? null : row.Text(5))
+    {
+        Tail = row.IsNull(6) ? null : new(row.Number(6), row.Number(7)),
+    };
 
     private static BodyForm Form(ISqlRow row) =>
         new(row.Number(0), row.Number(1), row.Number(2) < 0, row.IsNull(3) ? null : row.Text(3));

@@ -23,7 +23,8 @@ internal sealed class BodyWalk(BodyStorage storage, TimeProvider time)
     private const int FindingsPerStep = 100;
 
     private const string ListMailboxes =
-        "SELECT DISTINCT a.local_part || '@' || d.name FROM (SELECT mailbox FROM message WHERE body = $1 LIMIT 10) m "
+        "SELECT DISTINCT a.local_part || '@' || d.name FROM (SELECT mailbox FROM message WHERE body = $1 UNION ALL "
+        + "SELECT mailbox FROM body_tail t JOIN message c ON c.body = t.body WHERE t.source = $1 LIMIT 10) m "
         + "JOIN account a ON a.id = abs(m.mailbox) JOIN domain d ON d.id = a.domain";
 
     private static readonly TimeSpan StepTime = TimeSpan.FromSeconds(2);

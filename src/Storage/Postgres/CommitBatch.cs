@@ -88,6 +88,7 @@ internal sealed class CommitBatch
             {
                 StoreOperation.InsertMessage message => Insert(message),
                 StoreOperation.InsertBody body => Insert(body),
+                StoreOperation.InsertCopyBody copy => Insert(copy),
                 StoreOperation.StageChunk chunk => Stage(chunk),
                 StoreOperation.DiscardStaged discard => Discard(discard.Body.Value),
                 StoreOperation.DeleteMessages delete => Delete(delete),
@@ -171,6 +172,29 @@ internal sealed class CommitBatch
         if (!_bodies.IsReferenced(body.Body.Value))
         {
             Columns.Unreferenced.Add(body.Body.Value);
+        }
+
+        return null;
+    }
+
+    private string? Insert(StoreOperation.InsertCopyBody copy)
+    {
+        var (body, source) = (copy.Body.Value, copy.Source.Value);
+        Columns.BodyId.Add(body);
+        Columns.BodyOctets.Add(copy.Octets);
+        Columns.BodyChunks.Add(0);
+        Columns.BodyHead.Add(copy.Head);
+        Columns.TailBody.Add(body);
+        Columns.TailSource.Add(source);
+        Columns.TailAdded.Add(copy.Added);
+        if (!_bodies.IsReferenced(body))
+        {
+            Columns.Unreferenced.Add(body);
+        }
+
+        if (!_bodies.IsInserted(source) && _bodies.TakenFromSpool != source)
+        {
+            Exists(source);
         }
 
         return null;

@@ -17,6 +17,10 @@ internal sealed class CommitColumns
     public readonly List<int> BodyChunks = [];
     public readonly List<ReadOnlyMemory<byte>> BodyHead = [];
 
+    public readonly List<long> TailBody = [];
+    public readonly List<long> TailSource = [];
+    public readonly List<long> TailAdded = [];
+
     /// <summary>
     /// New bodies that no message of their write batch refers to, and bodies that must already exist.
     /// </summary>
@@ -102,6 +106,7 @@ internal sealed class CommitColumns
     public readonly List<long?> SpoolTenant = [];
     public readonly List<int> SpoolMarks = [];
     public readonly List<string?> SpoolForwardedBy = [];
+    public readonly List<string?> SpoolOthers = [];
     public readonly List<long> MarkId = [];
     public readonly List<int> MarkAdded = [];
     public readonly List<int> MarkRemoved = [];
@@ -152,7 +157,7 @@ internal sealed class CommitColumns
     [
         GuardCell.Clear, GuardShard.Clear, GuardEpoch.Clear, BodyId.Clear, BodyOctets.Clear, BodyChunks.Clear,
         BodyHead.Clear, Unreferenced.Clear, Existing.Clear, MadeLive.Clear, MadeLiveChunks.Clear,
-        MadeLiveHead.Clear,
+        MadeLiveHead.Clear, TailBody.Clear, TailSource.Clear, TailAdded.Clear, SpoolOthers.Clear,
         MadeLiveOctets.Clear, StageBody.Clear, StageSequence.Clear, StageLength.Clear, StageOctets.Clear,
         Discard.Clear, MessageMailbox.Clear, MessageNumber.Clear, MessageFolder.Clear, MessageUid.Clear,
         MessageModSeq.Clear, MessageBody.Clear, MessageOctets.Clear, MessageWireOctets.Clear, MessageDate.Clear,

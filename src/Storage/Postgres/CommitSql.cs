@@ -58,6 +58,13 @@ internal static class CommitSql
         "INSERT INTO body (id, octets, chunks, head) "
         + "SELECT unnest($1::bigint[]), unnest($2::bigint[]), unnest($3::int[]), unnest($4::bytea[])";
 
+    // The node's view of the cluster may be a moment old, so the statement checks again that all nodes are upgraded.
+    public const string InsertTails =
+        "WITH made AS (INSERT INTO body_tail (body, source, added) "
+        + "SELECT unnest($1::bigint[]), unnest($2::bigint[]), unnest($3::bigint[])) "
+        + "SELECT CASE WHEN EXISTS (SELECT FROM node WHERE wire_version < 4 AND state <> 3) "
+        + "THEN refuse('MC003', 'a node of an older version could not read a copy') END";
+
     public const string MarkUnreferenced =
         "INSERT INTO unreferenced (body, since) SELECT body, $2 FROM unnest($1::bigint[]) AS u (body) ORDER BY body "
         + "ON CONFLICT (body) DO UPDATE SET since = EXCLUDED.since";
@@ -105,12 +112,12 @@ internal static class CommitSql
     public const string InsertSpool =
         "INSERT INTO spool (id, tenant, shard, local, body, octets, wire_octets, sender, recipient, mailbox, "
         + "body_type, smtputf8, authenticated_user, queued, attempts, next_attempt, last_error, traits, notify, orcpt, "
-        + "ret, envid, destination, marks, forwarded_by) "
+        + "ret, envid, destination, marks, forwarded_by, other_recipients) "
         + "SELECT u.id, coalesce(u.tenant, (SELECT tenant FROM mailbox WHERE id = u.mailbox)), u.shard, "
         + "u.destination IS NULL, u.body, u.octets, "
         + "u.wire_octets, u.sender, u.recipient, u.mailbox, u.body_type, u.smtputf8, u.authenticated_user, u.queued, "
         + "u.attempts, u.next_attempt, u.last_error, u.traits, u.notify, u.orcpt, u.ret, u.envid, u.destination, "
-        + "u.marks, u.forwarded_by FROM (SELECT unnest($1::bigint[]) AS id, "
+        + "u.marks, u.forwarded_by, u.other_recipients FROM (SELECT unnest($1::bigint[]) AS id, "
         + "unnest($2::bigint[]) AS mailbox, unnest($3::int[]) AS shard, unnest($4::bigint[]) AS body, "
         + "unnest($5::bigint[]) AS octets, unnest($6::bigint[]) AS wire_octets, unnest($7::text[]) AS sender, "
         + "unnest($8::text[]) AS recipient, unnest($9::text[]) AS body_type, unnest($10::boolean[]) AS smtputf8, "
@@ -119,7 +126,7 @@ internal static class CommitSql
         + "unnest($16::int[]) AS traits, unnest($17::text[]) AS notify, unnest($18::text[]) AS orcpt, "
         + "unnest($19::text[]) AS ret, unnest($20::text[]) AS envid, unnest($21::text[]) AS destination, "
         + "unnest($22::bigint[]) AS tenant, unnest($23::int[]) AS marks, "
-        + "unnest($24::text[]) AS forwarded_by) u";
+        + "unnest($24::text[]) AS forwarded_by, unnest($25::text[]) AS other_recipients) u";
 
     // A write batch that delivers from the spool names the body that it puts into the mailbox. Usually that is the body
     // of the spool row, which then stays referenced. Any other body must exist, and is locked as in FindBodies.

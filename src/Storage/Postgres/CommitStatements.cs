@@ -40,6 +40,8 @@ internal sealed class CommitStatements : IDisposable
                 List(c.MadeLiveHead))),
             (() => c.BodyId.Count > 0, Command(
                 CommitSql.InsertBodies, List(c.BodyId), List(c.BodyOctets), List(c.BodyChunks), List(c.BodyHead))),
+            (() => c.TailBody.Count > 0, Command(
+                CommitSql.InsertTails, List(c.TailBody), List(c.TailSource), List(c.TailAdded))),
             (() => c.Unreferenced.Count > 0, Command(CommitSql.MarkUnreferenced, List(c.Unreferenced), Now())),
             (() => c.Existing.Count > 0, Command(CommitSql.FindBodies, List(c.Existing))),
             (() => c.ForeignMailbox.Count > 0, Command(
@@ -171,7 +173,7 @@ internal sealed class CommitStatements : IDisposable
         List(c.SpoolBodyType), List(c.SpoolUtf8), List(c.SpoolUser), List(c.SpoolQueued), List(c.SpoolAttempts),
         List(c.SpoolNext), List(c.SpoolError), List(c.SpoolTraits), List(c.SpoolNotify), List(c.SpoolOriginalRecipient),
         List(c.SpoolReturn), List(c.SpoolEnvelopeId), List(c.SpoolDestination), List(c.SpoolTenant),
-        List(c.SpoolMarks), List(c.SpoolForwardedBy));
+        List(c.SpoolMarks), List(c.SpoolForwardedBy), List(c.SpoolOthers));
 
     private static NpgsqlParameter<List<T>> List<T>(List<T> values) => new() { TypedValue = values };
 

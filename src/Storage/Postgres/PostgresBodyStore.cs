@@ -20,9 +20,15 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
         "SELECT octets, octet_length(head), chunks, substr(head, ($2 + 1)::int, $3) FROM body WHERE id = $1";
 
     private const string Beginnings =
-        "SELECT CASE WHEN b.chunks < 0 THEN -1 ELSE octet_length(b.head) END, substr(b.head, 1, w.octets) "
+        "SELECT CASE WHEN b.chunks < 0 THEN -1 ELSE octet_length(b.head) END, b.chunks, substr(b.head, 1, w.octets) "
         + "FROM unnest($1, $2) WITH ORDINALITY AS w (body, octets, place) LEFT JOIN body b ON b.id = w.body "
         + "ORDER BY w.place";
+
+    private const string Tails =
+        "SELECT s.id, w.start - t.added, octet_length(s.head), s.chunks, "
+        + "substr(s.head, (least(w.start - t.added, 1 << 30) + 1)::int, w.octets) "
+        + "FROM unnest($1, $2, $3) WITH ORDINALITY AS w (body, start, octets, place) "
+        + "LEFT JOIN body_tail t ON t.body = w.body LEFT JOIN body s ON s.id = t.source ORDER BY w.place";
 
     private static readonly string s_chunks = string.Create(CultureInfo.InvariantCulture,
         $"SELECT substr(octets, greatest(0, $2 - (sequence - 1) * {BodyLayout.ChunkOctets}::bigint)::int + 1, "
@@ -76,6 +82,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
     {
         var (wanted, destination) = asked;
         var rest = new List<(long Body, long Offset, Memory<byte> Destination)>();
+        var tails = new List<Piece>();
         var count = 0;
         await using (var command = new NpgsqlCommand(Beginnings, connection)
         {
@@ -93,8 +100,13 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
                 var (body, octets) = wanted.Span[count];
                 destination = destination[wanted.Span[count].Gap..];
                 var head = rows.GetInt32(0) is >= 0 and var plain ? plain : throw new SealedRowException();
-                var taken = await TakeAsync(rows, 1, destination[..octets], cancellationToken).ConfigureAwait(false);
-                if (taken < octets)
+                var hasChunks = rows.GetInt32(1) > 0;
+                var taken = await TakeAsync(rows, 2, destination[..octets], cancellationToken).ConfigureAwait(false);
+                if (taken < octets && !hasChunks)
+                {
+                    tails.Add(new(default, default, body.Value, taken, destination[taken..octets]));
+                }
+                else if (taken < octets)
                 {
                     rest.Add((body.Value, taken - head, destination[taken..octets]));
                 }
@@ -103,13 +115,61 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
             }
         }
 
-        foreach (var (body, offset, octets) in rest)
+        if (tails.Count > 0)
+        {
+            await ReadTailsAsync(connection, tails, cancellationToken).ConfigureAwait(false);
+        }
+
+        await ReadChunksAsync(connection, rest, cancellationToken).ConfigureAwait(false);
+        return count;
+    }
+
+    /// <summary>Fills pieces that lie beyond the heads of local copies from the copies' sources.</summary>
+    private static async ValueTask ReadTailsAsync(
+        NpgsqlConnection connection, List<Piece> pieces, CancellationToken cancellationToken)
+    {
+        var rest = new List<(long Body, long Offset, Memory<byte> Destination)>();
+        await using (var command = new NpgsqlCommand(Tails, connection)
+        {
+            Parameters =
+            {
+                new NpgsqlParameter<long[]> { TypedValue = [.. pieces.Select(static each => each.Body)] },
+                new NpgsqlParameter<long[]> { TypedValue = [.. pieces.Select(static each => each.Offset)] },
+                new NpgsqlParameter<int[]> { TypedValue = [.. pieces.Select(static each => each.Destination.Length)] },
+            },
+        })
+        await using (var rows = await command.ExecuteReaderAsync(
+            CommandBehavior.SequentialAccess, cancellationToken).ConfigureAwait(false))
+        {
+            foreach (var piece in pieces)
+            {
+                if (!await rows.ReadAsync(cancellationToken).ConfigureAwait(false) || rows.IsDBNull(0))
+                {
+                    throw Missing(piece.Body);
+                }
+
+                var (source, offset, head) = (rows.GetInt64(0), rows.GetInt64(1), rows.GetInt32(2));
+                var taken = rows.GetInt32(3) == BodyRows.Sealed ? throw new SealedRowException()
+                    : await TakeAsync(rows, 4, piece.Destination, cancellationToken).ConfigureAwait(false);
+                if (taken < piece.Destination.Length)
+                {
+                    rest.Add((source, offset + taken - head, piece.Destination[taken..]));
+                }
+            }
+        }
+
+        await ReadChunksAsync(connection, rest, cancellationToken).ConfigureAwait(false);
+    }
+
+    private static async ValueTask ReadChunksAsync(
+        NpgsqlConnection connection, List<(long Body, long Offset, Memory<byte> Destination)> pieces,
+        CancellationToken cancellationToken)
+    {
+        foreach (var (body, offset, octets) in pieces)
         {
             _ = await ReadChunksAsync(connection, body, offset, octets.Length, octets, cancellationToken)
                 .ConfigureAwait(false);
         }
-
-        return count;
     }
 
     private static async ValueTask<int> ReadMessageAsync(
@@ -154,6 +214,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
     {
         long octets;
         int head;
+        int chunks;
         int taken;
         await using (var row = await command.ExecuteReaderAsync(
             CommandBehavior.SequentialAccess | CommandBehavior.SingleRow, cancellationToken).ConfigureAwait(false))
@@ -165,7 +226,8 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
 
             octets = row.GetInt64(0);
             head = row.GetInt32(1);
-            if (row.GetInt32(2) == BodyRows.Sealed)
+            chunks = row.GetInt32(2);
+            if (chunks == BodyRows.Sealed)
             {
                 throw new SealedRowException();
             }
@@ -174,11 +236,16 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
         }
 
         var at = piece.Offset + taken;
-        return taken == piece.Destination.Length || at >= octets
-            ? taken
-            : taken + await ReadChunksAsync(
-                connection, piece.Body, at - head, (int)Math.Min(octets - at, piece.Destination.Length - taken),
-                piece.Destination[taken..], cancellationToken).ConfigureAwait(false);
+        var rest = piece.Destination.Slice(taken, (int)Math.Clamp(octets - at, 0, piece.Destination.Length - taken));
+        if (!rest.IsEmpty)
+        {
+            await (chunks == 0
+                ? ReadTailsAsync(connection, [piece with { Offset = at, Destination = rest }], cancellationToken)
+                : ReadChunksAsync(connection, [(piece.Body, at - head, rest)], cancellationToken))
+                .ConfigureAwait(false);
+        }
+
+        return taken + rest.Length;
     }
 
     /// <param name="offset">The offset from the start of the first chunk.</param>

@@ -136,20 +136,13 @@ internal sealed class PostgresSweeper : IAsyncDisposable
         long[] free = [.. await Sql.ListAsync(
             connection,
             "SELECT b FROM unnest($1::bigint[]) AS u (b) WHERE NOT EXISTS (SELECT FROM message WHERE body = b) "
-            + "AND NOT EXISTS (SELECT FROM spool WHERE body = b)",
+            + "AND NOT EXISTS (SELECT FROM spool WHERE body = b) "
+            + "AND NOT EXISTS (SELECT FROM body_tail WHERE source = b)",
             row => row.GetInt64(0), stop, locked).ConfigureAwait(false)];
         var (whole, isMore) = await DropChunksAsync(connection, free, stop).ConfigureAwait(false);
         _ = await Sql.RunAsync(connection, LooseObjects.ReleaseOfBodies, stop, whole, Before(TimeSpan.Zero))
             .ConfigureAwait(false);
         _ = await Sql.RunAsync(connection, "DELETE FROM body WHERE id = ANY ($1)", stop, whole).ConfigureAwait(false);
-        if (whole.Length > 0)
-        {
-            // From now on the message trace is the only record of these bodies.
-            _ = await TraceStore.WriteAsync(
-                new PostgresQueries(connection, stop),
-                TracePacking.Erased([.. whole.Select(static body => new BodyId(body))], _time.GetUtcNow()))
-                .ConfigureAwait(false);
-        }
 
         // Referenced bodies are unmarked, and are marked again when they lose a reference. Missing bodies are unmarked
         // too. Bodies that were locked, or that need more transactions, stay marked.
@@ -160,7 +153,18 @@ internal sealed class PostgresSweeper : IAsyncDisposable
         done = [.. done.Except(held)];
         _ = await Sql.RunAsync(connection, "DELETE FROM unreferenced WHERE body = ANY ($1)", stop, done)
             .ConfigureAwait(false);
-        return (done.Length > 0 || isMore, whole.Length);
+        var session = new PostgresQueries(connection, stop);
+        var messages =
+            await BodyTail.ReleaseAsync(session, whole, Before(_options.UnreferencedFor)).ConfigureAwait(false);
+        if (messages.Length > 0)
+        {
+            // From now on the message trace is the only record of these bodies.
+            _ = await TraceStore.WriteAsync(
+                session, TracePacking.Erased([.. messages.Select(static body => new BodyId(body))], _time.GetUtcNow()))
+                .ConfigureAwait(false);
+        }
+
+        return (done.Length > 0 || isMore, messages.Length);
     }
 
     private async ValueTask<(bool IsMore, int Gone)> SweepStagedAsync(

@@ -46,6 +46,7 @@ internal sealed class SpoolBatch(CommitColumns columns)
         columns.SpoolTenant.Add(row.Remote?.Queue.Tenant.Value);
         columns.SpoolMarks.Add((int)(row.Remote?.Marks ?? SpoolMarks.None));
         columns.SpoolForwardedBy.Add(row.Remote?.ForwardedBy);
+        columns.SpoolOthers.Add(SpoolText.Others(row.Envelope.Others));
     }
 
     public string? Defer(StoreOperation.DeferSpooled deferred)

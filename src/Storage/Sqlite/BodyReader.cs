@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Bodies;
 
 namespace MailCluster.Storage.Sqlite;
 
@@ -99,15 +100,15 @@ internal static class BodyReader
         }
 
         var octets = statement.Long(0);
-        var headOctets = statement.Long(2);
+        var (chunks, headOctets) = (statement.Long(1), statement.Long(2));
         statement.Reset();
-        return ReadPieces(database, body, offset, octets, headOctets, destination);
+        return ReadPieces(database, body, offset, octets, headOctets, hasChunks: chunks != 0, destination);
     }
 
     /// <param name="offset">The offset from the start of the first chunk.</param>
     /// <exception cref="StoreUnavailableException">Fewer bytes are staged than were requested.</exception>
     public static int ReadStaged(Database database, long body, long offset, Span<byte> destination) =>
-        ReadPieces(database, body, offset, offset + destination.Length, headOctets: 0, destination);
+        ReadPieces(database, body, offset, offset + destination.Length, headOctets: 0, hasChunks: true, destination);
 
     private static int ReadHead(Database database, Statement statement, long body, Span<byte> destination, int? absent)
     {
@@ -118,6 +119,7 @@ internal static class BodyReader
         }
 
         var octets = statement.Long(0);
+        var hasChunks = statement.Long(1) != 0;
         var head = statement.Blob(2);
         var headOctets = head.Length;
         var taken = Math.Min(headOctets, destination.Length);
@@ -125,11 +127,11 @@ internal static class BodyReader
         statement.Reset();
         return taken == destination.Length || octets == headOctets
             ? taken
-            : taken + ReadPieces(database, body, taken, octets, headOctets, destination[taken..]);
+            : taken + ReadPieces(database, body, taken, octets, headOctets, hasChunks, destination[taken..]);
     }
 
     private static int ReadPieces(
-        Database database, long body, long offset, long octets, long headOctets, Span<byte> destination)
+        Database database, long body, long offset, long octets, long headOctets, bool hasChunks, Span<byte> destination)
     {
         var done = 0;
         while (done < destination.Length && offset < octets)
@@ -140,6 +142,10 @@ internal static class BodyReader
             {
                 taken = (int)Math.Min(rest.Length, headOctets - offset);
                 Take(database, "body", "head", body, (int)offset, rest[..taken]);
+            }
+            else if (!hasChunks)
+            {
+                return done + ReadTail(database, body, offset, rest);
             }
             else
             {
@@ -155,6 +161,13 @@ internal static class BodyReader
         }
 
         return done;
+    }
+
+    private static int ReadTail(Database database, long body, long offset, Span<byte> destination)
+    {
+        var tail = SqliteSqlEngine.Completed(BodyTail.FindAsync(new SqliteQueries(database), body))
+            ?? throw Missing(body);
+        return Read(database, tail.Source, offset - tail.Added, destination);
     }
 
     private static void Take(Database database, string table, string column, long row, int offset,

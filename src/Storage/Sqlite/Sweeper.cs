@@ -169,14 +169,15 @@ internal sealed class Sweeper : IAsyncDisposable
         var due =
             Due(database, "SELECT body FROM unreferenced WHERE since <= ? ORDER BY since LIMIT ?",
                 _options.UnreferencedFor);
-        var erased = new List<BodyId>();
+        var erased = new List<long>();
         foreach (var body in due)
         {
             Run(database, ForgetTexts, body);
 
             // References are checked in the deleting transaction, so no new one can appear in between.
             var reference = database.Get(
-                "SELECT 1 FROM message WHERE body = ?1 UNION ALL SELECT 1 FROM spool WHERE body = ?1 LIMIT 1");
+                "SELECT 1 FROM message WHERE body = ?1 UNION ALL SELECT 1 FROM spool WHERE body = ?1 "
+                + "UNION ALL SELECT 1 FROM body_tail WHERE source = ?1 LIMIT 1");
             reference.Bind(1, body);
             var isReferenced = reference.Step();
             reference.Reset();
@@ -200,17 +201,20 @@ internal sealed class Sweeper : IAsyncDisposable
             }
 
             Run(database, "DELETE FROM body WHERE id = ?", body);
-            erased.Add(new BodyId(body));
+            erased.Add(body);
         }
 
-        if (erased.Count > 0)
+        var (session, now) = (new SqliteQueries(database), _time.GetUtcNow());
+        var messages = SqliteSqlEngine.Completed(
+            BodyTail.ReleaseAsync(session, [.. erased], (now - _options.UnreferencedFor).ToUnixTimeMilliseconds()));
+        if (messages.Length > 0)
         {
             // From now on the message trace is the only record of these bodies.
             _ = SqliteSqlEngine.Completed(TraceStore.WriteAsync(
-                new SqliteQueries(database), TracePacking.Erased([.. erased], _time.GetUtcNow())));
+                session, TracePacking.Erased([.. messages.Select(static body => new BodyId(body))], now)));
         }
 
-        return (due.Count, erased.Count);
+        return (due.Count, messages.Length);
     }
 
     private (int Looked, int Gone) SweepStaged(Database database)

@@ -19,6 +19,8 @@ internal sealed class UnitWriter(
     private readonly FolderWriter _folders = new(database, counters, removed, time);
     private readonly Statement _insertBody =
         database.Get("INSERT INTO body (id, octets, chunks, head, object) VALUES (?, ?, ?, ?, ?)");
+    private readonly Statement _insertTail =
+        database.Get("INSERT INTO body_tail (body, source, added) VALUES (?, ?, ?)");
     private readonly Statement _findBody = database.Get("SELECT 1 FROM body WHERE id = ?");
     private readonly Statement _insertChunk = database.Get("INSERT INTO body_chunk (id, octets) VALUES (?, ?)");
     private readonly Statement _stage =
@@ -83,6 +85,7 @@ internal sealed class UnitWriter(
             {
                 StoreOperation.InsertMessage message => Insert(message),
                 StoreOperation.InsertBody body => Insert(body),
+                StoreOperation.InsertCopyBody copy => Insert(copy),
                 StoreOperation.StageChunk chunk => Stage(chunk),
                 StoreOperation.DiscardStaged discard => Discard(discard.Body.Value),
                 StoreOperation.DeleteMessages delete => Delete(delete),
@@ -171,18 +174,39 @@ internal sealed class UnitWriter(
             return "the size of a message body is not the sum of its chunks";
         }
 
-        _insertBody.Bind(1, body.Body.Value);
-        _insertBody.Bind(2, body.Octets);
-        _insertBody.Bind(3, descriptor is null ? body.Chunks : BodyRows.Sealed);
-        _insertBody.Bind(4, descriptor is null ? body.Head.Span : descriptor);
-        _insertBody.Bind(5, name);
-        _insertBody.Run();
-        if (!_bodies.IsReferenced(body.Body.Value))
+        InsertBody(
+            body.Body.Value, body.Octets, descriptor is null ? body.Chunks : BodyRows.Sealed,
+            descriptor is null ? body.Head.Span : descriptor, name);
+        return null;
+    }
+
+    private string? Insert(StoreOperation.InsertCopyBody copy)
+    {
+        if (!_bodies.IsInserted(copy.Source.Value) && !IsThere(_findBody, copy.Source.Value))
         {
-            Unreferenced(body.Body.Value);
+            return "the body of a message is missing";
         }
 
+        InsertBody(copy.Body.Value, copy.Octets, 0, copy.Head, null);
+        _insertTail.Bind(1, copy.Body.Value);
+        _insertTail.Bind(2, copy.Source.Value);
+        _insertTail.Bind(3, copy.Added);
+        _insertTail.Run();
         return null;
+    }
+
+    private void InsertBody(long body, long octets, int chunks, ReadOnlySpan<byte> head, string? name)
+    {
+        _insertBody.Bind(1, body);
+        _insertBody.Bind(2, octets);
+        _insertBody.Bind(3, chunks);
+        _insertBody.Bind(4, head);
+        _insertBody.Bind(5, name);
+        _insertBody.Run();
+        if (!_bodies.IsReferenced(body))
+        {
+            Unreferenced(body);
+        }
     }
 
     private string? Stage(StoreOperation.StageChunk chunk)

@@ -44,12 +44,21 @@ internal static class TraceSql
     public const string FindBody = "SELECT octets FROM body WHERE id = $1";
 
     public const string FindCopies =
-        "SELECT mailbox, internal_date FROM message WHERE body = $1 AND removed IS NULL ORDER BY mailbox LIMIT 1000";
+        "SELECT mailbox, internal_date FROM " + Copies + " WHERE removed IS NULL ORDER BY mailbox LIMIT 1000";
+
+    public const string ListTails =
+        "SELECT body, source FROM body_tail WHERE body = ANY ($1) "
+        + "UNION ALL SELECT body, source FROM body_tail WHERE source = ANY ($1) LIMIT 10000";
 
     /// <summary>Removed messages are kept for a while and refer to their body until then.</summary>
     public const string FindUnreferenced =
         "SELECT since FROM (SELECT since FROM unreferenced WHERE body = $1 UNION ALL "
-        + "SELECT removed FROM message WHERE body = $1 AND removed IS NOT NULL) gone ORDER BY since DESC LIMIT 1";
+        + "SELECT since FROM body_tail t JOIN unreferenced u ON u.body = t.body WHERE t.source = $1 UNION ALL "
+        + "SELECT removed FROM " + Copies + " WHERE removed IS NOT NULL) gone ORDER BY since DESC LIMIT 1";
+
+    private const string Copies =
+        "(SELECT mailbox, internal_date, removed FROM message WHERE body = $1 UNION ALL SELECT mailbox, internal_date, "
+        + "removed FROM body_tail t JOIN message m ON m.body = t.body WHERE t.source = $1) copies";
 
     /// <summary>Traffic counts are kept for two years, so that past invoices can be checked.</summary>
     private const int MonthsKept = 24;

@@ -7,7 +7,8 @@ namespace MailCluster.Storage.Stores;
 
 /// <param name="spooled">Lists the spool rows of a message.</param>
 internal sealed class TraceStore(
-    ISqlEngine engine, Func<BodyId, CancellationToken, ValueTask<ImmutableArray<SpoolRow>>> spooled) : ITraceStore
+    ISqlEngine engine, Func<BodyId, CancellationToken, ValueTask<ImmutableArray<SpoolRow>>> spooled)
+    : ITraceStore, ICopyBodies
 {
     public async Task WriteAsync(
         ImmutableArray<TraceBlock> blocks, int month, ImmutableArray<KeyValuePair<long, MailTraffic>> traffic,
@@ -92,6 +93,13 @@ internal sealed class TraceStore(
                 size, copies, await spooled(message, cancellationToken).ConfigureAwait(false),
                 copies.IsEmpty && unreferenced is [var since] ? since : null);
     }
+
+    public ValueTask<ImmutableArray<(BodyId Copy, BodyId Source)>> ListCopiesAsync(
+        IEnumerable<BodyId> bodies, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.ListAsync(
+            TraceSql.ListTails, static row => (new BodyId(row.Number(0)), new BodyId(row.Number(1))),
+            bodies.Select(static body => body.Value).ToArray()),
+        cancellationToken);
 
     /// <summary>Writes a block inside the caller's transaction.</summary>
     public static ValueTask<int> WriteAsync(ISqlSession session, TraceBlock block) => session.RunAsync(

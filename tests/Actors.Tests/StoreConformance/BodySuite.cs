@@ -46,6 +46,44 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
             await Store.Bodies.ReadAsync(body.Body, octets.Length + 1, new byte[8], CancellationToken.None));
     }
 
+    [Theory]
+    [InlineData(700, 0)]
+    [InlineData(BodyLayout.HeadOctetsMax, BodyLayout.ChunkOctets + 1)]
+    public async Task A_copy_reads_as_its_own_head_and_the_shared_rest_and_keeps_that_alive(int head, int staged)
+    {
+        var octets = new byte[head + staged];
+        new Random(head).NextBytes(octets);
+        var (alice, shared) = (await Store.AddUserAsync(), await StageAsync(octets, head));
+        byte[] expected = [.. octets[..20], .. "fields"u8, .. octets[20..]];
+        var copy = new StoreOperation.InsertCopyBody(
+            Store.Bodies.NextId(), shared.Body, expected[..26], 6, expected.Length);
+        await Store.CommitAsync(shared);
+        Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(copy with { Source = Store.Bodies.NextId() }));
+        var message = StoreSteps.Message(alice, 1, shared) with { Body = copy.Body, Octets = (uint)expected.Length };
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(copy, message));
+        Time.Move(TimeSpan.FromHours(25));
+        await Engine.SweepAsync(Store);
+
+        foreach (var offset in (int[])[0, 19, 25, 26, 27, head - 1, head + 5, expected.Length - 1, expected.Length])
+        {
+            var buffer = new byte[100_000];
+            var count = await Store.Bodies.ReadAsync(copy.Body, offset, buffer, Token);
+            Assert.Equal(expected.Skip(offset).Take(buffer.Length).ToArray(), buffer[..count]);
+        }
+
+        var all = new byte[expected.Length + 40];
+        Assert.Equal(expected.Length, await ReadMessageAsync(alice, 1, copy.Body, all));
+        BodyBeginning[] wanted = [new(copy.Body, 10), new(copy.Body, expected.Length), new(copy.Body, 30)];
+        Assert.Equal(3, await Store.Bodies.ReadBeginningsAsync(wanted, all, Token));
+        Assert.Equal((byte[])[.. expected[..10], .. expected, .. expected[..30]], all);
+
+        await Store.CommitAsync(StoreSteps.Removal(alice, 9, 1));
+        Time.Move(TimeSpan.FromHours(25));
+        await Engine.SweepAsync(Store);
+        Assert.Equal(
+            ["0"], await Engine.QueryAsync("SELECT (SELECT count(*) FROM body) + (SELECT count(*) FROM body_tail)"));
+    }
+
     /// <summary>Filters inspect a message before it is accepted.</summary>
     [Fact]
     public async Task What_is_staged_reads_back_before_the_body_is_live()

@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoLocalCopies +
         UndoSendingPolicy + UndoIncomingPolicy + UndoSieve + UndoTextIndex + UndoObjects + UndoScheduling
         + UndoCalendars + UndoDirectories + UndoDkimRotation + UndoCertificates + UndoRenames + UndoSecondFactor
         + UndoWebSessions + UndoAccess + UndoSecrets;
@@ -17,7 +18,9 @@ internal static class LaterMigrations
     /// <inheritdoc cref="UndoSqliteTriggers"/>
     public const string UndoPostgresTriggers =
         "DROP FUNCTION usage_of_collections, usage_of_moved_collections CASCADE; "
-        + "DROP FUNCTION end_web_sessions CASCADE; ";
+        + "DROP FUNCTION end_web_sessions, refuse_node_without_body_tails CASCADE; ";
+
+    private const string UndoLocalCopies = "DROP TABLE body_tail; ALTER TABLE spool DROP COLUMN other_recipients; ";
 
     private const string UndoSendingPolicy =
         "DROP TABLE source_address; DROP TABLE tenant_sending; DROP TABLE account_sending; "

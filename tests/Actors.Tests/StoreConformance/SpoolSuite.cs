@@ -37,6 +37,18 @@ public abstract class SpoolSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    public async Task A_row_keeps_its_further_recipients()
+    {
+        var body = Store.Body("text");
+        OtherRecipient[] others =
+            [new("\"a b%20\"@example.test"), new("jörg@example.test", NotifyOn.Never, "rfc822;x\ny@a.test")];
+        var row = Row(await Store.AddUserAsync(), body) with { Envelope = Envelope with { Others = others } };
+        await Store.CommitAsync(body, Insert(row));
+
+        Assert.Equal(others, (await Store.Spool.FindAsync(row.Id, Token))!.Envelope.Others);
+    }
+
+    [Fact]
     public async Task A_row_without_a_body_is_refused()
     {
         var alice = await Store.AddUserAsync();

@@ -32,7 +32,7 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
 
         var (header, body) = await FetchAsync();
         Assert.Equal(text, body);
-        Assert.Equal(["Return-Path", "Received"], Names(header));
+        Assert.Equal(["Return-Path", "Delivered-To", "X-Original-To", "Received"], Names(header));
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
 
         var (header, body) = await FetchAsync();
         Assert.Equal("Disk full\r\n\r\nreplace it\r\n", body);
-        Assert.Equal(["Return-Path", "Received", "Subject"], Names(header));
+        Assert.Equal(["Return-Path", "Delivered-To", "X-Original-To", "Received", "Subject"], Names(header));
     }
 
     [Fact]
@@ -72,7 +72,8 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
 
         var (header, body) = await FetchAsync();
         Assert.Equal("done\r\n", body);
-        Assert.Equal(["Return-Path", "Received", .. names.Split(',')], Names(header));
+        Assert.Equal(
+            ["Return-Path", "Delivered-To", "X-Original-To", "Received", .. names.Split(',')], Names(header));
     }
 
     [Fact]

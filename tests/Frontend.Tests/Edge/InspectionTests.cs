@@ -52,7 +52,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
         Assert.Equal([Letter, changed], shown);
         var stored = await FetchAsync();
         Assert.EndsWith("\r\n" + changed, stored, StringComparison.Ordinal);
-        Assert.StartsWith("Return-Path: <a@b.test>\r\nReceived: ", stored, StringComparison.Ordinal);
+        Assert.StartsWith($"Return-Path: <a@b.test>\r\n{FieldsOf(_user)}Received: ", stored, StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -203,14 +203,19 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
         Assert.StartsWith("250 2.0.0", await SendAsync(Letter, Milter(filter.Address)), StringComparison.Ordinal);
 
         var stored = await FetchAsync();
-        Assert.StartsWith("Return-Path: <list@b.test>\r\nReceived: ", stored, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"Return-Path: <list@b.test>\r\n{FieldsOf(_user)}Received: ", stored, StringComparison.Ordinal);
         Assert.EndsWith(
             "\r\nSubject: new\r\nX-Spam: yes\r\nTo: alice\r\nX-Spam: really\r\n\r\nNew\r\ntext\r\n", stored,
             StringComparison.Ordinal);
-        Assert.Equal(stored, await FetchAsync("archive@inspected.test"));
+        Assert.Equal(
+            stored.Replace(FieldsOf(_user), FieldsOf("archive@inspected.test"), StringComparison.Ordinal),
+            await FetchAsync("archive@inspected.test"));
         Assert.Contains("\nmailcluster_milter_addresses_refused_total 3",
             await http.GetStringAsync("/metrics", TestContext.Current.CancellationToken), StringComparison.Ordinal);
     }
+
+    private static string FieldsOf(string user) => $"Delivered-To: {user}\r\nX-Original-To: {user}\r\n";
 
     /// <summary>Both bodies are larger than the in-memory buffer.</summary>
     [Fact]

@@ -35,7 +35,9 @@ public sealed class SubmissionTests(RunningNode node) : IClassFixture<RunningNod
     {
         var stored = await DeliverAsync(node, Untidy, role, logsIn, isTrusted, isChunked);
 
-        Assert.Matches($@"^Return-Path: <a@b\.test>\r\nReceived: [^;]+;\s+[^\r]+{AddedFields}Subject: x\r\n\r\nBcc: text\r\n$", stored);
+        Assert.Matches(
+            @"^Return-Path: <a@b\.test>\r\nDelivered-To: \S+\r\nX-Original-To: \S+\r\n"
+            + $@"Received: [^;]+;\s+[^\r]+{AddedFields}Subject: x\r\n\r\nBcc: text\r\n$", stored);
     }
 
     [Fact]

@@ -39,6 +39,9 @@ internal sealed class FilteredMail(ManagedNode node, string domain)
 
     public string Domain => domain;
 
+    /// <summary>Follows the address in every RCPT.</summary>
+    public string RecipientParameters { get; set; } = "";
+
     /// <summary>Adds a tenant with the users ann, bob, cy and di.</summary>
     public static async Task<FilteredMail> NewAsync(ManagedNode node)
     {
@@ -76,7 +79,9 @@ internal sealed class FilteredMail(ManagedNode node, string domain)
         await client.AskAsync($"MAIL FROM:<{Fill(from)}>");
         foreach (var user in to.Split(' '))
         {
-            Assert.StartsWith("250", await client.AskAsync($"RCPT TO:<{user}@{domain}>"), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "250", await client.AskAsync($"RCPT TO:<{user}@{domain}>{RecipientParameters}"),
+                StringComparison.Ordinal);
         }
 
         await client.AskAsync("DATA");
@@ -124,6 +129,10 @@ internal sealed class FilteredMail(ManagedNode node, string domain)
         var trace = await node.OkAsync($"trace --address {user}@{domain}");
         Assert.All(reasons, reason => Assert.Contains(Fill(reason), trace, StringComparison.Ordinal));
     }
+
+    /// <summary>Returns the delivery fields of a user's copy.</summary>
+    public string FieldsOf(string user, string? recipient = null) =>
+        Fill($"Delivered-To: {user}@@\r\nX-Original-To: {recipient ?? user}@@\r\n");
 
     private string Fill(string text) => text.Replace("@@", $"@{domain}", StringComparison.Ordinal);
 

@@ -120,8 +120,8 @@ public abstract class SieveDeliverySuite(ManagedNode node)
 
         var kept = Assert.Single([.. await mail.ReadAsync("ann"), .. await mail.ReadAsync("bob")]);
         Assert.StartsWith(
-            $"Return-Path: <di@{mail.Domain}>\r\nDelivered-To: bob@{mail.Domain}\r\nDelivered-To: ann@", kept.Text,
-            StringComparison.Ordinal);
+            $"Return-Path: <di@{mail.Domain}>\r\n{mail.FieldsOf("ann", "ann+again")}"
+            + $"Delivered-To: bob@{mail.Domain}\r\nDelivered-To: ann@", kept.Text, StringComparison.Ordinal);
         await mail.AssertTracedAsync("ann", "redirected to <bob@@>");
 
         await mail.UseAsync("cy", "redirect :copy \"di@@\";");
@@ -292,10 +292,10 @@ public abstract class SieveDeliverySuite(ManagedNode node)
         await mail.AssertHasAsync("ann", "INBOX: same", "INBOX: large");
         var (edited, original) =
             (Assert.Single(await mail.ReadAsync("bob")), Assert.Single(await mail.ReadAsync("cy")));
-        var afterPath = original.Text.IndexOf('\n', StringComparison.Ordinal) + 1;
         Assert.Equal(
-            original.Text.Insert(afterPath, "X-Note: one Bcc: two\r\n").Replace(
-                "X-Secret: 1\r\n", "", StringComparison.Ordinal),
+            original.Text.Replace(
+                mail.FieldsOf("cy"), mail.FieldsOf("bob") + "X-Note: one Bcc: two\r\n", StringComparison.Ordinal)
+                .Replace("X-Secret: 1\r\n", "", StringComparison.Ordinal),
             edited.Text);
         Assert.Equal(edited.Text.Length, (int)edited.WireOctets);
     }

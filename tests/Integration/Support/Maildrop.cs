@@ -23,7 +23,8 @@ internal sealed record StoredMessage(string Uidl, byte[] Octets)
         foreach (string line in trace.Split("\r\n", StringSplitOptions.RemoveEmptyEntries))
         {
             Assert.True(
-                line[0] is ' ' or '\t' || line.Split(':')[0] is "Return-Path" or "Received" or "Date" or "Message-ID",
+                line[0] is ' ' or '\t' || line.Split(':')[0] is "Return-Path" or "Delivered-To" or "X-Original-To"
+                    or "Received" or "Date" or "Message-ID",
                 $"not a trace field: {line}");
         }
     }

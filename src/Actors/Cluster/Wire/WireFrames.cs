@@ -23,8 +23,8 @@ internal interface ISourceRefSerializer
 /// <param name="cluster">The cluster's id.</param>
 internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSerializer streams)
 {
-    /// <summary>The wire version that this program speaks.</summary>
-    public const int Version = 3;
+    /// <summary>The wire version that this program speaks. Version 4 adds delivery fields to version 3.</summary>
+    public const int Version = 4;
 
     private readonly uint _cluster =
         BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(cluster)));

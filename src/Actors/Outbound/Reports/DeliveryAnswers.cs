@@ -16,6 +16,7 @@ public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? respon
 {
     private static readonly RemoteReply Delivered = new(0, "2.0.0", "Delivered to the mailbox");
     private static readonly RemoteReply Expanded = new(0, "2.0.0", "Forwarded to several addresses");
+    private static readonly RemoteReply Removed = new(0, "5.1.1", "The mailbox was removed");
 
     /// <summary>
     /// Queues the notifications. It runs before the 250, so a sender who gets that reply also gets the DSN.
@@ -40,6 +41,15 @@ public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? respon
             {
                 await GiveAsync(ReportedAction.Expanded, message.Envelope.Recipients.Where(Spool.IsExpanded)
                     .Select(recipient => CopyOf(message, recipient, Expanded)));
+            }
+
+            if (message.Envelope.Recipients.Length > 1 && !message.Traits.HasFlag(MessageTraits.Junk))
+            {
+                var left = mailboxes.ToHashSet();
+                await GiveAsync(ReportedAction.Failed, message.Envelope.Recipients
+                    .Where(to => to is { Elsewhere.IsEmpty: true, Mailboxes.IsEmpty: false }
+                        && !left.Overlaps(to.Mailboxes))
+                    .Select(recipient => CopyOf(message, recipient, Removed)));
             }
 
             // Junk is not bounced, because its sender is usually forged.

@@ -60,19 +60,40 @@ internal sealed class SortedDelivery(
             Traits = isJunk ? message.Traits | MessageTraits.Junk : message.Traits & ~MessageTraits.Junk,
         };
 
+    /// <summary>
+    /// Returns the junk in parts that share no mailbox or remote address, because each of those gets one copy. A
+    /// recipient that shares one with a wanted or an earlier recipient joins that part, so it still has an outcome.
+    /// </summary>
+    private static List<(SortedCopies Copies, AcceptedMessage Junk)> Group(ref AcceptedMessage main, JunkSorting sorted)
+    {
+        List<(SortedCopies? Copies, List<SmtpRecipient> To)> parts = [(null, [.. main.Envelope.Recipients])];
+        var mailboxes = main.Mailboxes().ToDictionary(static id => id, static _ => 0);
+        var remote = main.Envelope.Recipients.SelectMany(static to => to.Elsewhere)
+            .Select(static far => far.Address).Distinct().ToDictionary(static address => address, static _ => 0);
+        foreach (var copies in sorted.Copies.Where(static copies => copies.IsJunk))
+        {
+            var to = Part(main, [copies.Recipient], isJunk: true).WithoutUserForwards().Envelope.Recipients[0];
+            var local = to.Mailboxes.ToLookup(id => mailboxes[id] = mailboxes.GetValueOrDefault(id, parts.Count));
+            var far = to.Elsewhere.ToLookup(
+                target => remote[target.Address] = remote.GetValueOrDefault(target.Address, parts.Count));
+            parts.Add((copies, []));
+            foreach (var part in local.Select(static each => each.Key).Union(far.Select(static each => each.Key)))
+            {
+                parts[part].To.Add(to with { Mailboxes = [.. local[part]], Elsewhere = [.. far[part]] });
+            }
+        }
+
+        var wanted = main = main with { Envelope = main.Envelope with { Recipients = [.. parts[0].To] } };
+        return [.. parts.Skip(1).Select(part => (part.Copies!, Part(wanted, [.. part.To], isJunk: true)))];
+    }
+
     private async ValueTask<AcceptVerdict> AcceptMixedAsync(
         AcceptedMessage main, JunkSorting sorted, Func<AcceptedMessage, ValueTask<AcceptVerdict>> accept)
     {
-        // Several recipients may lead to one mailbox or remote address, which gets one copy.
-        var mailboxes = main.Mailboxes().ToHashSet();
-        var remote = main.Envelope.Recipients.SelectMany(static to => to.Elsewhere)
-            .Select(static target => target.Address).ToHashSet();
         var (rows, entries) = (new List<SpoolRow>(), new List<QuarantineEntry>());
-        foreach (var copies in sorted.Copies.Where(static copies => copies.IsJunk))
+        foreach (var (copies, junk) in Group(ref main, sorted))
         {
-            var junk = Part(main, [copies.Recipient], isJunk: true).WithoutUserForwards();
-            var own = spool.RowsOf(junk)
-                .Where(row => row.Remote is null ? mailboxes.Add(row.Mailbox) : remote.Add(row.Envelope.Recipient));
+            var own = spool.RowsOf(junk);
             if (copies.Quarantine is var (domain, keepFor))
             {
                 entries.AddRange(own.Select(row => new QuarantineEntry(

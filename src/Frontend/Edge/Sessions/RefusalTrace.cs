@@ -34,16 +34,33 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
         }
     }
 
-    /// <summary>Traces the recipients that a filter rejected from an otherwise accepted message.</summary>
-    public void Note(SmtpTransaction accepted)
+    /// <summary>Traces the recipients that a filter rejected or removed from an accepted message.</summary>
+    /// <param name="accepted">The envelope after the filters, or null if they discarded the message.</param>
+    public void Note(SmtpTransaction? accepted, BodyId message)
     {
-        foreach (var refused in accepted.Refused)
+        if (Transaction is not { } received || ReferenceEquals(received, accepted))
         {
-            Add(refused.Reply, accepted.From, refused.Recipient.Path);
+            return;
+        }
+
+        var left = (accepted?.Recipients ?? []).Select(static to => to.Path).ToHashSet();
+        foreach (var refused in accepted?.Refused ?? [])
+        {
+            left.Add(refused.Recipient.Path);
+            Add(refused.Reply, accepted!.From, refused.Recipient.Path, message);
+        }
+
+        foreach (var gone in received.Recipients.Where(to => !left.Contains(to.Path)))
+        {
+            trace.Add(new TraceEvent(
+                default, TraceKind.Removed, message, Source: EdgeText.Of(turns.Connection.Remote.Address),
+                Sender: TraceHeaders.AddressOf(received.From), Recipient: TraceHeaders.AddressOf(gone.Path),
+                User: session.User?.Address ?? "",
+                Reason: accepted is null ? "discarded by a milter" : "removed from the recipients by a milter"));
         }
     }
 
-    /// <summary>Makes the next refusals searchable by the message's queue id and Message-ID.</summary>
+    /// <summary>Makes a refused or discarded message searchable by its queue id and Message-ID.</summary>
     public void NoteRejected(BodyId message, ReadOnlySpan<byte> head)
     {
         _rejected = message;

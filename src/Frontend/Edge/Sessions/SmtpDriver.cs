@@ -359,9 +359,10 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         }
 
         // The message was rejected, or accepted and discarded.
-        if (outcome.Verdict != AcceptVerdict.Committed)
+        _refusals.NoteRejected(body.Body, body.Head.Span);
+        if (outcome.Verdict == AcceptVerdict.Committed)
         {
-            _refusals.NoteRejected(body.Body, body.Head.Span);
+            _refusals.Note(null, body.Body);
         }
 
         services.Metrics.MessageReceived(outcome.Verdict == AcceptVerdict.Committed, body.StoredOctets);
@@ -392,7 +393,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             {
                 Messages++;
                 _sending?.Accepted();
-                _refusals.Note(transaction);
+                _refusals.Note(transaction, body.Body);
             }
             else
             {

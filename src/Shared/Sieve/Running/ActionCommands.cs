@@ -6,7 +6,7 @@ using MailCluster.Shared.Sieve.Syntax;
 namespace MailCluster.Shared.Sieve.Running;
 
 /// <summary>Runs the commands of one script that take an action or change flags or the header.</summary>
-internal sealed class ActionCommands(SieveState state, SieveVariables variables, ActionList actions)
+internal sealed class ActionCommands(SieveState state, SieveVariables variables, ActionList actions, string script)
 {
     private const long SecondsPerDay = 24 * 60 * 60;
     private const long VacationDaysDefault = 7;
@@ -32,7 +32,7 @@ internal sealed class ActionCommands(SieveState state, SieveVariables variables,
                 actions.Add(new SieveAction.Redirect(address, state.EditedHeader), cancelsKeep: !command.Has("copy"));
                 break;
             case "discard":
-                actions.Add(new SieveAction.Discard(), cancelsKeep: true);
+                actions.Add(new SieveAction.Discard(script, command.Line), cancelsKeep: true);
                 break;
             case "reject" or "ereject":
                 var reason = RawText.ToText(Text(command, 0));
@@ -87,7 +87,7 @@ internal sealed class ActionCommands(SieveState state, SieveVariables variables,
             command.Arguments[0].First.Text, command.Tag("subject")?.Value.First.Text,
             command.Tag("from")?.Value.First.Text, command.Tag("mime")?.Name);
         var addresses = variables.Expand(command.Tag("addresses")?.Value ?? SieveArgument.None);
-        return new(RawText.ToText(Text(command, 0)), TimeSpan.FromSeconds(seconds), handle)
+        return new(RawText.ToText(Text(command, 0)), TimeSpan.FromSeconds(seconds), state.KeyOf(handle))
         {
             Subject = Line(command, "subject"),
             From = From(command),
@@ -144,8 +144,8 @@ internal sealed class ActionCommands(SieveState state, SieveVariables variables,
     {
         var name = SieveArguments.FieldName(Text(command, 0));
         var fields = IsProtected(name) ? [] : state.Fields([name], command);
-        state.Edit(state.Header.Remove([.. fields.Where(field =>
-            command.Arguments[1].IsMissing || command.Matcher!.Matches([field.Decoded], variables, captures: false))]));
+        state.Edit(state.Header.Remove([.. fields.Where(field => !field.IsOfDelivery && (command.Arguments[1].IsMissing
+            || command.Matcher!.Matches([field.Decoded], variables, captures: false)))]));
     }
 
     /// <summary>

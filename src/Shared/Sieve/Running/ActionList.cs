@@ -5,6 +5,8 @@ namespace MailCluster.Shared.Sieve.Running;
 /// <summary>Collects actions, merges repeated ones (RFC 5228 §2.10.3) and refuses those that conflict.</summary>
 internal sealed class ActionList
 {
+    public SieveLevel Level { get; init; } = SieveLevel.User;
+
     public List<SieveAction> Items { get; } = [];
 
     /// <summary>Whether the implicit keep is still in force (RFC 5228 §2.10.2).</summary>
@@ -20,7 +22,13 @@ internal sealed class ActionList
                 : $"\"{NameOf(action)}\" cannot be used together with \"{NameOf(other)}\".");
         }
 
-        Merge(action);
+        Merge(action.Level == Level ? action : action with { Level = Level });
+        if (action.EditedHeader is not null && Items.Select(static one => one.EditedHeader).OfType<SieveHeader>()
+            .Distinct().Count() > SieveLimits.HeaderVersions)
+        {
+            throw new SieveException($"The actions use more than {SieveLimits.HeaderVersions} versions of the header.");
+        }
+
         if (Items.Count > SieveLimits.Actions)
         {
             throw new SieveException($"The script takes more than {SieveLimits.Actions} actions.");
@@ -46,9 +54,10 @@ internal sealed class ActionList
         {
             Items.Add(action);
         }
-        else if (Items[at] is SieveAction.Store earlier && action is SieveAction.Store later)
+        else if (Items[at] is SieveAction.Store earlier && action is SieveAction.Store later
+            && earlier.Level == later.Level)
         {
-            // RFC 5232 §3: the last list of flags wins.
+            // RFC 5232 §3: the last list of flags wins. A user's script does not change the copy of an earlier one.
             Items[at] = later with
             {
                 IsKeep = earlier.IsKeep || later.IsKeep,
@@ -62,7 +71,7 @@ internal sealed class ActionList
         is (SieveAction.Reject, not (SieveAction.Discard or SieveAction.Notify))
         or (SieveAction.Vacation, SieveAction.Vacation);
 
-    private static bool IsRepeated(SieveAction one, SieveAction other) => (one, other) switch
+    public static bool IsRepeated(SieveAction one, SieveAction other) => (one, other) switch
     {
         (SieveAction.Store left, SieveAction.Store right) => FolderName.Equals(left.Folder, right.Folder)
             && string.Equals(left.SpecialUse, right.SpecialUse, StringComparison.OrdinalIgnoreCase),

@@ -26,7 +26,8 @@ internal sealed class ScriptRun(SieveState state, ActionList actions)
         _running.Add(script);
         _started.Add(script);
         var variables = new SieveVariables(script.Extensions.Contains("variables"), _globals, state.Input.Work);
-        var flow = RunBlock(script.Commands, new(variables, new(state, variables), new(state, variables, actions)));
+        var flow = RunBlock(
+            script.Commands, new(variables, new(state, variables), new(state, variables, actions, script.Name)));
         _running.RemoveAt(_running.Count - 1);
         return flow != Flow.Stop;
     }

@@ -11,6 +11,9 @@ internal sealed class SieveState(SieveInput input)
 
     public SieveInput Input => input;
 
+    /// <summary>The owner of the active script that is running.</summary>
+    public SieveLevel Level { get; private set; }
+
     public SieveHeader Header { get; private set; } = input.Header;
 
     /// <summary>Null while the header is unchanged.</summary>
@@ -34,6 +37,17 @@ internal sealed class SieveState(SieveInput input)
     public static string Hash(params string?[] parts) => Convert.ToHexStringLower(
         SHA256.HashData(Encoding.UTF8.GetBytes(string.Concat(parts.Select(static part => $"{part?.Length}:{part}")))),
         0, 16);
+
+    /// <summary>Keeps the marks of each level apart, so that a user cannot set those of the tenant's script.</summary>
+    public string KeyOf(string hash) => Level == SieveLevel.User ? hash : Hash(hash, Level.ToString(), null);
+
+    /// <summary>Returns a copy for the next script.</summary>
+    public SieveState For(SieveLevel level)
+    {
+        var next = (SieveState)MemberwiseClone();
+        next.Level = level;
+        return next;
+    }
 
     public void Edit(SieveHeader header)
     {

@@ -204,7 +204,7 @@ internal sealed class TestEvaluator(SieveState state, SieveVariables variables)
             return false;
         }
 
-        var key = SieveState.Hash(variables.Expand(test, "handle"), ToParse(id));
+        var key = state.KeyOf(SieveState.Hash(variables.Expand(test, "handle"), ToParse(id)));
         if (!Input.Duplicates.TryGetValue(key, out var isDuplicate))
         {
             state.Need = Input.Duplicates.Count < SieveLimits.DuplicateKeys

@@ -1,0 +1,15 @@
+using System.Collections.Immutable;
+using MailCluster.Shared.Cluster;
+
+namespace MailCluster.Actors.Cluster;
+
+/// <summary>Tells whether a rolling upgrade from 0.6 is over, so that data may be written in the newer forms.</summary>
+/// <param name="nodes">Returns the last known table of nodes. It is empty on a single node.</param>
+internal sealed class ClusterUpgrade(Func<ImmutableArray<NodeRow>> nodes)
+{
+    private const int WireVersion = 4;
+
+    /// <summary>True if every node that is not down runs 0.7 or newer. It does no I/O and does not allocate.</summary>
+    public bool IsComplete =>
+        nodes().All(static node => node.WireVersion >= WireVersion || node.State == NodeState.Down);
+}
