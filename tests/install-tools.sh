@@ -21,6 +21,7 @@ needs() {
     Shared.Tests) echo sieve-test:dovecot-sieve ;;
     Actors.Tests) echo "${postgres[@]}" pgbouncer:pgbouncer ;;
     Remote.Tests) echo /usr/sbin/opendkim:opendkim openssl:openssl ;;
+    Calendars.Tests) echo /usr/lib/python3/dist-packages/dateutil:python3-dateutil ;;
     Frontend.Tests) echo promtool:prometheus "${gssapi[@]}" "${postgres[@]}" ;;
     Deployment) echo promtool:prometheus haproxy:haproxy openssl:openssl ;;
     quick)

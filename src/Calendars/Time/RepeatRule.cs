@@ -181,13 +181,27 @@ internal sealed class RepeatRule
         }
 
         // BYSETPOS counts the times of all days in a period, so the days must start with a whole period.
-        return Days(start.Local.Date, from.Date, CalendarTime.AddDays(to.Date, 366), null, budget)
-            .GroupBy(PeriodOf).SelectMany(period =>
+        return Periods(Days(start.Local.Date, from.Date, CalendarTime.AddDays(to.Date, 366), null, budget))
+            .SelectMany(days => Positions(days.Count * times.Length)
+                .Select(index => days[index / times.Length].AddSeconds(times[index % times.Length])));
+    }
+
+    /// <summary>Groups days by their period. It reads no further than needed, because a rule may have no end.</summary>
+    private IEnumerable<List<DateTime>> Periods(IEnumerable<DateTime> days)
+    {
+        var period = new List<DateTime>();
+        foreach (var day in days)
+        {
+            if (period.Count > 0 && PeriodOf(day) != PeriodOf(period[0]))
             {
-                var days = period.ToArray();
-                return Positions(days.Length * times.Length)
-                    .Select(index => days[index / times.Length].AddSeconds(times[index % times.Length]));
-            });
+                yield return period;
+                period = [];
+            }
+
+            period.Add(day);
+        }
+
+        yield return period;
     }
 
     /// <summary>Returns the offsets in seconds that the rule expands a period of this length to.</summary>
@@ -231,12 +245,15 @@ internal sealed class RepeatRule
         var cost = (_frequency switch { Frequency.Yearly => 60, Frequency.Monthly => 10, _ => 2 })
             + ((_days.Length + _monthDays.Length + _yearDays.Length + _weeks.Length) * (IsYearly ? 12 : 1));
         var options = new EvaluationOptions { MaxUnmatchedIncrementsLimit = CalendarLimits.MaxSteps / 10 / cost };
-        var evaluator = new RecurrencePatternEvaluator(ToLibrary(start, to, positions ?? []));
+
+        // The library skips a period if the seed's day in it lies after UNTIL, so UNTIL lies a whole period later.
+        var margin = _frequency switch { Frequency.Yearly => 373, Frequency.Monthly => 31, _ => 7 };
+        var evaluator = new RecurrencePatternEvaluator(ToLibrary(start, to.AddDays(margin), positions ?? []));
         using var days = evaluator.Evaluate(new CalDateTime(DateOnly.FromDateTime(seed)), null, options)
             .GetEnumerator();
-        for (var last = seed; ;)
+        for (var (last, isFirst) = (seed, true); ; isFirst = false)
         {
-            var day = Next(days);
+            var day = Next(days) is { } next && next <= to ? next : (DateTime?)null;
             var reached = Math.Min((PeriodOf(day ?? to) - PeriodOf(last)) / _interval,
                 options.MaxUnmatchedIncrementsLimit.Value);
             budget.Spend(3 + (Math.Max(reached, 0) * cost));
@@ -245,7 +262,11 @@ internal sealed class RepeatRule
                 yield break;
             }
 
-            yield return last = day.Value;
+            // The library repeats the days of a week that BYWEEKNO names twice, such as 52 and -1.
+            if (isFirst || day > last)
+            {
+                yield return last = day.Value;
+            }
         }
     }
 
