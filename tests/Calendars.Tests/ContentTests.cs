@@ -26,7 +26,7 @@ public sealed class ContentTests
         calendar.Master.Edit("ATTENDEE", line => line.WithParameter("PARTSTAT", "ACCEPTED"));
 
         Assert.Equal(
-            text.Replace("cn=", "CN=", StringComparison.Ordinal).Replace(
+            text.Replace(
                 $"NEEDS-ACTION:mailto:j@example.com{end}", "ACCEPTED:mailto:j@example.com\r\n",
                     StringComparison.Ordinal),
             calendar.Root.ToString());

@@ -5,24 +5,9 @@ using static MailCluster.Calendars.Tests.Samples;
 
 namespace MailCluster.Calendars.Tests;
 
-/// <summary>Passes iTIP messages, as mail, between the calendars of an organizer and two attendees.</summary>
 [Trait("Requirement", "EX07-RFC-2446")]
-public sealed class SchedulingTests
+public sealed class SchedulingTests : MeetingCalendars
 {
-    private const string Host = "host@example.com", First = "first@example.net", Second = "second@example.org";
-    private const string Organizer = $"ORGANIZER:mailto:{Host}";
-    private const string Both = $"{Organizer}|ATTENDEE:MAILTO:First@Example.net|ATTENDEE:mailto:{Second}";
-    private const string Weekly = "DTSTART;TZID=Customized Time Zone:20260105T100000|DURATION:PT1H|RRULE:FREQ=WEEKLY";
-
-    private static readonly DateTime _secondWeek = Time("20260112T09");
-
-    private readonly Dictionary<string, byte[]> _stored = [];
-    private DateTime _now = Time("20260101");
-
-    public SchedulingTests() => Assert.Equal(
-        ["REQUEST first Applied", "REQUEST second Applied"],
-        Send(Save(Host, Parse(CustomZone, Event($"{Weekly}|SUMMARY:Plan|{Both}|BEGIN:VALARM|END:VALARM")))));
-
     [Fact]
     public void An_answer_reaches_the_organizer_and_survives_a_new_title_but_not_a_new_time()
     {
@@ -70,11 +55,11 @@ public sealed class SchedulingTests
 
         Assert.Equal(SchedulingResult.Applied, Reply(First, 3, "DECLINED", Instance));
         Assert.Equal(SchedulingResult.Applied, Reply(Second, 3, "TENTATIVE", Instance));
-        Assert.Empty(Edit(Host, meeting => meeting.Items[_secondWeek]
+        Assert.Empty(Edit(Host, meeting => meeting.Items[SecondWeek]
             .Edit("ATTENDEE", line => line.WithoutServerParameters())));
         Assert.Equal(SchedulingResult.Outdated, Reply(First, 2, "TENTATIVE", Instance));
         Assert.Equal(SchedulingResult.Outdated, Reply(First, 4, "TENTATIVE"));
-        Assert.Equal(("ACCEPTED ACCEPTED", "DECLINED TENTATIVE"), (Answers(Host), Answers(Host, _secondWeek)));
+        Assert.Equal(("ACCEPTED ACCEPTED", "DECLINED TENTATIVE"), (Answers(Host), Answers(Host, SecondWeek)));
 
         SchedulingResult Reply(string from, int day, string answer, string id = "") => Receive(Host, from, Calendar(
             "METHOD:REPLY",
@@ -96,7 +81,7 @@ public sealed class SchedulingTests
     [Fact]
     public void Only_the_participant_concerned_can_change_an_event()
     {
-        var before = new Dictionary<string, byte[]>(_stored);
+        var before = new Dictionary<string, byte[]>(Stored);
 
         Assert.All(
             [
@@ -109,7 +94,7 @@ public sealed class SchedulingTests
                 Receive("x@example.org", Host, "REQUEST", $"{Weekly}|{Both}"),
             ],
             result => Assert.Equal(SchedulingResult.Unauthorized, result));
-        Assert.Equal(before, _stored);
+        Assert.Equal(before, Stored);
 
         var changed = Of(First);
         changed.Master!.Set("DURATION", "PT3H");
@@ -124,13 +109,13 @@ public sealed class SchedulingTests
         Send(Edit(First, meeting => meeting.Master!.Add("EXDATE", "20260112T090000Z")));
         Assert.Equal(["REPLY host Applied"], Send(Answer(Second, "ACCEPTED")));
         Assert.Empty(Save(Host, stale, keepsAnswers: true));
-        Assert.Equal(("NEEDS-ACTION ACCEPTED", "DECLINED ACCEPTED"), (Answers(Host), Answers(Host, _secondWeek)));
+        Assert.Equal(("NEEDS-ACTION ACCEPTED", "DECLINED ACCEPTED"), (Answers(Host), Answers(Host, SecondWeek)));
 
         Send(Edit(Host, meeting =>
-            meeting.Items[_secondWeek].Set(CalendarTime.Utc(Time("20260113T15")).ToLine("DTSTART"))));
+            meeting.Items[SecondWeek].Set(CalendarTime.Utc(Time("20260113T15")).ToLine("DTSTART"))));
         Assert.Equal("0105T0900 0113T1500 0119T0900", Starts(Of(Second).Calendar, Range("20260101", "20260120")));
         Assert.Equal(
-            ("NEEDS-ACTION ACCEPTED", "NEEDS-ACTION NEEDS-ACTION"), (Answers(Second), Answers(Second, _secondWeek)));
+            ("NEEDS-ACTION ACCEPTED", "NEEDS-ACTION NEEDS-ACTION"), (Answers(Second), Answers(Second, SecondWeek)));
 
         Assert.Equal(
             ["CANCEL first Applied", "CANCEL second Applied"],
@@ -155,12 +140,12 @@ public sealed class SchedulingTests
     [Fact]
     public void An_attendee_learns_only_of_the_instances_that_include_them()
     {
-        Send(Edit(Host, meeting => meeting.Put(_secondWeek, meeting.Derive(_secondWeek)!)
+        Send(Edit(Host, meeting => meeting.Put(SecondWeek, meeting.Derive(SecondWeek)!)
             .Edit("ATTENDEE", line => line.Address == Second ? line.WithValue("mailto:guest@example.org") : line)));
 
         Assert.Equal("0112T0900", Starts(Of("guest@example.org").Calendar, TimeRange.All));
-        Assert.True(Of(Second).Items[_secondWeek].IsCancelled);
-        Assert.Null(Of(Second).Items[_secondWeek].Attendee("guest@example.org"));
+        Assert.True(Of(Second).Items[SecondWeek].IsCancelled);
+        Assert.Null(Of(Second).Items[SecondWeek].Attendee("guest@example.org"));
         Assert.Contains(
             "CANCEL second Applied",
             Send(Edit(Host, meeting => meeting.Master!.RemoveLines(line => line.Address == Second))));
@@ -211,63 +196,4 @@ public sealed class SchedulingTests
 
             Assert.Equal(isFound, scanner.IsFound);
         });
-
-    private static HashSet<string> Only(string address) => [address];
-
-    private Meeting Of(string user) => new(Parse(_stored[user]));
-
-    private string Answers(string user, DateTime id = default) =>
-        string.Join(' ', Of(user).Items[id].All("ATTENDEE").Select(line => line.Answer));
-
-    private List<ItipMessage> Answer(string user, string answer) => Edit(user, meeting =>
-        meeting.Master!.Edit("ATTENDEE", line => line.Address == user ? line.WithAnswer(answer) : line));
-
-    private List<ItipMessage> Edit(string user, Action<Meeting> edit)
-    {
-        var meeting = Of(user);
-        edit(meeting);
-        return Save(user, Parse(meeting.Calendar.Root.ToBytes()));
-    }
-
-    private List<ItipMessage> Save(string user, CalendarObject? calendar, bool keepsAnswers = false)
-    {
-        var (before, after) =
-            (_stored.ContainsKey(user) ? Of(user) : null, calendar is null ? null : new Meeting(calendar));
-        var attendee = new AttendeeChange(Only(user), _now = _now.AddMinutes(1));
-        var messages = user == Host
-            ? new OrganizerChange(before, after, Only(user), _now).Apply(keepsAnswers)
-            : (after is null ? attendee.Delete(before!) : attendee.Apply(before, after, false)) is { } reply
-                ? [reply] : [];
-        _stored.Remove(user);
-        if (calendar is not null)
-        {
-            _stored[user] = calendar.Root.ToBytes();
-        }
-
-        return messages;
-    }
-
-    private List<string> Send(List<ItipMessage> messages) =>
-    [
-        .. from message in messages
-           from to in message.Recipients
-           let mail = InvitationMail.Read(InvitationMail.Write(message, message.Sender.Address, [to], false, default))
-           select $"{message.Method} {to.Split('@')[0]} {Receive(to, mail.From!, mail.Calendar!)}",
-    ];
-
-    private SchedulingResult Receive(string user, string from, string method, string lines) =>
-        Receive(user, from, Calendar($"METHOD:{method}", CustomZone, Event($"DTSTAMP:20270101T000000Z|{lines}")));
-
-    private SchedulingResult Receive(string user, string from, byte[] data)
-    {
-        var message = new Meeting(Parse(data, isMessage: true));
-        var outcome = new IncomingChange(message, _stored.ContainsKey(user) ? Of(user) : null, Only(from), Only(user))
-            .Apply(message.Calendar.Root.Text("METHOD")!, message.Addresses.Contains(user));
-        if (outcome.Changed is { } changed)
-        {
-            _stored[user] = changed.Calendar.Root.ToBytes();
-        }
-
-        return outcome.Result;
-    }
 }

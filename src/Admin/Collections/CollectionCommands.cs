@@ -17,7 +17,7 @@ internal sealed class CollectionCommands(CollectionKind kind)
             new CollectionCommands(CollectionKind.Calendar), new CollectionCommands(CollectionKind.AddressBook));
         commands.AddGroup(
             "calendar", "Manages and publishes a user's calendars", calendars.List, calendars.Add, calendars.Remove,
-            calendars.Publish, calendars.Unpublish);
+            calendars.Invitations, calendars.Publish, calendars.Unpublish);
         commands.AddGroup("contacts", "Manages a user's address books", contacts.List, contacts.Add, contacts.Remove);
         commands.AddToGroup("export", calendars.Export, contacts.Export);
     }
@@ -52,8 +52,8 @@ internal sealed class CollectionCommands(CollectionKind kind)
                 return;
             }
 
-            string[] columns = ["Name", "Display name", "Items", "Size", "URL", "Published"];
-            var count = kind == CollectionKind.Calendar ? columns.Length : columns.Length - 1;
+            string[] columns = ["Name", "Display name", "Items", "Size", "URL", "Published", "Invitations"];
+            var count = kind == CollectionKind.Calendar ? columns.Length : columns.Length - 2;
             terminal.Table(columns[..count], [.. rows.Select(row => Cells(row)[..count])], "", "Size", "URL");
         });
         return command;
@@ -62,6 +62,7 @@ internal sealed class CollectionCommands(CollectionKind kind)
         [
             row.Name, row.DisplayName, row.Items.ToString(CultureInfo.InvariantCulture), StorageText.Size(row.Octets),
             row.Url ?? "", string.Join(", ", row.Published.Select(static each => each.View)),
+            row.TakesInvitations ? "yes" : "",
         ];
     }
 
@@ -96,6 +97,22 @@ internal sealed class CollectionCommands(CollectionKind kind)
             confirmation.Require(arguments, terminal, $"Delete the {kind.Noun()} {named} with all its items?");
             await client.DeleteAsync(PathOf(arguments.GetRequiredValue(address), named), cancellationToken);
             terminal.Line($"The {kind.Noun()} {named} was deleted.");
+        });
+        return command;
+    }
+
+    private Command Invitations(Terminal terminal, AdminTarget target)
+    {
+        var (address, name) = (Address(), Name());
+        var command = new Command("invitations", "Chooses the calendar that takes new invitations") { address, name };
+        command.SetExamples("calendar invitations ann@example.test Work");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = target.Connect(arguments);
+            var named = arguments.GetRequiredValue(name);
+            await client.PutAsync(
+                $"{PathOf(arguments.GetRequiredValue(address), named)}/invitations", cancellationToken);
+            terminal.Line($"New invitations go into the calendar {named}.");
         });
         return command;
     }

@@ -28,6 +28,12 @@ internal static class CollectionEndpoints
                     collections.RemoveAsync(caller, address, kind, name, cancel).NoContentAsync())
             .Describe("removeCollection", "Deletes a calendar or an address book with its items", 404, 409)
             .WithDescription($"{Kinds} No cancellations are sent.");
+        api.MapPut("/users/{address}/collections/calendars/{name}/invitations",
+                (string address, string name, Caller caller, CollectionOperations collections,
+                    CancellationToken cancel) =>
+                    collections.ChooseForInvitationsAsync(caller, address, name, cancel).NoContentAsync())
+            .Describe("chooseInvitationCalendar", "Chooses the calendar that takes new invitations", 404, 409)
+            .WithDescription("Earlier invitations stay in their calendars, and are updated there.");
         api.MapPut("/users/{address}/collections/calendars/{name}/published/{view}",
                 (string address, string name, string view, Caller caller, CollectionOperations collections,
                     CancellationToken cancel) =>

@@ -13,7 +13,11 @@ internal sealed record CollectionView(
     int Items,
     long Octets,
     [property: Description("For CalDAV or CardDAV clients. Null if that service is off")] string? Url,
-    IReadOnlyList<PublicationView> Published);
+    IReadOnlyList<PublicationView> Published)
+{
+    [Description("True for the one calendar into which new invitations go")]
+    public bool TakesInvitations { get; init; }
+}
 
 internal sealed record PublicationView(
     [property: Description("full or busy")] string View,
@@ -80,7 +84,11 @@ internal sealed record CollectionImportView
 }
 
 /// <summary>An entry of collections.json in the export of a mailbox.</summary>
-internal sealed record ExportedCollection(string Kind, NewCollection Collection, IReadOnlyList<string> Files);
+internal sealed record ExportedCollection(string Kind, NewCollection Collection, IReadOnlyList<string> Files)
+{
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool TakesInvitations { get; init; }
+}
 
 /// <summary>The words for the kinds of collections in routes and messages.</summary>
 internal static class CollectionKinds

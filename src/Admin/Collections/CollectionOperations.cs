@@ -31,11 +31,13 @@ internal sealed class CollectionOperations(
         }
 
         var published = await publications.ListAsync(user.Id.Mailbox, cancellationToken);
+        var all = await store.ListAsync(user.Id.Mailbox, cancellationToken);
+        var chosen = InvitationCalendar.Of(all).Id;
         return new Page<CollectionView>(
             [
-                .. (await store.ListAsync(user.Id.Mailbox, cancellationToken))
-                    .Where(static each => each.Kind is CollectionKind.Calendar or CollectionKind.AddressBook)
-                    .OrderBy(static each => each.Kind).Select(each => View(caller, user, each, published)),
+                .. all.Where(static each => each.Kind is CollectionKind.Calendar or CollectionKind.AddressBook)
+                    .OrderBy(static each => each.Kind)
+                    .Select(each => View(caller, user, each, published) with { TakesInvitations = each.Id == chosen }),
             ],
             null);
     }
@@ -90,6 +92,25 @@ internal sealed class CollectionOperations(
             .Set("name", collection.Name, null).Set("items", collection.Items, null);
         await auditLog.RecordAsync(audit, cancellationToken);
         return (await changes.ApplyAsync(collection.Mailbox, new CollectionWrite.Drop(collection.Id))).ToRefusal();
+    }
+
+    /// <summary>Chooses the calendar into which new invitations go. Earlier ones stay where they are.</summary>
+    public async Task<Refusal?> ChooseForInvitationsAsync(
+        Caller caller, string address, string name, CancellationToken cancellationToken)
+    {
+        var found = await FindAsync(
+            caller, Permission.ChangeMailbox, address, CollectionKinds.Calendars, name, cancellationToken);
+        if (found.IsRefused || !InvitationCalendar.Accepts(found.Value.Named))
+        {
+            return found.Refusal
+                ?? Refusal.Conflict("The calendar does not accept events", "Choose one that is not a task list.");
+        }
+
+        var (calendar, all) = (found.Value.Named, found.Value.All);
+        using var audit = caller.Audit("calendar.invitations", found.Value.User)
+            .Set("name", InvitationCalendar.Of(all).Name, calendar.Name);
+        await auditLog.RecordAsync(audit, cancellationToken);
+        return (await changes.ApplyAsync(calendar.Mailbox, InvitationCalendar.Choose(all, calendar))).ToRefusal();
     }
 
     /// <summary>Returns the calendar's secret URL for this view, and creates it if there is none.</summary>

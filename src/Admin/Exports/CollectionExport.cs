@@ -15,7 +15,8 @@ internal sealed class CollectionExport(ICollectionStore store, ExportArchive arc
     public async Task WriteAsync(string root, MailboxId mailbox, CancellationToken cancellationToken)
     {
         var (entries, stems) = (new List<ExportedCollection>(), new List<string>());
-        foreach (var each in await store.ListAsync(mailbox, cancellationToken))
+        var all = await store.ListAsync(mailbox, cancellationToken);
+        foreach (var each in all)
         {
             if (each.Kind is CollectionKind.Calendar or CollectionKind.AddressBook
                 && (each.Items > 0 || !each.IsDefault))
@@ -24,7 +25,10 @@ internal sealed class CollectionExport(ICollectionStore store, ExportArchive arc
                 entries.Add(new(
                     each.Kind.Segment(),
                     new(each.DisplayName, each.Name, each.Properties.GetValueOrDefault(CollectionProperty.Color)),
-                    await WriteAsync(root, stems[^1], each, cancellationToken)));
+                    await WriteAsync(root, stems[^1], each, cancellationToken))
+                {
+                    TakesInvitations = !each.IsDefault && each.Id == InvitationCalendar.Of(all).Id,
+                });
             }
         }
 

@@ -144,6 +144,24 @@ internal sealed class Component
         return output.WrittenSpan.ToArray();
     }
 
+    /// <summary>Like <see cref="ToBytes"/>, but every line ends with CRLF (RFC 5545 §3.1).</summary>
+    public byte[] ToCrLfBytes()
+    {
+        ReadOnlySpan<byte> text = ToBytes();
+        text = text.StartsWith(Encoding.UTF8.Preamble) ? text[Encoding.UTF8.Preamble.Length..] : text;
+        var output = new ArrayBufferWriter<byte>(text.Length + 2);
+        foreach (var range in text.SplitAny("\r\n"u8))
+        {
+            if (!text[range].IsEmpty)
+            {
+                output.Write(text[range]);
+                output.Write("\r\n"u8);
+            }
+        }
+
+        return output.WrittenSpan.ToArray();
+    }
+
     public override string ToString() => Encoding.UTF8.GetString(ToBytes());
 
     /// <summary>Adds a line for the reader, which keeps the order of lines and children.</summary>

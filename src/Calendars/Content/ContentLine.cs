@@ -1,11 +1,15 @@
 using System.Buffers;
 using System.Text;
+using System.Text.Unicode;
 
 namespace MailCluster.Calendars;
 
 /// <summary>A parameter of a content line. <paramref name="Raw"/> is the text after "=", with its quotes.</summary>
 internal readonly record struct ContentParameter(string Name, string Raw)
 {
+    /// <summary>The text before <see cref="Raw"/> as it was read, if that is not the name and "=".</summary>
+    public string? Written { get; init; }
+
     /// <summary>The values without quotes, decoded by RFC 6868.</summary>
     public IEnumerable<string> Values
     {
@@ -94,13 +98,16 @@ internal sealed class ContentLine
 
     public IReadOnlyList<ContentParameter> Parameters => _parameters ??= ReadParameters();
 
+    /// <summary>Whether the line is UTF-8 once it is unfolded.</summary>
+    public bool IsUtf8 => Utf8.IsValid(_unfolded.Span);
+
     /// <summary>Creates a line from a value that is already escaped.</summary>
     public static ContentLine Create(string name, string value, params IEnumerable<ContentParameter> parameters)
     {
         var text = new StringBuilder(name);
         foreach (var parameter in parameters)
         {
-            text.Append(';').Append(parameter.Name).Append('=').Append(parameter.Raw);
+            text.Append(';').Append(parameter.Written ?? $"{parameter.Name}=").Append(parameter.Raw);
         }
 
         // A line break in a value would start another property.
@@ -151,6 +158,9 @@ internal sealed class ContentLine
         string.Equals(Parameter(name), value, StringComparison.OrdinalIgnoreCase);
 
     public ContentLine WithValue(string value) => Create(FullName, value, Parameters);
+
+    /// <summary>Returns the same text with CRLF and standard folds. The line must be UTF-8.</summary>
+    public ContentLine Refolded() => new(Fold(_unfolded.Span), _unfolded);
 
     /// <summary>Sets a parameter, or removes it if <paramref name="value"/> is null.</summary>
     public ContentLine WithParameter(string name, string? value)
@@ -229,7 +239,12 @@ internal sealed class ContentLine
             // vCard 2.1 writes types without a name, as in TEL;CELL.
             var equals = part.IndexOf((byte)'=');
             var name = equals < 0 ? "TYPE" : Encoding.UTF8.GetString(part[..equals]).ToUpperInvariant();
-            parameters.Add(new(name, Encoding.UTF8.GetString(part[(equals + 1)..])));
+            parameters.Add(new(name, Encoding.UTF8.GetString(part[(equals + 1)..]))
+            {
+                Written = equals >= 0 && Ascii.Equals(part[..equals], name)
+                    ? null
+                    : Encoding.UTF8.GetString(part[..(equals + 1)]),
+            });
         }
 
         return [.. parameters];

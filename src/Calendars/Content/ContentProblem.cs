@@ -35,8 +35,7 @@ internal sealed record ContentProblem(string Precondition, string Message)
             return "The data contains a control character.";
         }
 
-        if (data.Span.Count((byte)':') > CalendarLimits.MaxLines * 4
-            || Math.Max(data.Span.Count((byte)'\n'), data.Span.Count((byte)'\r')) > CalendarLimits.MaxLines)
+        if (HasTooManyLines(data.Span))
         {
             return $"The data has more than {CalendarLimits.MaxLines} lines.";
         }
@@ -51,7 +50,10 @@ internal sealed record ContentProblem(string Precondition, string Message)
         return root.FindProblem() ?? (Utf8.IsValid(data.Span) || IsUtf8(root) ? null : "The data is not in UTF-8.");
     }
 
+    public static bool HasTooManyLines(ReadOnlySpan<byte> data) => data.Count((byte)':') > CalendarLimits.MaxLines * 4
+        || Math.Max(data.Count((byte)'\n'), data.Count((byte)'\r')) > CalendarLimits.MaxLines;
+
     // A fold may split a character (RFC 5545 §3.1), which is valid again after unfolding.
-    private static bool IsUtf8(Component component) => component.Children.All(IsUtf8)
-        && !component.Lines.Any(line => line.ToString().Contains('\uFFFD', StringComparison.Ordinal));
+    private static bool IsUtf8(Component component) =>
+        component.Children.All(IsUtf8) && component.Lines.All(line => line.IsUtf8);
 }

@@ -41,7 +41,19 @@ internal static class CardFileItems
         }
     }
 
-    private static string? NameOf(Component card)
+    /// <summary>Returns a clean card as version 3.0 or 4.0. A 2.1 gets a UID, which that version rarely has.</summary>
+    public static Component Storable(Component clean)
+    {
+        var card = Upgrade(clean);
+        if (clean.Has("VERSION", "2.1"))
+        {
+            Complete(card, NameOf(card), LineCleaner.Digest(card));
+        }
+
+        return card;
+    }
+
+    public static string? NameOf(Component card)
     {
         var parts = card.Line("N")?.Value.Split(';') ?? [];
         string?[] candidates =
@@ -62,7 +74,7 @@ internal static class CardFileItems
             card.Set("UID", card.Line("X-ABUID")?.Value is { Length: > 0 } apple ? apple : digest);
         }
 
-        if (string.IsNullOrWhiteSpace(card.Text("FN")))
+        if (card.Line("FN") is null)
         {
             card.Set(ContentLine.CreateText("FN", name ?? ""));
         }
@@ -100,7 +112,8 @@ internal static class CardFileItems
             "GEO" => line.Value.Replace(',', ';'),
             _ => line.Value,
         };
-        return LineCleaner.Rewrite(line, value, line.Parameters.Select(static parameter => parameter switch
+        var parameters = LineCleaner.Plain(line.Parameters).Where(static each => !LineCleaner.IsEncoding(each, "8BIT"));
+        return LineCleaner.Rewrite(line, value, parameters.Select(static parameter => parameter switch
         {
             _ when LineCleaner.IsEncoding(parameter, "BASE64") => new ContentParameter("ENCODING", "b"),
             { Name: "VALUE" } when parameter.Raw.Equals("URL", StringComparison.OrdinalIgnoreCase) =>
@@ -110,7 +123,7 @@ internal static class CardFileItems
     }
 
     /// <summary>vCard 2.1 escapes only semicolons. "\n" is kept, because decoded line breaks have that form.</summary>
-    private static string Escape(string value, string special)
+    public static string Escape(string value, string special)
     {
         var text = new StringBuilder(value.Length);
         for (var at = 0; at < value.Length; at++)

@@ -1,4 +1,3 @@
-using System.Text;
 using MailCluster.Actors.Collections;
 
 namespace MailCluster.Calendars;
@@ -68,10 +67,13 @@ internal sealed class CollectionFile(Collection collection)
 
     public byte[] End() => IsCalendar ? [.. _hasItems ? default : Filler, .. "END:VCALENDAR\r\n"u8] : [];
 
-    /// <summary>Clients may store bare line feeds. Latin-1 keeps a character whole that a fold has split.</summary>
-    private static byte[] WithCrLf(Component[] components) => Encoding.Latin1.GetBytes(string.Concat(
-        components.SelectMany(static component => Encoding.Latin1.GetString(component.ToBytes())
-            .Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)).Select(static line => line + "\r\n")));
+    /// <summary>Clients may store bare line feeds.</summary>
+    private static byte[] WithCrLf(Component[] components)
+    {
+        using var output = new MemoryStream();
+        Array.ForEach(components, component => output.Write(component.ToCrLfBytes()));
+        return output.ToArray();
+    }
 
     /// <summary>
     /// Returns whether the zone must be written. Outlook gives different zones the same made-up name, so such a zone is

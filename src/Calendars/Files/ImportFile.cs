@@ -40,7 +40,7 @@ internal sealed class ImportFile
     private ImportFile(string name, ReadOnlyMemory<byte> content, CollectionKind kind, Encoding? charset)
     {
         (Name, _isCalendar, _cleaner) = (name, kind == CollectionKind.Calendar, new LineCleaner(charset));
-        _sections = new FileSections(WithoutPadding(ToAsciiSuperset(content)));
+        _sections = new FileSections(AsSaved(content));
         var cards = _sections.All.Count(static section => section.Name == "VCARD");
         if (_isCalendar ? !_sections.HasCalendar && cards == _sections.All.Count : cards == 0)
         {
@@ -95,6 +95,11 @@ internal sealed class ImportFile
             _ => [new ImportFile("", content, kind, encoding)],
         };
     }
+
+    /// <summary>Undoes what an editor has done to the whole file: UTF-16 or UTF-32, and padded lines.</summary>
+    /// <exception cref="ImportFileException">The content cannot be read.</exception>
+    public static ReadOnlyMemory<byte> AsSaved(ReadOnlyMemory<byte> content) =>
+        WithoutPadding(ToAsciiSuperset(content));
 
     /// <summary>Whether a file in an archive or a directory is to be read. macOS adds "._" files of its own.</summary>
     public static bool IsOfKind(string path, CollectionKind kind) =>

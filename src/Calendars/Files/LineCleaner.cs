@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
@@ -6,7 +7,9 @@ using MimeKit.Encodings;
 
 namespace MailCluster.Calendars;
 
-/// <summary>Rewrites the lines of an imported file in UTF-8, with CRLF and without quoted-printable.</summary>
+/// <summary>
+/// Rewrites lines in UTF-8, with CRLF, and without quoted-printable or control characters. Other lines keep their text.
+/// </summary>
 /// <param name="charset">The encoding of text that is neither UTF-8 nor labelled. Null means unknown.</param>
 internal sealed class LineCleaner(Encoding? charset)
 {
@@ -16,6 +19,7 @@ internal sealed class LineCleaner(Encoding? charset)
     private const string MapPosition = "X-APPLE-STRUCTURED-LOCATION";
 
     private string? _guessed;
+    private string? _damaged;
     private bool _hasDroppedPosition;
 
     public IEnumerable<string> Warnings => new[]
@@ -23,6 +27,7 @@ internal sealed class LineCleaner(Encoding? charset)
         _guessed is null ? null
             : $"The file is not in UTF-8 and was read as Windows-1252, as in \"{_guessed}\". If that looks wrong, name "
                 + "the file's character set.",
+        _damaged is null ? null : $"Bytes that are not UTF-8 were left out or replaced, as in \"{_damaged}\".",
         _hasDroppedPosition ? $"Damaged map positions ({MapPosition}) were left out. The locations were kept." : null,
     }.OfType<string>();
 
@@ -34,11 +39,16 @@ internal sealed class LineCleaner(Encoding? charset)
         SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', component.Lines
             .Where(static line => line.Name is not
                 ("UID" or "DTSTAMP" or "CREATED" or "LAST-MODIFIED" or "REV" or "PRODID" or "VERSION"))
-            .Select(static line => line.ToString()).Order(StringComparer.Ordinal)))),
+            .Select(static line => Rewrite(line, line.Value, Plain(line.Parameters)).ToString())
+            .Order(StringComparer.Ordinal)))),
         0, 16);
 
     public static ContentLine Rewrite(ContentLine line, string value, IEnumerable<ContentParameter> parameters) =>
         ContentLine.Create(line.Group is null ? line.Name : $"{line.Group}.{line.Name}", value, parameters);
+
+    /// <summary>Returns the parameters with their names in upper case, and without CHARSET.</summary>
+    public static IEnumerable<ContentParameter> Plain(IEnumerable<ContentParameter> parameters) =>
+        parameters.Where(static each => each.Name != "CHARSET").Select(static each => each with { Written = null });
 
     /// <summary>vCard 2.1 may give an encoding without the parameter's name, which is then read as a type.</summary>
     public static bool IsEncoding(ContentParameter parameter, string encoding) =>
@@ -76,9 +86,11 @@ internal sealed class LineCleaner(Encoding? charset)
     {
         var isQuoted = line.Parameters.Any(static parameter => IsEncoding(parameter, "QUOTED-PRINTABLE"));
         var label = line.Parameter("CHARSET");
-        if (!isQuoted && label is null && Utf8.IsValid(line.Raw.Span))
+        if (!isQuoted && line.IsUtf8 && IsTrue(label, line.Value))
         {
-            return Rewrite(line, WithoutControls(line.Value), line.Parameters);
+            return !line.ToString().Any(IsControl) ? line.Refolded() : Rewrite(
+                line, WithoutControls(line.Value),
+                line.Parameters.Select(static each => each with { Raw = WithoutControls(each.Raw) }));
         }
 
         // Parsed again with one character for each byte, so that the value can be decoded after unfolding.
@@ -98,13 +110,36 @@ internal sealed class LineCleaner(Encoding? charset)
                 return null;
             }
 
-            parameters.Add(each with { Raw = text });
+            parameters.Add(each with { Raw = WithoutControls(text) });
         }
 
         var octets = Encoding.Latin1.GetBytes(bytes.Value);
         return Decode(isQuoted ? Unquote(octets) : octets, label, isQuoted || Ascii.IsValid(octets)) is { } value
             ? Rewrite(line, WithoutControls(value.Replace("\r\n", "\n", StringComparison.Ordinal)), parameters)
             : null;
+    }
+
+    private static bool IsControl(char character) => character is < ' ' and not '\t';
+
+    /// <summary>Whether a CHARSET parameter, if there is one, describes the value in UTF-8 too.</summary>
+    private static bool IsTrue(string? label, string value) => label is null || IsUtf8Label(label)
+        || (Ascii.IsValid(value) && MailCharset.Find(label)?.GetString(Encoding.ASCII.GetBytes(value)) == value);
+
+    private static bool IsUtf8Label(string? label) => label?.ToUpperInvariant() is "UTF-8" or "UTF8";
+
+    /// <summary>Counts the well-formed characters beyond ASCII, and the malformed sequences.</summary>
+    private static (int Valid, int Invalid) CountUtf8(ReadOnlySpan<byte> rest)
+    {
+        var (valid, invalid) = (0, 0);
+        while (!rest.IsEmpty)
+        {
+            var status = Rune.DecodeFromUtf8(rest, out _, out var length);
+            invalid += status == OperationStatus.Done ? 0 : 1;
+            valid += status == OperationStatus.Done && length > 1 ? 1 : 0;
+            rest = rest[length..];
+        }
+
+        return (valid, invalid);
     }
 
     private static byte[] Unquote(byte[] text)
@@ -166,6 +201,15 @@ internal sealed class LineCleaner(Encoding? charset)
         }
     }
 
+    /// <summary>Text in another encoding is well-formed UTF-8 only by chance, and only in a few places.</summary>
+    private bool IsDamagedUtf8(byte[] octets, string? label)
+    {
+        var (valid, invalid) = CountUtf8(octets);
+        return charset is { CodePage: 65001 } ? valid >= invalid || invalid == 1
+            : IsUtf8Label(label) ? valid >= invalid
+            : charset is null && valid >= (LooksWestern(octets) ? invalid : 4 * invalid);
+    }
+
     /// <param name="isLabelCertain">False if an editor may have saved the text as UTF-8 and left the label.</param>
     private string? Decode(byte[] octets, string? label, bool isLabelCertain)
     {
@@ -173,6 +217,14 @@ internal sealed class LineCleaner(Encoding? charset)
         if (Utf8.IsValid(octets) && (labelled is null || !isLabelCertain))
         {
             return Encoding.UTF8.GetString(octets);
+        }
+
+        if (labelled is null && IsDamagedUtf8(octets, label))
+        {
+            // Android cuts long values in the middle of a character.
+            var mended = Encoding.UTF8.GetString(octets).TrimEnd('\uFFFD');
+            _damaged ??= ContentProblem.Excerpt(mended);
+            return mended;
         }
 
         if ((labelled ?? charset) is { } known)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
@@ -57,6 +58,22 @@ internal sealed class CalendarScheduler(
 
             var own = await users.OwnedAsync(calendar.Mailbox, after.Addresses.Union(before?.Addresses ?? []));
             var (wasRole, role) = (RoleOf(before, own), RoleOf(after, own));
+            SentMessage? deleted = null;
+            if (role != Role.None && stored is null)
+            {
+                // Thunderbird moves a meeting by storing it in the other calendar first and deleting it after that.
+                var (collections, copies) = await FindCopiesAsync(calendar, data.Uid);
+                before = copies is [var only] ? MeetingOf(only.Item) : null;
+                wasRole = RoleOf(before, own);
+                if (copies.Count > 0 && (wasRole != role || before!.Organizer!.Address != after.Organizer!.Address))
+                {
+                    return Refused("unique-scheduling-object-resource", "The meeting is already in another calendar.")
+                        with { ConflictingPath = $"{copies[0].Calendar.Name}/{copies[0].Item.Name}" };
+                }
+
+                deleted = before is null ? new MeetingNotes(collections, time.GetUtcNow()).DeletionOf(after) : null;
+            }
+
             if (wasRole == Role.Attendee && after.Organizer is not null && AttendeeChange.IsForbidden(before!, after))
             {
                 return Refused(
@@ -64,27 +81,21 @@ internal sealed class CalendarScheduler(
                     "Only the organizer can change the time, title, location or organizer.");
             }
 
-            if (role != Role.None && stored is null && await FindElsewhereAsync(calendar, data.Uid) is { } path)
-            {
-                return Refused("unique-scheduling-object-resource", "The meeting is already in another calendar.")
-                    with { ConflictingPath = path };
-            }
-
             var messages = wasRole == role ? [] : Remove(before, own, sendsReply: true);
-            messages.AddRange(Change(role, wasRole == role ? before : null, after, own, put.Condition));
+            messages.AddRange(Change(role, wasRole == role ? before : null, after, own, put.Condition, deleted));
             var outbox = new Outbox(routes, quotas, user, time.GetUtcNow());
             await outbox.AddAsync(messages);
             outbox.RecordStatus(after);
-            var bytes = after.Calendar.Root.ToBytes();
+            var isModified = !after.Calendar.Root.ToBytes().AsSpan().SequenceEqual(put.Data);
             var write = put with
             {
-                Data = bytes,
+                Data = isModified ? after.Calendar.Root.ToCrLfBytes() : put.Data,
                 Condition = ItemCondition.Unchanged(stored),
                 ScheduleTag = role == Role.None ? ScheduleTagChange.None : ScheduleTagChange.Renew,
             };
             return new(await changes.ApplyAsync(calendar.Mailbox, new CollectionChange([write]) { Mail = outbox.Mail }))
             {
-                IsModified = !bytes.AsSpan().SequenceEqual(put.Data),
+                IsModified = isModified,
             };
         });
     }
@@ -95,14 +106,22 @@ internal sealed class CalendarScheduler(
         WriteAsync(calendar, old.Name, condition, old, async stored =>
         {
             var outbox = new Outbox(routes, quotas, user, time.GetUtcNow());
+            List<CollectionWrite> writes =
+                [new CollectionWrite.Delete(calendar.Id, old.Name, ItemCondition.Unchanged(stored))];
             if (MeetingOf(stored) is { } meeting)
             {
-                var own = await users.OwnedAsync(calendar.Mailbox, meeting.Addresses);
-                await outbox.AddAsync(Remove(meeting, own, sendsReply));
+                // A meeting that is still in another calendar was moved there, and takes place as before.
+                var (collections, copies) = await FindCopiesAsync(calendar, meeting.Calendar.Uid);
+                if (!copies.Exists(copy => MeetingOf(copy.Item)?.Organizer?.Address == meeting.Organizer!.Address))
+                {
+                    var messages =
+                        Remove(meeting, await users.OwnedAsync(calendar.Mailbox, meeting.Addresses), sendsReply);
+                    await outbox.AddAsync(messages);
+                    writes.AddRange(new MeetingNotes(collections, time.GetUtcNow()).AddDeletion(meeting, messages));
+                }
             }
 
-            var write = new CollectionWrite.Delete(calendar.Id, old.Name, ItemCondition.Unchanged(stored));
-            var change = new CollectionChange([write]) { Mail = outbox.Mail };
+            var change = new CollectionChange([.. writes]) { Mail = outbox.Mail };
             return new(await changes.ApplyAsync(calendar.Mailbox, change));
         });
 
@@ -139,13 +158,14 @@ internal sealed class CalendarScheduler(
         : Role.None;
 
     private List<ItipMessage> Change(
-        Role role, Meeting? before, Meeting after, HashSet<string> own, ItemCondition condition)
+        Role role, Meeting? before, Meeting after, HashSet<string> own, ItemCondition condition, SentMessage? deleted)
     {
         var (now, keepsAnswers) = (time.GetUtcNow().UtcDateTime, condition.ScheduleTag is not null);
         return role switch
         {
-            Role.Organizer => new OrganizerChange(before, after, own, now).Apply(keepsAnswers),
-            Role.Attendee when new AttendeeChange(own, now).Apply(before, after, keepsAnswers) is { } reply => [reply],
+            Role.Organizer => new OrganizerChange(before, after, own, now) { Deleted = deleted }.Apply(keepsAnswers),
+            Role.Attendee when new AttendeeChange(own, now) { Deleted = deleted }.Apply(before, after, keepsAnswers)
+                is { } reply => [reply],
             _ => [],
         };
     }
@@ -197,18 +217,13 @@ internal sealed class CalendarScheduler(
         return new(new CollectionResult(CollectionOutcome.Unavailable));
     }
 
-    private async ValueTask<string?> FindElsewhereAsync(Collection calendar, string uid)
+    /// <summary>Returns the user's collections, and the meeting's copies in the other calendars.</summary>
+    private async ValueTask<(ImmutableArray<Collection>, List<MeetingCopy>)> FindCopiesAsync(
+        Collection calendar, string uid)
     {
-        var items = await store.FindByUidAsync(calendar.Mailbox, [uid], CancellationToken.None);
-        var other = items.FirstOrDefault(item => item.ScheduleTag is not null && item.Collection != calendar.Id);
-        if (other is null)
-        {
-            return null;
-        }
-
         var collections = await store.ListAsync(calendar.Mailbox, CancellationToken.None);
-        var found = collections.FirstOrDefault(each => each.Id == other.Collection);
-        return found is null ? null : $"{found.Name}/{other.Name}";
+        return (collections, await MeetingCopy.FindAsync(
+            store, collections.RemoveAll(each => each.Id == calendar.Id), uid, orPlain: false));
     }
 
     private enum Role

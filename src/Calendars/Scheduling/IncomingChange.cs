@@ -10,6 +10,9 @@ internal sealed record IncomingOutcome(SchedulingResult Result, string Reason) :
 
     /// <summary>Whether only answers have changed, so that the schedule tag stays (RFC 6638 §3.2.10).</summary>
     public bool OnlyAnswers { get; init; }
+
+    /// <summary>What the organizer has cancelled, whether or not the calendar has it.</summary>
+    public IReadOnlyList<Cancellation> Cancellations { get; init; } = [];
 }
 
 /// <summary>
@@ -27,12 +30,22 @@ internal sealed class IncomingChange(
     private static readonly IncomingOutcome _unknown =
         new(SchedulingResult.Unknown, "the calendar has no such event or instance");
 
+    /// <summary>The organizer's earlier cancellations, which may have overtaken this message.</summary>
+    public IReadOnlyList<Cancellation> Cancelled { get; init; } = [];
+
+    /// <summary>The reply with which the recipient has declined this meeting by deleting it.</summary>
+    public SentMessage? Deleted { get; init; }
+
     /// <param name="isInvited">Whether an attendee's address leads to the recipient, also through a group.</param>
     public IncomingOutcome Apply(string method, bool isInvited)
     {
-        if (message.Organizer?.Address is not { } organizer || !message.HasOneOrganizer)
+        // Exchange and Outlook.com leave ORGANIZER out of a REPLY. The stored event has it.
+        var organizer = (message.Organizer ?? (method == "REQUEST" ? null : stored?.Organizer))?.Address;
+        if (organizer is null || !message.HasOneOrganizer)
         {
-            return new(SchedulingResult.Invalid, "the message must name one organizer");
+            return organizer is null && method != "REQUEST"
+                ? _unknown
+                : new(SchedulingResult.Invalid, "the message must name one organizer");
         }
 
         if (stored is not null && (stored.Calendar.Kind != message.Calendar.Kind || stored.Organizer is null
@@ -46,7 +59,7 @@ internal sealed class IncomingChange(
             "REPLY" => stored is null ? _unknown : Reply(stored),
             _ when !sender.Contains(organizer) => Unauthorized("the sender is not the organizer"),
             _ when own.Contains(organizer) => Unauthorized("the recipient is the organizer"),
-            "CANCEL" => stored is null ? _unknown : Cancel(stored, isInvited),
+            "CANCEL" => Cancel(isInvited),
             _ => isInvited ? Request() : Unauthorized("the recipient is not an attendee"),
         };
     }
@@ -85,30 +98,66 @@ internal sealed class IncomingChange(
     /// Orders by SEQUENCE and then by DTSTAMP (RFC 5546 §2.1.5). A later invitation revives a cancelled event with
     /// any SEQUENCE, because an organizer who restores a deleted event has the old number.
     /// </summary>
-    private static bool IsOlder(Component item, Component? known)
+    private static bool IsOlder(int sequence, DateTime? stamp, Component? known)
     {
-        var received = known?.Line("ORGANIZER")?.ReceivedStamp;
-        return known is not null && !(known.IsCancelled && item.Stamp > received)
-            && (item.Sequence < known.Sequence || (item.Sequence == known.Sequence && item.Stamp < received));
+        var received = known?.Line("ORGANIZER")?.VersionStamp;
+        return known is not null && !(known.IsCancelled && stamp > received)
+            && (sequence < known.Sequence || (sequence == known.Sequence && stamp < received));
     }
 
     private static string StampOf(Component item) => CalendarTime.Utc(item.Stamp ?? DateTime.UnixEpoch).ToString();
+
+    /// <summary>Outlook names an instance of an all-day series by midnight in a time zone.</summary>
+    private static DateTime IdIn(Meeting meeting, DateTime id, CalendarTime? written) =>
+        meeting.Master is { } master && Recurrence.StartOf(master) is { } start && written is { } time
+        && (start.IsDate || time.IsFloating)
+            ? meeting.Calendar.ToUtc(Recurrence.InSeries(time, start))
+            : id;
 
     /// <summary>
     /// Whether a message about one instance was sent before the stored version of the whole series, which would have
     /// replaced it. Some programs number instances separately, so both SEQUENCE and DTSTAMP must say so.
     /// </summary>
-    private bool PrecedesSeries(Component item, bool isCancellation) =>
-        message.Master is null && stored?.Master is { } series && item.Stamp < series.Line("ORGANIZER")?.ReceivedStamp
-        && (item.Sequence < series.Sequence || (isCancellation && item.Sequence == series.Sequence));
+    private static bool PrecedesSeries(Meeting? meeting, int sequence, DateTime? stamp, bool isCancellation) =>
+        meeting?.Master is { } series && stamp < series.Line("ORGANIZER")?.VersionStamp
+        && (sequence < series.Sequence || (isCancellation && sequence == series.Sequence));
 
-    /// <summary>Outlook names an instance of an all-day series by midnight in a time zone.</summary>
-    private DateTime IdIn(Meeting meeting, DateTime id, Component item) =>
-        meeting.Master is { } master && Recurrence.StartOf(master) is { } start
-        && CalendarTime.From(item.Line("RECURRENCE-ID")) is { } written && (start.IsDate || written.IsFloating)
-        && message.Master is null
-            ? meeting.Calendar.ToUtc(Recurrence.InSeries(written, start))
-            : id;
+    /// <summary>The event stays in the calendar, marked as cancelled, so that the user sees what happened.</summary>
+    private static IncomingOutcome Cancel(Meeting meeting, Cancellation cancellation)
+    {
+        var (sequence, stamp) = (cancellation.Sequence, cancellation.Stamp);
+        var id = IdIn(meeting, cancellation.Id, cancellation.Written);
+        if (IsOlder(sequence, stamp, meeting.Items.GetValueOrDefault(id))
+            || (id != Meeting.MasterId && PrecedesSeries(meeting, sequence, stamp, isCancellation: true)))
+        {
+            return _outdated;
+        }
+
+        var targets = meeting.Items.Where(other => cancellation.IsRange && other.Key > id
+            && !(other.Value.Line("ORGANIZER")?.ReceivedStamp > stamp)).Select(other => other.Value).ToList();
+        if (meeting.Find(id) is { } known)
+        {
+            known.Edit(
+                "RECURRENCE-ID", line => cancellation.IsRange ? line.WithParameter("RANGE", "THISANDFUTURE") : line);
+            targets.Add(meeting.Put(id, known));
+        }
+
+        foreach (var target in targets)
+        {
+            target.Set("STATUS", "CANCELLED").SetSequence(Math.Max(sequence, target.Sequence));
+            target.Edit("ORGANIZER", line =>
+                line.WithParameter(Received, CalendarTime.Utc(stamp ?? DateTime.UnixEpoch).ToString()));
+        }
+
+        return targets.Count == 0
+            ? _unknown
+            : Applied(meeting, id == Meeting.MasterId ? "cancelled" : "instance cancelled");
+    }
+
+    private CalendarTime? WrittenId(Component item) =>
+        message.Master is null ? CalendarTime.From(item.Line("RECURRENCE-ID")) : null;
+
+    private DateTime IdIn(Meeting meeting, DateTime id, Component item) => IdIn(meeting, id, WrittenId(item));
 
     private IncomingOutcome Request()
     {
@@ -117,7 +166,7 @@ internal sealed class IncomingChange(
             return new(SchedulingResult.Invalid, "the event has no DTSTART");
         }
 
-        if (message.Master is { } series && IsOlder(series, stored?.Master))
+        if (message.Master is { } series && IsOlder(series.Sequence, series.Stamp, stored?.Master))
         {
             return _outdated;
         }
@@ -125,17 +174,16 @@ internal sealed class IncomingChange(
         var result = stored ?? new(new(new Component("VCALENDAR").Add("VERSION", "2.0")
             .Add(message.Calendar.Root.Line("PRODID") ?? ContentLine.Create("PRODID", FreeBusy.ProductId))));
         var updates = new Dictionary<DateTime, Component>();
-        var onlyAnswers = stored is not null;
         foreach (var (written, item) in message.Items)
         {
             var id = IdIn(result, written, item);
             var known = stored?.Find(id);
 
             // Outlook and Google number the instances of a series separately.
-            if (!IsOlder(item, stored?.Items.GetValueOrDefault(id) ?? (known?.IsCancelled == true ? known : null))
-                && !PrecedesSeries(item, isCancellation: false))
+            var previous = stored?.Items.GetValueOrDefault(id) ?? (known?.IsCancelled == true ? known : null);
+            if (!IsOlder(item.Sequence, item.Stamp, previous)
+                && !(message.Master is null && PrecedesSeries(stored, item.Sequence, item.Stamp, false)))
             {
-                onlyAnswers &= known is not null && message.Fingerprint(item) == result.Fingerprint(known);
                 updates[id] = Personalized(item, known);
             }
         }
@@ -145,9 +193,18 @@ internal sealed class IncomingChange(
             return _outdated;
         }
 
+        KeepDeletedInstances(updates);
+        if (updates.Count == 0)
+        {
+            return _unknown;
+        }
+
+        var onlyAnswers = updates.All(update => stored?.Find(update.Key) is { } known
+            && message.Fingerprint(update.Value) == stored.Fingerprint(known)
+            && message.CompareDates(update.Value, stored, known) == DateChange.None
+            && message.Dates(update.Value, "EXDATE").SetEquals(stored.Dates(known, "EXDATE")));
         if (message.Master is not null)
         {
-            onlyAnswers &= message.Excluded().IsSubsetOf(result.Excluded());
             onlyAnswers &= !DropOverrides(result, updates);
         }
 
@@ -157,8 +214,55 @@ internal sealed class IncomingChange(
             result.Put(id, item);
         }
 
-        return Applied(result, stored is null ? "invitation added" : "invitation changed")
+        return CancelAgain(result) ?? Applied(result, stored is null ? "invitation added" : "invitation changed")
             with { OnlyAnswers = onlyAnswers };
+    }
+
+    /// <summary>The instances that the recipient has deleted stay deleted, unless the organizer moves them.</summary>
+    private void KeepDeletedInstances(Dictionary<DateTime, Component> updates)
+    {
+        if (stored?.Master is not { } series || OwnChanges.DatesOf(series) is not { Count: > 0 } deleted)
+        {
+            return;
+        }
+
+        if (updates.TryGetValue(Meeting.MasterId, out var master))
+        {
+            OwnChanges.KeepDates(message, master, stored, own).ForEach(id => updates.Remove(id));
+            return;
+        }
+
+        var moved = new HashSet<DateTime>();
+        foreach (var id in deleted.Where(updates.ContainsKey))
+        {
+            _ = OwnChanges.AsksAgain(message, updates[id], stored, series, id, own)
+                ? moved.Add(id)
+                : updates.Remove(id);
+        }
+
+        OwnChanges.SetDates(stored.Include(series, moved), deleted.Except(moved));
+    }
+
+    /// <summary>
+    /// Applies the cancellations that were sent after this invitation, but arrived before it. Returns null if there
+    /// are none.
+    /// </summary>
+    private IncomingOutcome? CancelAgain(Meeting changed)
+    {
+        var (meeting, isCancelled) = (new Meeting(new(changed.Calendar.Root)), false);
+        foreach (var cancellation in Cancelled)
+        {
+            var id = IdIn(meeting, cancellation.Id, cancellation.Written);
+            if ((meeting.Find(id) ?? (id == Meeting.MasterId ? meeting.Items.Values.First() : null))
+                is { IsCancelled: false } known
+                && (cancellation.Stamp ?? DateTime.MaxValue, known.Line("ORGANIZER")?.VersionStamp) is var (stamp, sent)
+                && (stamp > sent || (stamp == sent && cancellation.Sequence > known.Sequence)))
+            {
+                isCancelled |= Cancel(meeting, cancellation).Changed is not null;
+            }
+        }
+
+        return isCancelled ? Applied(meeting, "invitation entered with a cancellation that had arrived earlier") : null;
     }
 
     /// <summary>
@@ -169,7 +273,7 @@ internal sealed class IncomingChange(
         var dropped = false;
         foreach (var (id, item) in result.Items.Where(item => !message.Items.ContainsKey(item.Key)).ToList())
         {
-            if (result.FollowsSeries(id) && message.Derive(id) is { } derived)
+            if (result.FollowsSeries(id, OwnChanges.NamesOf(item)) && message.Derive(id) is { } derived)
             {
                 // The recipient has made this override, to answer one instance or to set an alarm for it.
                 updates[id] = Personalized(derived, item);
@@ -200,7 +304,8 @@ internal sealed class IncomingChange(
     }
 
     /// <summary>
-    /// Copies a component of the message. Alarms and the recipient's answer never come from the sender.
+    /// Copies a component of the message, with the recipient's own changes. Alarms and the recipient's answer never
+    /// come from the sender.
     /// </summary>
     private Component Personalized(Component received, Component? known)
     {
@@ -211,69 +316,44 @@ internal sealed class IncomingChange(
             item.Add(alarm.Clone());
         }
 
-        var stays = known is { IsCancelled: false } && !message.Reschedules(WithoutExclusions(received), stored!,
-            WithoutExclusions(known));
-        foreach (var line in stays ? known!.Lines : [])
+        item.Set(message.Organizer!.WithoutServerParameters().WithParameter(Received, StampOf(received))
+            .WithParameter(Sent, known?.Line("ORGANIZER")?.Parameter(Sent)));
+        var stays = false;
+        if (known is not null)
         {
-            _ = line.Name is "TRANSP" or "COMPLETED" or "PERCENT-COMPLETE" or "X-MOZ-LASTACK" ? item.Set(line) : null;
+            var isMoved = message.Times(received) != stored!.Times(known);
+            OwnChanges.KeepProperties(item, known, isMoved, isDeclined: known.Attendee(own)?.Answer == "DECLINED");
+            stays = !known.IsCancelled && !isMoved && message.CompareDates(item, stored!, known) != DateChange.Other;
         }
 
         // The organizer asks again by raising the SEQUENCE and resetting the answer.
-        var answer = stays ? known!.Attendee(own)?.Answer : null;
+        var answer = stays ? known!.Attendee(own)?.Answer
+            : stored is null && received.Sequence <= Deleted?.Sequence ? "DECLINED"
+            : null;
         item.Edit("ATTENDEE", line => !own.Contains(line.Address) ? line.WithoutServerParameters()
             : line.WithoutServerParameters().WithAnswer(
                 line.Answer == NeedsAction && received.Sequence > known?.Sequence ? NeedsAction
                 : answer ?? (line.Answer == "DECLINED" ? line.Answer : NeedsAction)));
-        return item.Set(message.Organizer!.WithoutServerParameters().WithParameter(Received, StampOf(received)));
-
-        // The recipient may have excluded instances, which the organizer's version still has.
-        static Component WithoutExclusions(Component item)
-        {
-            var copy = item.Clone();
-            copy.Remove("EXDATE");
-            return copy;
-        }
+        return item;
     }
 
-    /// <summary>
-    /// The event stays in the calendar, marked as cancelled, so that the user sees what has happened.
-    /// </summary>
-    private IncomingOutcome Cancel(Meeting meeting, bool isInvited)
+    private IncomingOutcome Cancel(bool isInvited)
     {
         if (!isInvited && message.Items.Values.Any(item => !item.IsCancelled && item.Line("ATTENDEE") is not null))
         {
             return Unauthorized("the cancellation is for other attendees");
         }
 
+        var cancellations = message.Items.Select(item => new Cancellation(
+            item.Key, WrittenId(item.Value), item.Value.Sequence, item.Value.Stamp,
+            item.Value.Line("RECURRENCE-ID")?.HasParameter("RANGE", "THISANDFUTURE") ?? true)).ToList();
         var outcome = _unknown;
-        foreach (var (written, item) in message.Items)
+        foreach (var result in stored is null ? [] : cancellations.Select(each => Cancel(stored, each)))
         {
-            var id = IdIn(meeting, written, item);
-            var known = meeting.Find(id);
-            if (IsOlder(item, meeting.Items.GetValueOrDefault(id)) || PrecedesSeries(item, isCancellation: true))
-            {
-                outcome = outcome.Changed is null ? _outdated : outcome;
-                continue;
-            }
-
-            var isRange = id == Meeting.MasterId || item.Line("RECURRENCE-ID")!.HasParameter("RANGE", "THISANDFUTURE");
-            var targets = meeting.Items.Where(other => isRange && other.Key > id
-                && !(other.Value.Line("ORGANIZER")?.ReceivedStamp > item.Stamp)).Select(other => other.Value).ToList();
-            if (known is not null)
-            {
-                known.Edit("RECURRENCE-ID", line => isRange ? line.WithParameter("RANGE", "THISANDFUTURE") : line);
-                targets.Add(meeting.Put(id, known));
-            }
-
-            foreach (var target in targets)
-            {
-                target.Set("STATUS", "CANCELLED").SetSequence(Math.Max(item.Sequence, target.Sequence));
-                target.Edit("ORGANIZER", line => line.WithParameter(Received, StampOf(item)));
-                outcome = Applied(meeting, id == Meeting.MasterId ? "cancelled" : "instance cancelled");
-            }
+            outcome = result.Changed is not null || outcome == _unknown ? result : outcome;
         }
 
-        return outcome;
+        return outcome with { Cancellations = cancellations };
     }
 
     /// <summary>Only the sender's own ATTENDEE line is read, and only its answer is taken.</summary>

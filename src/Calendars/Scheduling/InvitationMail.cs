@@ -44,7 +44,7 @@ internal static class InvitationMail
         }
 
         var part = new TextPart("calendar") { ContentTransferEncoding = ContentEncoding.Base64 };
-        part.SetText(Encoding.UTF8, WithCrLf(message.Calendar.ToString()));
+        part.SetText(Encoding.UTF8, Encoding.UTF8.GetString(message.Calendar.ToCrLfBytes()));
         part.ContentType.Parameters["method"] = message.Method;
         part.ContentType.Name = "invite.ics";
         mail.Body = new MultipartAlternative { new TextPart("plain") { Text = Describe(calendar, subject) }, part };
@@ -57,8 +57,8 @@ internal static class InvitationMail
     }
 
     /// <summary>
-    /// Returns the only From address and the calendar part in UTF-8. Parts of attached messages are not read, because
-    /// a forwarded invitation is not from its organizer.
+    /// Returns the only From address and the calendar part, in UTF-8 and with CRLF. Parts of attached messages are not
+    /// read, because a forwarded invitation is not from its organizer.
     /// </summary>
     public static (string? From, byte[]? Calendar) Read(byte[] data)
     {
@@ -68,7 +68,7 @@ internal static class InvitationMail
             var part = mail.BodyParts.OfType<TextPart>().Where(text => text.ContentType.IsMimeType("text", "calendar"))
                 .OrderBy(text => text.ContentType.Parameters["method"] is null).FirstOrDefault();
             return (mail.From.Mailboxes.ToList() is [var author] ? author.Address.ToLowerInvariant() : null,
-                part?.Content is null ? null : Encoding.UTF8.GetBytes(part.Text));
+                part?.Content is null ? null : ContentOf(part));
         }
         catch (FormatException)
         {
@@ -76,8 +76,14 @@ internal static class InvitationMail
         }
     }
 
-    private static string WithCrLf(string text) => string.Concat(
-        text.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(line => line + "\r\n"));
+    /// <summary>Data that cannot be repaired is returned as it is, so that parsing it names the error.</summary>
+    private static byte[] ContentOf(TextPart part)
+    {
+        using var content = new MemoryStream();
+        part.Content!.DecodeTo(content);
+        var data = content.ToArray();
+        return ContentRepair.Calendar(data, part.ContentType.Charset) ?? data;
+    }
 
     private static string OneLine(string text) =>
         string.Concat(text.EnumerateRunes().Take(200).Select(rune => Rune.IsControl(rune) ? new Rune(' ') : rune));

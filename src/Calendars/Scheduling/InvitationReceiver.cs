@@ -76,38 +76,13 @@ internal sealed class InvitationReceiver(
         var isInvited = method != "REPLY" && await IsInvitedAsync(row.Mailbox, message);
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            var (collection, item) = await FindAsync(row.Mailbox, calendar);
-            var stored = item is null ? null : new Meeting(CalendarObject.Load(item.Data));
-            var own = await users.OwnedAsync(row.Mailbox, message.Addresses.Union(stored?.Addresses ?? []));
-
-            // Applying a message may edit the instances that are derived from it, so each attempt reads it again.
-            var change = new IncomingChange(new(CalendarObject.Load(data)), stored, sender, own);
-            var outcome = SpooledInvitations.IsCalendarOnly(row) ? change.Refresh() : change.Apply(method, isInvited);
-            if (outcome.Changed is not { } changed)
+            var collections = await store.ListAsync(row.Mailbox, CancellationToken.None);
+            var (outcome, write) = await PlanAsync(new(row, data, message, method, sender, isInvited), collections);
+            if (write.Writes.IsEmpty)
             {
                 return outcome;
             }
 
-            var bytes = changed.Calendar.Root.ToBytes();
-            if (!CalendarObject.TryParse(bytes, out var result, out problem))
-            {
-                return new(SchedulingResult.Invalid, $"the changed event would be invalid: {problem.Message}");
-            }
-
-            var name = item?.Name ?? await NewNameAsync(collection, result.Uid);
-            var put = new CollectionWrite.Put(collection.Id, name, bytes, result.ToIndex())
-            {
-                Condition = ItemCondition.Unchanged(item),
-                ScheduleTag = outcome.OnlyAnswers ? ScheduleTagChange.Keep : ScheduleTagChange.Renew,
-            };
-            var write = new CollectionChange(
-                SpooledInvitations.IsCalendarOnly(row) ? [put] : [put, InboxItem(row, data, calendar)])
-            {
-                Mail = method == "REPLY" ? await RefreshAsync(row.Mailbox, result, own, sender) : [],
-
-                // The mail has passed the quota check, and the user must not miss a change to a known meeting.
-                IgnoresQuota = item is not null && bytes.Length <= item.Octets + row.Octets,
-            };
             switch ((await changes.ApplyAsync(row.Mailbox, write)).Outcome)
             {
                 case CollectionOutcome.Done:
@@ -120,6 +95,63 @@ internal sealed class InvitationReceiver(
         }
 
         throw new StoreUnavailableException("The event keeps changing.");
+    }
+
+    /// <summary>Applies the message to each copy of the meeting. There are two while a client moves it.</summary>
+    private async ValueTask<(IncomingOutcome, CollectionChange)> PlanAsync(
+        Arrival arrival, ImmutableArray<Collection> collections)
+    {
+        var (row, data, message, method, sender, isInvited) = arrival;
+        var (notes, isRefresh) =
+            (new MeetingNotes(collections, time.GetUtcNow()), SpooledInvitations.IsCalendarOnly(row));
+        var copies = await MeetingCopy.FindAsync(store, collections, message.Calendar.Uid, orPlain: true);
+        var (write, outcome) = (new CollectionChange([]) { IgnoresQuota = true }, (IncomingOutcome?)null);
+        foreach (var copy in copies.DefaultIfEmpty())
+        {
+            var stored = copy is null ? null : new Meeting(CalendarObject.Load(copy.Item.Data));
+            var own = await users.OwnedAsync(row.Mailbox, message.Addresses.Union(stored?.Addresses ?? []));
+
+            // Applying a message may edit the instances that are derived from it, so it is read again each time.
+            var change = new IncomingChange(new(CalendarObject.Load(data)), stored, sender, own)
+            {
+                Cancelled = notes.CancellationsOf(message),
+                Deleted = notes.DeletionOf(message),
+            };
+            var result = isRefresh ? change.Refresh() : change.Apply(method, isInvited);
+            outcome = outcome is null || (outcome.Changed is null && result.Changed is not null) ? result : outcome;
+            if (result.Changed?.Calendar.Root.ToCrLfBytes() is not { } bytes)
+            {
+                continue;
+            }
+
+            if (!CalendarObject.TryParse(bytes, out var changed, out var problem))
+            {
+                var reason = $"the changed event would be invalid: {problem.Message}";
+                return (new(SchedulingResult.Invalid, reason), new([]));
+            }
+
+            var calendar = copy?.Calendar ?? InvitationCalendar.Of(collections, changed.Kind);
+            var name = copy?.Item.Name ?? await NewNameAsync(calendar, changed.Uid);
+            write = write with
+            {
+                Writes = write.Writes.Add(new CollectionWrite.Put(calendar.Id, name, bytes, changed.ToIndex())
+                {
+                    Condition = ItemCondition.Unchanged(copy?.Item),
+                    ScheduleTag = result.OnlyAnswers ? ScheduleTagChange.Keep : ScheduleTagChange.Renew,
+                }),
+                Mail = method == "REPLY" && write.Writes.IsEmpty
+                    ? await RefreshAsync(row.Mailbox, changed, own, sender)
+                    : write.Mail,
+
+                // The mail has passed the quota check, and the user must not miss a change to a known meeting.
+                IgnoresQuota = write.IgnoresQuota && copy is not null && bytes.Length <= copy.Item.Octets + row.Octets,
+            };
+        }
+
+        var writes = write.Writes.IsEmpty || isRefresh
+            ? write.Writes
+            : write.Writes.Add(InboxItem(row, data, message.Calendar));
+        return (outcome!, write with { Writes = [.. writes, .. notes.Add(message, outcome!.Cancellations)] });
     }
 
     /// <summary>The name comes from the queue id, so a repeated delivery replaces the item.</summary>
@@ -146,20 +178,6 @@ internal sealed class InvitationReceiver(
         }
 
         return false;
-    }
-
-    /// <summary>Returns the item with this UID and its calendar, or else the default calendar.</summary>
-    private async ValueTask<(Collection Calendar, CollectionItem? Item)> FindAsync(
-        MailboxId mailbox, CalendarObject message)
-    {
-        var calendars = (await store.ListAsync(mailbox, CancellationToken.None))
-            .Where(collection => collection.Kind == CollectionKind.Calendar).ToDictionary(collection => collection.Id);
-        var found = (await store.FindByUidAsync(mailbox, [message.Uid], CancellationToken.None))
-            .Where(each => calendars.ContainsKey(each.Collection))
-            .MinBy(each => (each.ScheduleTag is null, each.Collection));
-        var calendar = calendars[found?.Collection ?? Collection.DefaultCalendarId];
-        var item = found is null ? null : await store.FindItemAsync(calendar, found.Name, CancellationToken.None);
-        return (calendar, item);
     }
 
     /// <summary>Thunderbird stores an accepted invitation as UID.ics, and fails if it has another name.</summary>
@@ -200,4 +218,8 @@ internal sealed class InvitationReceiver(
 
         return outbox.Mail;
     }
+
+    /// <param name="Sender">The addresses that are proven to be the sender's.</param>
+    private sealed record Arrival(
+        SpoolRow Row, byte[] Data, Meeting Message, string Method, HashSet<string> Sender, bool IsInvited);
 }

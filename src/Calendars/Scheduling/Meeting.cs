@@ -1,6 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
-
 namespace MailCluster.Calendars.Scheduling;
 
 /// <summary>A scheduling object resource or an iTIP message, with its components by RECURRENCE-ID.</summary>
@@ -10,6 +7,7 @@ internal sealed class Meeting
     public static readonly DateTime MasterId = DateTime.MinValue;
 
     private readonly Dictionary<DateTime, Component?> _derived = [];
+    private bool? _isOver;
 
     public Meeting(CalendarObject calendar)
     {
@@ -81,34 +79,60 @@ internal sealed class Meeting
     /// <summary>Returns the original starts of the instances that the master's EXDATEs remove.</summary>
     public HashSet<DateTime> Excluded() => Master is null ? [] : Dates(Master, "EXDATE");
 
-    /// <summary>
-    /// Whether a component has other times than the earlier one, or more instances (RFC 6638 §3.2.8).
-    /// </summary>
-    public bool Reschedules(Component item, Meeting earlier, Component before) =>
-        Times(item) != earlier.Times(before) || !Shortens(item.Text("RRULE"), before.Text("RRULE"))
-        || !Dates(item, "RDATE").IsSubsetOf(earlier.Dates(before, "RDATE"))
-        || !Dates(item, "EXDATE").IsSupersetOf(earlier.Dates(before, "EXDATE"));
-
-    /// <summary>Whether an override differs from the series only in answers and personal settings.</summary>
-    public bool FollowsSeries(DateTime id) =>
-        Derive(id) is { } derived && Fingerprint(derived) == Fingerprint(Items[id]);
-
-    /// <summary>
-    /// Hashes what the attendees see of a component. It leaves out answers, EXDATE and personal settings, and does
-    /// not depend on the order of lines or on the way in which times are written.
-    /// </summary>
-    public string Fingerprint(Component item)
+    /// <summary>Adds an EXDATE, in the form of the start, to a component that starts a series.</summary>
+    public void Exclude(Component master, DateTime id)
     {
-        var lines = item.Lines.Select(line => line.Name switch
+        if (Recurrence.StartOf(master) is { } start)
         {
-            "DTSTAMP" or "CREATED" or "LAST-MODIFIED" or "TRANSP" or "EXDATE" or "RECURRENCE-ID" or "SEQUENCE"
-                or "DTSTART" or "DTEND" or "DUE" or "DURATION" or ['X', '-', ..] => null,
-            "ORGANIZER" or "ATTENDEE" => $"{line.Name}:{line.Address}",
-            "RRULE" => string.Join(';', Parts(line.Value)),
-            _ => $"{line.Name}:{line.Text}",
-        });
-        var text = string.Join('\n', lines.OfType<string>().Order(StringComparer.Ordinal).Append(Times(item)));
-        return Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
+            master.Add((start with { Local = Calendar.ZoneOf(start).ToLocal(id) }).ToLine("EXDATE"));
+        }
+    }
+
+    /// <summary>Removes these instances from the EXDATEs of a component.</summary>
+    public Component Include(Component master, IReadOnlySet<DateTime> ids)
+    {
+        if (ids.Count > 0 && Recurrence.StartOf(master) is { } start)
+        {
+            master.Edit("EXDATE", line => line.WithValue(string.Join(',', line.Value.Split(',').Where(value =>
+                CalendarTime.Parse(value, line.Parameter("TZID")) is not { } time
+                || !ids.Contains(Calendar.ToUtc(Recurrence.InSeries(time, start)))))));
+            master.RemoveLines(line => line is { Name: "EXDATE", Value: "" });
+        }
+
+        return master;
+    }
+
+    /// <summary>Returns the original starts that the RDATEs or EXDATEs of a component name.</summary>
+    public HashSet<DateTime> Dates(Component item, string name) => Recurrence.StartOf(item) is not { } start
+        ? []
+        : [.. Calendar.Recurrence.Dates(item, name).Select(d => Calendar.ToUtc(Recurrence.InSeries(d.Time, start)))];
+
+    /// <summary>Whether the last instance of these components has ended. The master stands for all.</summary>
+    public bool IsOver(ICollection<DateTime> ids, DateTime now) => ids.Contains(MasterId)
+        ? _isOver ??= HaveEnded(Items.Values, now)
+        : HaveEnded(ids.Select(id => Items[id]), now);
+
+    /// <summary>
+    /// Returns the DTSTAMP for the next message. It is later than the last one, also within the same second, because
+    /// the recipient orders messages by it (RFC 5546 §2.1.5).
+    /// </summary>
+    public static DateTime NextStamp(Meeting? before, DateTime? last, DateTime now)
+    {
+        last ??= before?.Items.Values
+            .Max(item => CalendarTime.Parse(item.Line("ORGANIZER")?.Parameter(Participants.Sent))?.Local);
+        return last is { } sent && sent > now.AddSeconds(-1) && sent < now.AddHours(1) ? sent.AddSeconds(1) : now;
+    }
+
+    /// <summary>Notes the DTSTAMP of the last message, or else carries the note over from the stored copy.</summary>
+    public void RecordSent(Meeting? before, List<ItipMessage> messages)
+    {
+        var stamp = messages.Count > 0
+            ? CalendarTime.Utc(messages.Max(message => message.Stamp)).ToString()
+            : before?.Organizer?.Parameter(Participants.Sent);
+        foreach (var item in Items.Values)
+        {
+            item.Edit("ORGANIZER", line => line.WithParameter(Participants.Sent, stamp));
+        }
     }
 
     /// <summary>Creates an iTIP message of copies of these components, without alarms and personal settings.</summary>
@@ -124,7 +148,7 @@ internal sealed class Meeting
         foreach (var item in items.Select(item => item.Clone()))
         {
             item.RemoveChildren(child => child.Name == "VALARM");
-            item.RemoveLines(line => line.Name.StartsWith("X-MOZ-", StringComparison.Ordinal));
+            item.RemoveLines(line => MeetingProperties.IsPersonal(line.Name));
             item.Set(CalendarTime.Utc(now).ToLine("DTSTAMP")).Set(Organizer!);
             item.Edit("ORGANIZER", ForMail);
             item.Edit("ATTENDEE", ForMail);
@@ -140,35 +164,26 @@ internal sealed class Meeting
                 : line.WithValue($"mailto:{line.MailAddress}").WithoutServerParameters();
     }
 
-    private static IEnumerable<string> Parts(string rule) => rule.ToUpperInvariant()
-        .Split(';', StringSplitOptions.RemoveEmptyEntries).Except(["INTERVAL=1", "WKST=MO"])
-        .Order(StringComparer.Ordinal);
-
-    /// <summary>Whether a rule is the same as before, or only ends earlier.</summary>
-    private static bool Shortens(string? rule, string? before)
+    private bool HaveEnded(IEnumerable<Component> items, DateTime now)
     {
-        if (rule is null || before is null)
+        // This evaluation has a budget of its own.
+        var calendar = new CalendarObject(Calendar.Root);
+        try
         {
-            return rule is null;
+            return items.All(item => Recurrence.StartOf(item) is { } start && Limit(item, start) is var limit
+                && !calendar.Recurrence.Of(item, new(limit, DateTime.MaxValue)).Any(one => one.End >= limit));
+        }
+        catch (CalendarLimitException)
+        {
+            return false;
         }
 
-        var (now, then) = (RepeatRule.Parse(rule), RepeatRule.Parse(before));
-        return Pattern(rule).SequenceEqual(Pattern(before))
-            && (then?.Count is null || now?.Count <= then.Count || now?.Until is not null)
-            && (then?.Until is null || now?.Until?.Local <= then.Until.Value.Local);
-
-        static IEnumerable<string> Pattern(string rule) =>
-            Parts(rule).Where(part => part.Split('=')[0] is not ("UNTIL" or "COUNT"));
+        // An overdue task still concerns its attendees. A date or a floating time ends last at UTC-12.
+        DateTime Limit(Component item, CalendarTime start) =>
+            item.Name == "VTODO" && !item.Has("STATUS", "COMPLETED") && !item.IsCancelled ? now.AddYears(-1)
+            : start.IsFloating ? now.AddHours(-12)
+            : now;
     }
-
-    private string Times(Component item) =>
-        Recurrence.StartOf(item) is { } start && Calendar.Recurrence.At(item, start, null) is var instance
-            ? FreeBusy.Format(new(instance.Start, instance.End))
-            : "";
-
-    private HashSet<DateTime> Dates(Component item, string name) => Recurrence.StartOf(item) is not { } start
-        ? []
-        : [.. Calendar.Recurrence.Dates(item, name).Select(d => Calendar.ToUtc(Recurrence.InSeries(d.Time, start)))];
 }
 
 /// <summary>An iTIP message and the addresses that it is sent to.</summary>
@@ -176,6 +191,11 @@ internal sealed class Meeting
 internal sealed record ItipMessage(Component Calendar, ContentLine Sender, IReadOnlyList<string> Recipients)
 {
     public string Method => Calendar.Text("METHOD")!;
+
+    public DateTime Stamp => Calendar.Children.First(CalendarObject.IsItem).Stamp!.Value;
+
+    /// <summary>The highest SEQUENCE in the message.</summary>
+    public int Sequence => Calendar.Children.Max(item => item.Sequence);
 
     /// <summary>Whether attendees have had this invitation before.</summary>
     public bool IsUpdate { get; init; }

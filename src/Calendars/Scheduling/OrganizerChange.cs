@@ -14,6 +14,15 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
     private readonly HashSet<string> _forced = [];
     private readonly Dictionary<Component, string?> _fingerprints = [];
     private long _bytes;
+    private bool? _hasSameDates;
+
+    /// <summary>The last message that was sent when this meeting was deleted, if it is now stored again.</summary>
+    public SentMessage? Deleted { get; init; }
+
+    private DateTime Stamp => field == default ? field = Meeting.NextStamp(before, Deleted?.Stamp, now) : field;
+
+    private bool HasSameDates =>
+        _hasSameDates ??= after!.CompareDates(after!.Master!, before!, before!.Master!) == DateChange.None;
 
     /// <param name="keepsAnswers">Whether the client sent If-Schedule-Tag-Match, and may lack recent replies.</param>
     /// <exception cref="CalendarLimitException">The messages would be too large.</exception>
@@ -38,6 +47,7 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
             messages.AddRange(MessagesFor([.. group], [.. earlier[address]], [.. later[address]]));
         }
 
+        after?.RecordSent(before, messages);
         return messages;
 
         static string Key(IEnumerable<DateTime> ids) => string.Join(',', ids.Select(id => id.Ticks));
@@ -76,8 +86,11 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
 
     private void Update(Component item, Component? stored, bool keepsAnswers)
     {
-        var moved = stored is not null && after!.Reschedules(item, before!, stored);
-        var known = stored?.AttendeesByAddress() ?? [];
+        // The attendees of a cancelled meeting have to answer again if it takes place after all.
+        var moved = stored is null
+            ? Deleted is not null
+            : after!.Reschedules(item, before!, stored) || (stored.IsCancelled && !item.IsCancelled);
+        var (known, isForced) = (stored?.AttendeesByAddress() ?? [], false);
         item.Edit("ATTENDEE", line =>
         {
             if (!line.IsServed || own.Contains(line.Address))
@@ -91,6 +104,7 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
                 || (answer == NeedsAction && old is { Answer: not NeedsAction }))
             {
                 _forced.Add(line.Address);
+                isForced = true;
             }
 
             return line.WithAnswer(answer).WithParameter(ForceSend, null)
@@ -98,15 +112,35 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
                 .WithParameter(Received, moved ? null : old?.Parameter(Received))
                 .WithParameter(ReceivedForInstance, moved ? null : old?.Parameter(ReceivedForInstance));
         });
-        if (stored is not null)
+        if (stored is null)
         {
-            var raises = moved || (item.IsCancelled && !stored.IsCancelled);
+            item.SetSequence(Math.Max(item.Sequence, (Deleted?.Sequence ?? -1) + 1));
+        }
+        else if (!moved && !isForced && item.All("ATTENDEE").All(line => line.IsServed) && IsUnchanged(item, stored))
+        {
+            // Some clients raise the number on every save. No mail announces it, so replies would look outdated.
+            item.SetSequence(stored.Sequence);
+        }
+        else
+        {
+            // A CANCEL raises the number too (RFC 5546 §2.1.4), so that a later invitation does not have a lower one.
+            var attendees = item.AttendeesByAddress();
+            var raises = moved || (item.IsCancelled && !stored.IsCancelled) || known.Values.Any(line =>
+                line.IsServed && !own.Contains(line.Address) && !attendees.ContainsKey(line.Address));
             item.SetSequence(Math.Max(item.Sequence, stored.Sequence + (raises ? 1 : 0)));
         }
     }
 
+    private bool IsUnchanged(Component item, Component stored) =>
+        after!.Fingerprint(item) == before!.Fingerprint(stored) && (item != after!.Master || HasSameDates);
+
     private List<ItipMessage> MessagesFor(List<string> to, HashSet<DateTime> earlier, HashSet<DateTime> later)
     {
+        if (before?.IsOver(earlier, now) != false && after?.IsOver(later, now) != false)
+        {
+            return [];
+        }
+
         if (later.All(id => after!.Items[id].IsCancelled))
         {
             var open = earlier.Where(id => !before!.Items[id].IsCancelled).ToList();
@@ -120,7 +154,8 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
             : later.Contains(Meeting.MasterId) ? [] : [.. earlier.Except(later)];
         var isSame = !_forced.Contains(to[0]) && earlier.Count > 0
             && View(before!, earlier.Except(lost)).SequenceEqual(View(after!, later))
-            && (!staysInSeries || Missing(before!, earlier).IsSubsetOf(Missing(after!, later)));
+            && (!staysInSeries || (HasSameDates
+                && Missing(before!, earlier).Except(Missing(after!, later)).All(id => after!.Find(id) is null)));
         var messages = new List<ItipMessage>();
         if (lost.Count > 0 && (isSame || !staysInSeries))
         {
@@ -130,7 +165,7 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
         if (!isSame || (lost.Contains(Meeting.MasterId) && later.Count > 0))
         {
             // The request is newer than the cancellation, in whichever order they arrive.
-            messages.Add(Request(to, later, now.AddSeconds(messages.Count)) with { IsUpdate = earlier.Count > 0 });
+            messages.Add(Request(to, later, Stamp.AddSeconds(messages.Count)) with { IsUpdate = earlier.Count > 0 });
         }
 
         return messages;
@@ -140,7 +175,7 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
     private static HashSet<DateTime> Missing(Meeting meeting, HashSet<DateTime> invited) =>
         [.. meeting.Excluded(), .. meeting.Items.Keys.Where(id => !invited.Contains(id))];
 
-    private IEnumerable<(DateTime, int, string)> View(Meeting meeting, IEnumerable<DateTime> ids)
+    private IEnumerable<(DateTime, string)> View(Meeting meeting, IEnumerable<DateTime> ids)
     {
         var inSeries = ids.Contains(Meeting.MasterId);
         foreach (var id in ids.Order())
@@ -153,7 +188,7 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
 
             if (print is not null || !inSeries)
             {
-                yield return (id, item.Sequence, print ?? meeting.Fingerprint(item));
+                yield return (id, print ?? meeting.Fingerprint(item));
             }
         }
     }
@@ -162,12 +197,9 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
     private ItipMessage Request(List<string> to, HashSet<DateTime> ids, DateTime stamp)
     {
         var items = ids.Order().Select(id => after!.Items[id].Clone()).ToList();
-        if (ids.Contains(Meeting.MasterId) && Recurrence.StartOf(items[0]) is { } start)
+        foreach (var id in ids.Contains(Meeting.MasterId) ? after!.Items.Keys.Except(ids) : [])
         {
-            foreach (var id in after!.Items.Keys.Where(id => !ids.Contains(id)))
-            {
-                items[0].Add((start with { Local = after.Calendar.ZoneOf(start).ToLocal(id) }).ToLine("EXDATE"));
-            }
+            after!.Exclude(items[0], id);
         }
 
         return Counted(new(after!.ToMessage("REQUEST", items, stamp), after.Organizer!, to));
@@ -186,7 +218,7 @@ internal sealed class OrganizerChange(Meeting? before, Meeting? after, IReadOnly
             items.Add(endsForAll ? item.Add("STATUS", "CANCELLED") : item);
         }
 
-        return Counted(new(before!.ToMessage("CANCEL", items, now), before.Organizer!, to));
+        return Counted(new(before!.ToMessage("CANCEL", items, Stamp), before.Organizer!, to));
     }
 
     private ItipMessage Counted(ItipMessage message) =>

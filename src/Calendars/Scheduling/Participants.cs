@@ -21,6 +21,12 @@ internal static class Participants
     /// </summary>
     public const string ReceivedForInstance = "X-RECEIVED-INSTANCE-DTSTAMP";
 
+    /// <summary>The DTSTAMP of an invitation that the attendee's client has stored, and the server has not.</summary>
+    public const string Entered = "X-ENTERED-DTSTAMP";
+
+    /// <summary>The DTSTAMP of the last message that the owner of this copy has sent. It is on ORGANIZER.</summary>
+    public const string Sent = "X-SENT-DTSTAMP";
+
     private const string Principals = "/principals/";
 
     extension(ContentLine line)
@@ -46,6 +52,9 @@ internal static class Participants
 
         public DateTime? ReceivedStamp => CalendarTime.Parse(line.Parameter(Received))?.Local;
 
+        /// <summary>When the organizer sent this version, however it has reached the calendar.</summary>
+        public DateTime? VersionStamp => line.ReceivedStamp ?? CalendarTime.Parse(line.Parameter(Entered))?.Local;
+
         public DateTime? InstanceStamp => CalendarTime.Parse(line.Parameter(ReceivedForInstance))?.Local;
 
         public ContentLine WithAnswer(string answer) =>
@@ -54,7 +63,8 @@ internal static class Participants
         /// <summary>Removes the parameters that must not occur in a message (RFC 6638 §7).</summary>
         public ContentLine WithoutServerParameters() => line.WithParameter("SCHEDULE-AGENT", null)
             .WithParameter(ScheduleStatus, null).WithParameter(ForceSend, null).WithParameter(Received, null)
-            .WithParameter(ReceivedForInstance, null);
+            .WithParameter(ReceivedForInstance, null).WithParameter(Entered, null).WithParameter(Sent, null)
+            .WithParameter(OwnChanges.Dates, null).WithParameter(OwnChanges.Properties, null);
     }
 
     extension(Component item)

@@ -10,6 +10,19 @@ namespace MailCluster.Dav.Methods;
 /// <param name="Calendar">Null for a card.</param>
 internal readonly record struct ItemContent(ItemIndex? Index, CalendarObject? Calendar, DavError? Error)
 {
+    /// <summary>The bytes to store in place of the client's, if those had a flaw that an import repairs too.</summary>
+    public byte[]? Repaired { get; init; }
+
+    /// <param name="charset">The charset parameter of the Content-Type, if any.</param>
+    public static ItemContent ReadOrRepair(Resource parent, byte[] data, string? charset)
+    {
+        var content = Read(parent, data);
+        var repaired = content.Error is null ? null
+            : parent.Kind == ResourceKinds.Book ? ContentRepair.Card(data, charset)
+            : ContentRepair.Calendar(data, charset);
+        return repaired is null ? content : Read(parent, repaired) with { Repaired = repaired };
+    }
+
     public static ItemContent Read(Resource parent, byte[] data)
     {
         if (parent.Kind == ResourceKinds.Book)

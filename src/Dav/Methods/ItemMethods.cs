@@ -1,5 +1,6 @@
 using System.Globalization;
 using MailCluster.Actors.Collections;
+using MailCluster.Calendars;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Dav.Http;
 using MailCluster.Dav.Xml;
@@ -9,6 +10,8 @@ namespace MailCluster.Dav.Methods;
 /// <summary>GET, HEAD, PUT and DELETE.</summary>
 internal static class ItemMethods
 {
+    private const StringComparison IgnoreCase = StringComparison.OrdinalIgnoreCase;
+
     public static async ValueTask<DavError?> GetAsync(DavRequest request, Resource target)
     {
         var response = request.Response;
@@ -19,11 +22,18 @@ internal static class ItemMethods
             return null;
         }
 
+        var data = item.Data;
+        if (target.Kind == ResourceKinds.Card)
+        {
+            response.Headers.Vary = "Accept";
+            data = InAcceptedVersion(request, data!);
+        }
+
         response.ContentType = target.ContentType;
-        response.ContentLength = item.Octets;
+        response.ContentLength = data?.Length ?? item.Octets;
         response.Headers.LastModified = item.Modified.ToString("R", CultureInfo.InvariantCulture);
         AddScheduleTag(response, item.ScheduleTag);
-        await response.Body.WriteAsync(item.Data, request.Aborted);
+        await response.Body.WriteAsync(data, request.Aborted);
         return null;
     }
 
@@ -49,13 +59,14 @@ internal static class ItemMethods
             return unmet;
         }
 
-        var content = ItemContent.Read(parent!, data);
+        var charset = request.Http.Request.GetTypedHeaders().ContentType?.Charset.Value?.Trim('"');
+        var content = ItemContent.ReadOrRepair(parent!, data, charset);
         if (content.Error is not null)
         {
             return content.Error;
         }
 
-        var put = new CollectionWrite.Put(parent!.Collection!.Id, path.Item, data, content.Index!)
+        var put = new CollectionWrite.Put(parent!.Collection!.Id, path.Item, content.Repaired ?? data, content.Index!)
         {
             Condition = Conditions.For(request, old?.Item),
         };
@@ -67,8 +78,9 @@ internal static class ItemMethods
             return WriteErrors.Of(write, path);
         }
 
-        // Without an ETag, the client fetches what scheduling has changed (RFC 4791 §5.3.4).
-        request.Response.Headers.ETag = write.IsModified ? null : Resource.Tag(written.Version);
+        // Without an ETag, the client fetches what the server has changed (RFC 4791 §5.3.4).
+        request.Response.Headers.ETag =
+            write.IsModified || content.Repaired is not null ? null : Resource.Tag(written.Version);
         AddScheduleTag(request.Response, written.ScheduleTag);
         return request.Done(written.IsNew ? StatusCodes.Status201Created : StatusCodes.Status204NoContent);
     }
@@ -111,6 +123,24 @@ internal static class ItemMethods
             : parent is null && path == request.Path && await request.FindAsync(path) is not null ? DavError.NotAllowed
             : DavError.Forbidden("Items can be stored only in a calendar or an address book.");
         return (parent, error);
+    }
+
+    /// <summary>Converts a card if the Accept header prefers the other version (RFC 6352 §5.1.1).</summary>
+    private static byte[] InAcceptedVersion(DavRequest request, byte[] data)
+    {
+        var versions = request.Http.Request.GetTypedHeaders().Accept
+            .Where(static type => type.Quality != 0 && type.MediaType.Equals("text/vcard", IgnoreCase))
+            .Select(static type => (Quality: type.Quality ?? 1, Version: type.Parameters
+                .FirstOrDefault(static each => each.Name.Equals("version", IgnoreCase))?.Value.Value?.Trim('"')))
+            .Where(static type => type.Version is null or "3.0" or "4.0").ToList();
+        if (versions.Count == 0)
+        {
+            return data;
+        }
+
+        var card = AddressCard.Load(data);
+        var best = versions.MaxBy(type => (type.Quality, (type.Version ?? card.Version) == card.Version)).Version;
+        return best is null || best == card.Version ? data : card.InVersion(best).ToBytes();
     }
 
     private static DavError? CheckHeaders(DavRequest request)

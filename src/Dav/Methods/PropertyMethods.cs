@@ -59,7 +59,9 @@ internal static class PropertyMethods
     public static async ValueTask<DavError?> PatchAsync(DavRequest request, Resource target)
     {
         var (body, error) = await RequestBody.ReadXmlAsync(request.Http);
-        var update = new PropertyUpdate(target, body, isNew: false);
+        var isInbox = target.Kind == ResourceKinds.Inbox;
+        var all = isInbox ? await request.Store.ListAsync(request.Mailbox, request.Aborted) : [];
+        var update = new PropertyUpdate(target, body, isNew: false, isInbox ? all.AsEnumerable() : null);
         if (body?.Name != Name.Dav("propertyupdate") || update.IsEmpty)
         {
             return error ?? DavError.BadRequest("The body must be a propertyupdate that names a property.");
@@ -73,7 +75,8 @@ internal static class PropertyMethods
                 ScheduleTag = item.ScheduleTag is null ? ScheduleTagChange.None : ScheduleTagChange.Keep,
                 Properties = update.Stored,
             };
-        if (update.IsAccepted && await request.WriteAsync(target.Path, Write()) is { } refusal)
+        var choice = update.ChosenCalendar is { } chosen ? InvitationCalendar.Choose(all, chosen) : [];
+        if (update.IsAccepted && await request.WriteAsync(target.Path, [Write(), .. choice]) is { } refusal)
         {
             return refusal;
         }

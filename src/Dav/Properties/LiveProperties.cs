@@ -103,7 +103,7 @@ internal static class LiveProperties
             static (_, _) => Collations(CalDavSpace)),
         new(DeadProperties.Transparency, ResourceKinds.Calendar,
             static (_, it) => new Element(CalDav(IsTransparent(it.Collection!) ? "transparent" : "opaque"))),
-        new(DefaultCalendar, Inbox, static (_, it) => Link(it.Path.ToCollection(Collection.DefaultName))),
+        new(DefaultCalendar, Inbox, static (asked, it) => Link(it.Path.ToCollection(asked.InvitationCalendarName))),
         new(CalDav("schedule-tag"), CalendarItem,
             static (_, it) => it.Item!.ScheduleTag is { } tag ? Resource.Tag(tag) : null),
     ];

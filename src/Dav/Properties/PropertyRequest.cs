@@ -52,6 +52,9 @@ internal sealed class PropertyRequest
     /// <summary>It is loaded before a quota property is read.</summary>
     public (long Used, long? Limit) Quota => _quota!.Value;
 
+    /// <summary>It is loaded before schedule-default-calendar-URL is read.</summary>
+    public string InvitationCalendarName { get; private set; } = Collection.DefaultName;
+
     /// <summary>Only the caller's own aliases are shown.</summary>
     public IReadOnlyList<string> AddressesOf(Resource principal) =>
         principal.Address == Request.User.Address ? _addresses! : [principal.Address!];
@@ -131,6 +134,11 @@ internal sealed class PropertyRequest
         else if (name == LiveProperties.Addresses)
         {
             _addresses ??= await Request.Services.Users.ListAddressesAsync(Request.User);
+        }
+        else if (name == LiveProperties.DefaultCalendar && resource.Kind == ResourceKinds.Inbox)
+        {
+            InvitationCalendarName =
+                InvitationCalendar.Of(await Request.Store.ListAsync(Request.Mailbox, Request.Aborted)).Name;
         }
 
         return (resource.Is(live.Kinds) ? live.Read(this, resource) : null) switch

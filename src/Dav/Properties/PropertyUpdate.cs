@@ -24,13 +24,15 @@ internal sealed class PropertyUpdate
 
     private readonly Resource _target;
     private readonly bool _isNew;
+    private readonly IEnumerable<Collection>? _calendars;
     private readonly Dictionary<Name, Verdict> _verdicts = [];
     private readonly Dictionary<string, string?> _changes = [];
 
     /// <param name="isNew">True if the request creates the collection, which may then also get its type.</param>
-    public PropertyUpdate(Resource target, Element? body, bool isNew)
+    /// <param name="calendars">For the scheduling inbox, the user's collections.</param>
+    public PropertyUpdate(Resource target, Element? body, bool isNew, IEnumerable<Collection>? calendars = null)
     {
-        (_target, _isNew) = (target, isNew);
+        (_target, _isNew, _calendars) = (target, isNew, calendars);
         foreach (var instruction in body?.Children ?? [])
         {
             var isSet = instruction.Name == Name.Dav("set");
@@ -58,6 +60,9 @@ internal sealed class PropertyUpdate
             }
         }
     }
+
+    /// <summary>The calendar that schedule-default-calendar-URL is set to (RFC 6638 §9.2).</summary>
+    public Collection? ChosenCalendar { get; private set; }
 
     public bool IsEmpty => _verdicts.Count == 0;
 
@@ -87,7 +92,7 @@ internal sealed class PropertyUpdate
         var verdict = Judge(name, value);
         _verdicts[name] = _verdicts.GetValueOrDefault(name, Accepted) is var earlier && earlier != Accepted
             ? earlier : verdict;
-        if (verdict == Accepted && name != LiveProperties.ResourceType)
+        if (verdict == Accepted && name != LiveProperties.ResourceType && name != LiveProperties.DefaultCalendar)
         {
             foreach (var (key, text) in DeadProperties.EntriesOf(_target, name, value))
             {
@@ -96,8 +101,27 @@ internal sealed class PropertyUpdate
         }
     }
 
+    /// <summary>Without an href, the choice returns to the default calendar.</summary>
+    private Verdict Choose(IEnumerable<Collection> calendars, Element? value)
+    {
+        var home = _target.Path;
+        var path = value?.Child(Name.Dav("href")) is { } href ? home.Resolve(href.Text.Trim())
+            : home.ToCollection(Collection.DefaultName);
+        ChosenCalendar = calendars.FirstOrDefault(each => InvitationCalendar.Accepts(each)
+            && path.Owner.Equals(home.Owner, StringComparison.OrdinalIgnoreCase)
+            && path with { Owner = home.Owner } == home.ToCollection(each.Name));
+        return ChosenCalendar is null
+            ? new(StatusCodes.Status403Forbidden, Name.CalDav("valid-schedule-default-calendar-URL"))
+            : Accepted;
+    }
+
     private Verdict Judge(Name name, Element? value)
     {
+        if (name == LiveProperties.DefaultCalendar && _calendars is not null)
+        {
+            return Choose(_calendars, value);
+        }
+
         if (name == LiveProperties.ResourceType && _isNew)
         {
             var type = _target.Path.IsContacts ? Name.CardDav("addressbook") : Name.CalDav("calendar");

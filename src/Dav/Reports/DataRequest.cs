@@ -13,6 +13,7 @@ internal sealed class DataRequest
     public static readonly Name AddressData = Name.CardDav("address-data");
 
     private readonly Selection? _selection;
+    private readonly string? _cardVersion;
     private readonly TimeRange? _expand;
     private readonly TimeRange? _recurrences;
     private readonly TimeRange? _busyTimes;
@@ -25,6 +26,9 @@ internal sealed class DataRequest
             Error = type is null or "text/vcard" && version is null or "3.0" or "4.0" ? null : DavError.Forbidden(
                 Name.CardDav("supported-address-data"), "Cards are available only as text/vcard 3.0 or 4.0.");
             _selection = new(request);
+
+            // The attribute's default is 3.0 (RFC 6352 §10.4). Apple's Contacts relies on that.
+            _cardVersion = version ?? "3.0";
             return;
         }
 
@@ -47,6 +51,11 @@ internal sealed class DataRequest
     /// <exception cref="CalendarLimitException">The expansion would be too large.</exception>
     public string TextOf(ReadOnlyMemory<byte> data, CalendarZone? floatingZone)
     {
+        if (_cardVersion is not null && AddressCard.Load(data) is var card && card.Version != _cardVersion)
+        {
+            data = card.InVersion(_cardVersion).ToBytes();
+        }
+
         if (_selection is null or { IsEverything: true } && (_expand ?? _recurrences ?? _busyTimes) is null
             && Utf8.IsValid(data.Span))
         {

@@ -77,8 +77,9 @@ internal sealed class ImportCollectionCommand(AdminClient client, string address
         AdminClient client, Terminal terminal, string directory, string address, CancellationToken cancellationToken)
     {
         var (list, skipped) = (Path.Combine(directory, ExportNames.CollectionList), 0);
-        foreach (var (segment, wanted, files) in File.Exists(list) ? ReadList(list) : [])
+        foreach (var entry in File.Exists(list) ? ReadList(list) : [])
         {
+            var (segment, wanted, files) = entry;
             var path = CollectionCommands.PathOf(address);
             var present = await client.ListAsync(path, CollectionJson.Default.PageCollectionView, cancellationToken);
             if (!present.Exists(each => each.Kind == segment && each.Name == wanted.Name))
@@ -94,6 +95,11 @@ internal sealed class ImportCollectionCommand(AdminClient client, string address
                         Color = CollectionNames.IsColor(wanted.Color) ? wanted.Color : null,
                     },
                     CollectionJson.Default.NewCollection, cancellationToken);
+            }
+
+            if (entry is { TakesInvitations: true, Collection.Name: { } name })
+            {
+                await client.PutAsync($"{path}/{segment}/{AdminClient.Escape(name)}/invitations", cancellationToken);
             }
 
             var import = new ImportCollectionCommand(client, address, CollectionKinds.Parse(segment)!.Value);

@@ -70,6 +70,7 @@ public abstract class CollectionAdminSuite(ManagedNode node)
         await node.OkAsync($"import calendar {Save(Calendar(d))} --mailbox {ann} --into Work");
         await node.OkAsync($"import contacts {Save(Cards)} --mailbox {ann}");
         await node.OkAsync($"contacts add {ann} Empty");
+        await node.OkAsync($"calendar invitations {ann} Work");
         string[] expected = ["default Calendar 0", "work Work 2", "default Contacts 2", "empty Empty 0"];
         Assert.Equal(expected, await ListAsync(ann));
         var cards = await ExportAsync(ann);
@@ -88,11 +89,16 @@ public abstract class CollectionAdminSuite(ManagedNode node)
         await node.OkAsync($"user rename {ann} lee@{d}");
         Assert.Equal(expected, await ListAsync($"lee@{d}"));
         Assert.Equal(cards, await ExportAsync($"lee@{d}"));
+        Assert.StartsWith(
+            "work\t", Assert.Single((await node.OkAsync($"calendar list lee@{d}")).Split('\n'), IsChosen),
+            StringComparison.Ordinal);
 
         var octets = await UsageAsync(d);
         Assert.InRange(octets, 400_000, 450_000);
         await node.OkAsync($"domain move {d} {other}");
         Assert.Equal((0, octets), (await UsageAsync(d), await UsageAsync(other)));
+
+        static bool IsChosen(string line) => line.EndsWith("\tyes", StringComparison.Ordinal);
     }
 
     [Fact]

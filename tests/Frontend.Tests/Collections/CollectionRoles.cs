@@ -17,6 +17,10 @@ internal static class CollectionRoles
         {
             Path = $"{Root}/contacts/work", Before = [$"POST {Root}/contacts {Work}"],
         },
+        new($"PUT {Root}/calendars/{{name}}/invitations", Who.ChangeMailbox, "calendar.invitations")
+        {
+            Path = $"{Root}/calendars/default/invitations",
+        },
         new($"PUT {Root}/calendars/{{name}}/published/{{view}}", Who.ChangeMailbox, "calendar.publish")
         {
             Path = Published,

@@ -75,7 +75,7 @@ public sealed class DavWriteTests(DavNode node)
         Assert.Equal($"{ann.Calendar}first.ics", (await ann.SendAsync("PUT", path, Event("taken")))["href"]);
         Assert.Equal(
             "403 valid-calendar-data",
-            (await ann.SendAsync("PUT", path, Encoding.Unicode.GetBytes(Event("a")))).Outcome);
+            (await ann.SendAsync("PUT", path, Encoding.Latin1.GetBytes(Event("a", Start + "SUMMARY:Èâàí")))).Outcome);
         Assert.Equal(
             "403 supported-calendar-data",
             (await ann.SendAsync("PUT", path, Event("a"), "Content-Type: text/html")).Outcome);
@@ -247,7 +247,7 @@ public sealed class DavWriteTests(DavNode node)
         Assert.Equal(412, (await ann.SendAsync("PUT", path, meeting, "If-Schedule-Tag-Match: \"1\"")).Status);
         await ann.PutAsync(path, meeting, $"If-Schedule-Tag-Match: {stored.Headers["Schedule-Tag"]}");
         await ann.SendAsync("MKCALENDAR", $"{ann.Home}other/");
-        var second = await ann.SendAsync("PUT", $"{ann.Home}other/m", meeting);
+        var second = await ann.SendAsync("COPY", path, "", $"Destination: {ann.Home}other/m");
         Assert.Equal(("403 unique-scheduling-object-resource", path), (second.Outcome, second["href"]));
         Assert.Equal($"mailto:{bob.Address}", busy["recipient"]);
         Assert.Contains("20300107T100000Z/20300107T110000Z", busy["calendar-data"], StringComparison.Ordinal);

@@ -87,7 +87,7 @@ public sealed class InvitationTests(InvitationHosts hosts) : IClassFixture<Invit
             Node.User(15), Node.Password(15)));
 
     [Fact]
-    public void Deleting_a_calendar_cancels_its_meetings_and_a_meeting_is_in_only_one_calendar()
+    public void Deleting_a_calendar_cancels_its_meetings_and_a_uid_has_only_one_organizer()
     {
         CalendarUser organizer = new(Home, 5), attendee = new(Home, 6);
         string meeting = Meeting("side", organizer.Address, [attendee.Address]);
@@ -95,7 +95,9 @@ public sealed class InvitationTests(InvitationHosts hosts) : IClassFixture<Invit
         Assert.Equal(201, organizer.Send("PUT", "calendars/~/side/a.ics", meeting).Status);
         attendee.WaitFor("side", "SUMMARY:Café");
 
-        AssertRefused("unique-scheduling-object-resource", organizer.Send("PUT", "calendars/~/default/a.ics", meeting));
+        AssertRefused(
+            "unique-scheduling-object-resource",
+            organizer.Send("PUT", "calendars/~/default/a.ics", Meeting("side", attendee.Address, [organizer.Address])));
         Assert.Equal(204, organizer.Send("DELETE", "calendars/~/side/").Status);
 
         attendee.WaitFor("side", "STATUS:CANCELLED");

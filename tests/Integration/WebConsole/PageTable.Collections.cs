@@ -7,6 +7,7 @@ internal static partial class PageTable
         new("/user/calendars?address={user}", Who.LoggedIn,
             new FormRow("add", Who.Owners, "kind=contacts&name=Family"),
             new FormRow("remove", Who.Owners, "kind=calendars&name=work"),
+            new FormRow("invitations", Who.Owners, "calendar=default"),
             new FormRow("publish", Who.Owners, "name=default&view=full"),
             new FormRow("unpublish", Who.LoggedIn, "name=default&view=busy"),
             new FormRow("export", Who.Owners, "kind=calendars&name=default"),
