@@ -250,7 +250,10 @@ internal sealed class ClientConnection : ITimed
         var stream = new SslStream(new DuplexPipeStream(Input, Output), leaveInnerStreamOpen: true);
         try
         {
-            await stream.AuthenticateAsServerAsync(certificates.Handshake, null, cancellationToken)
+            var keys = certificates.HasChoiceOfKeys
+                ? ClientHello.UsableKeys(await ClientHello.PeekAsync(Input, cancellationToken).ConfigureAwait(false))
+                : (ServerKeys?)null;
+            await stream.AuthenticateAsServerAsync(certificates.Handshake, keys, cancellationToken)
                 .ConfigureAwait(false);
             return stream;
         }

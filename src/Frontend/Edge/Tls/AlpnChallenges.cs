@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Formats.Asn1;
 using System.IO.Pipelines;
 using System.Net.Security;
@@ -27,7 +26,8 @@ internal sealed class AlpnChallenges(OpenChallenges challenges, TimeProvider tim
         {
             try
             {
-                if (await PeekAsync(connection.Transport.Input, timeout.Token) is { } name)
+                var hello = await ClientHello.PeekAsync(connection.Transport.Input, timeout.Token);
+                if (ClientHello.ChallengedName(hello) is { } name)
                 {
                     await AnswerAsync(connection.Transport, name, timeout.Token);
                     return;
@@ -41,29 +41,6 @@ internal sealed class AlpnChallenges(OpenChallenges challenges, TimeProvider tim
         }
 
         await next(connection);
-    }
-
-    private static async Task<string?> PeekAsync(PipeReader input, CancellationToken cancellationToken)
-    {
-        for (var needed = ClientHello.RecordHeaderBytes; ;)
-        {
-            var result = await input.ReadAsync(cancellationToken);
-            var buffer = result.Buffer;
-            if (buffer.Length >= ClientHello.RecordHeaderBytes)
-            {
-                needed = ClientHello.RecordSize(buffer.Slice(0, ClientHello.RecordHeaderBytes).ToArray());
-            }
-
-            if (buffer.Length >= needed || result.IsCompleted || result.IsCanceled)
-            {
-                var record = buffer.Slice(0, Math.Min(needed, buffer.Length));
-                var name = ClientHello.ChallengedName(record.IsSingleSegment ? record.FirstSpan : record.ToArray());
-                input.AdvanceTo(buffer.Start);
-                return name;
-            }
-
-            input.AdvanceTo(buffer.Start, buffer.End);
-        }
     }
 
     private async Task AnswerAsync(IDuplexPipe transport, string name, CancellationToken cancellationToken)

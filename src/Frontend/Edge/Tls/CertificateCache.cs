@@ -16,8 +16,9 @@ internal sealed record CertificateFiles(IReadOnlyList<string> Names, string Cert
 
 /// <summary>
 /// Selects the server certificate by SNI: the first matching file, then a certificate from the store. The default is
-/// the first file, then the host's stored certificate, then the self-signed one. Renewed files are reloaded and used
-/// for new connections (<see cref="LoadedFiles{T}"/>).
+/// the first file, then the host's stored certificate, then the self-signed one. Of several files for a name, the
+/// client gets the first whose key it can verify. Renewed files are reloaded and used for new connections
+/// (<see cref="LoadedFiles{T}"/>).
 /// </summary>
 internal sealed class CertificateCache : IDisposable
 {
@@ -25,7 +26,8 @@ internal sealed class CertificateCache : IDisposable
     private readonly string[] _files;
     private readonly bool _isSelfSigned;
 
-    private sealed record Entry(IReadOnlyList<string> Names, X509Certificate2 Leaf, X509Certificate2Collection Chain)
+    private sealed record Entry(
+        IReadOnlyList<string> Names, X509Certificate2 Leaf, X509Certificate2Collection Issuers, ServerKeys Key)
     {
         private readonly Lock _gate = new();
         private Task<SslServerAuthenticationOptions>? _options;
@@ -44,8 +46,7 @@ internal sealed class CertificateCache : IDisposable
 
         // Reload through PKCS#12, because not every TLS back end can use the key from CreateFromPemFile.
         private SslServerAuthenticationOptions CreateOptions() => OptionsFor(
-            X509CertificateLoader.LoadPkcs12(Leaf.Export(X509ContentType.Pkcs12), null),
-            Chain.Count > 1 ? Chain : null);
+            X509CertificateLoader.LoadPkcs12(Leaf.Export(X509ContentType.Pkcs12), null), Issuers);
     }
 
     /// <param name="fallback">
@@ -70,20 +71,25 @@ internal sealed class CertificateCache : IDisposable
                 () => EdgeLog.CertificateReloaded(log, pair.CertificateFile),
                 problem => EdgeLog.CertificateBroken(log, problem))),
         ];
-        Handshake = (_, hello, _, _) =>
+        Handshake = (_, hello, state, _) =>
         {
             // Clients send A-labels (RFC 6066 §3), which .NET decodes to Unicode.
             var name = DomainName.ToAscii(hello.ServerName);
+            var keys = state as ServerKeys? ?? ServerKeys.All;
             return Stored is null
-                ? new((FindFile(name) ?? _entries[0].Value).GetOptionsAsync())
-                : PickAsync(Stored, name);
+                ? new((FindFile(name, keys) ?? DefaultFile(keys)).GetOptionsAsync())
+                : PickAsync(Stored, name, keys);
         };
     }
 
     /// <summary>False if there is no certificate, so TLS cannot be offered.</summary>
     public bool IsUsable => _entries.Length > 0;
 
+    /// <summary>Its state is the client's <see cref="ServerKeys"/>, or null if they are not known.</summary>
     public ServerOptionsSelectionCallback Handshake { get; }
+
+    /// <summary>True if the files have different types of key, so that the ClientHello must be read first.</summary>
+    public bool HasChoiceOfKeys => _entries.Length > 1 && _entries.Any(one => one.Value.Key != _entries[0].Value.Key);
 
     /// <summary>The certificates from an ACME CA, or null if none is configured.</summary>
     public StoredCertificates? Stored { get; init; }
@@ -112,21 +118,23 @@ internal sealed class CertificateCache : IDisposable
     public void Dispose() => Array.ForEach(_entries, static entry => entry.Dispose());
 
     /// <summary>Returns whether a configured certificate file is selected for this name.</summary>
-    public bool HasFile(string name) => FindFile(name) is not null;
+    public bool HasFile(string name) => FindFile(name, ServerKeys.All) is not null;
 
     /// <param name="leaf">It must have its private key.</param>
-    public static SslServerAuthenticationOptions OptionsFor(X509Certificate2 leaf, X509Certificate2Collection? chain) =>
+    public static SslServerAuthenticationOptions OptionsFor(
+        X509Certificate2 leaf, X509Certificate2Collection issuers) =>
         new()
         {
-            ServerCertificateContext = SslStreamCertificateContext.Create(leaf, chain, offline: true),
+            ServerCertificateContext = ExactChain.ContextOf(leaf, issuers),
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
             ClientCertificateRequired = false,
             AllowRenegotiation = false,
         };
 
-    private async ValueTask<SslServerAuthenticationOptions> PickAsync(StoredCertificates stored, string name)
+    private async ValueTask<SslServerAuthenticationOptions> PickAsync(
+        StoredCertificates stored, string name, ServerKeys keys)
     {
-        if (FindFile(name) is { } file)
+        if (FindFile(name, keys) is { } file)
         {
             return await file.GetOptionsAsync();
         }
@@ -137,20 +145,36 @@ internal sealed class CertificateCache : IDisposable
             found = await stored.FindAsync(HostNames[index]);
         }
 
-        return found ?? await _entries[0].Value.GetOptionsAsync();
+        return found ?? await DefaultFile(keys).GetOptionsAsync();
     }
 
-    private Entry? FindFile(string name)
+    private Entry? FindFile(string name, ServerKeys keys)
     {
+        Entry? first = null;
         foreach (var entry in _isSelfSigned ? [] : _entries)
         {
             if (entry.Value is var pair && pair.Names.Any(pattern => Covers(pattern, name)))
             {
-                return pair;
+                if (keys.HasFlag(pair.Key))
+                {
+                    return pair;
+                }
+
+                first ??= pair;
             }
         }
 
-        return null;
+        return first;
+    }
+
+    /// <summary>Returns the first file or, if the client cannot verify its key, another for the same name.</summary>
+    private Entry DefaultFile(ServerKeys keys)
+    {
+        var first = _entries[0].Value;
+        return keys.HasFlag(first.Key) ? first : _entries.Select(static entry => entry.Value).FirstOrDefault(
+            other => keys.HasFlag(other.Key)
+                && (other.Names.Intersect(first.Names).Any() || other.Leaf.Subject == first.Leaf.Subject),
+            first);
     }
 
     private static bool Covers(string pattern, string name) =>
@@ -170,7 +194,10 @@ internal sealed class CertificateCache : IDisposable
                 ?? throw new CryptographicException("Its key is neither RSA nor ECDSA.");
             IReadOnlyList<string> names =
                 [.. (files.Names.Count > 0 ? files.Names : NamesIn(leaf)).Select(DomainName.ToAscii)];
-            return new Entry(names, leaf, chain);
+            return new Entry(names, leaf, [.. chain.Skip(1)], key is RSA ? ServerKeys.Rsa : key.KeySize switch
+            {
+                256 => ServerKeys.P256, 384 => ServerKeys.P384, _ => ServerKeys.P521,
+            });
         }
         catch (Exception e) when (
             e is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Options;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
@@ -12,6 +13,9 @@ namespace MailCluster.Frontend.Edge.Web;
 /// </summary>
 internal static class WebListeners
 {
+    /// <summary>The same as Kestrel's limit for a handshake.</summary>
+    private static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(10);
+
     public static void AddWebListeners(this IServiceCollection services) =>
         services.AddSingleton<WebMetrics>().AddSingleton<WebConnections>().AddSingleton<WebRequests>()
             .AddSingleton(HttpsRedirect.AreaOf);
@@ -46,6 +50,9 @@ internal static class WebListeners
                         }
 
                         var certificates = new Lazy<CertificateCache>(services.GetRequiredService<CertificateCache>);
+                        var time = services.GetRequiredService<TimeProvider>();
+                        listen.Use(next => connection => certificates.Value.HasChoiceOfKeys
+                            ? NoteKeysAsync(connection, next, time) : next(connection));
                         listen.UseHttps(new TlsHandshakeCallbackOptions
                         {
                             OnConnection = handshake => SelectAsync(certificates.Value, handshake),
@@ -58,12 +65,29 @@ internal static class WebListeners
         }
     }
 
+    private static async Task NoteKeysAsync(ConnectionContext connection, ConnectionDelegate next, TimeProvider time)
+    {
+        try
+        {
+            using var timeout = new CancellationTokenSource(HelloTimeout, time);
+            connection.Items[typeof(ServerKeys)] = ClientHello.UsableKeys(
+                await ClientHello.PeekAsync(connection.Transport.Input, timeout.Token).ConfigureAwait(false));
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            return;
+        }
+
+        await next(connection).ConfigureAwait(false);
+    }
+
     /// <summary>Copies the options, because Kestrel adds its ALPN list and the mail listeners share them.</summary>
     private static async ValueTask<SslServerAuthenticationOptions> SelectAsync(
         CertificateCache certificates, TlsHandshakeCallbackContext handshake)
     {
+        _ = handshake.Connection.Items.TryGetValue(typeof(ServerKeys), out var keys);
         var shared = await certificates.Handshake(
-            handshake.SslStream, handshake.ClientHelloInfo, null, handshake.CancellationToken).ConfigureAwait(false);
+            handshake.SslStream, handshake.ClientHelloInfo, keys, handshake.CancellationToken).ConfigureAwait(false);
         return new()
         {
             ServerCertificateContext = shared.ServerCertificateContext,
