@@ -48,7 +48,8 @@ internal static class AcmeServices
         services.AddSingleton(provider => new NameChecker(
             UncachedDns(provider), provider.GetRequiredService<CertificateSubjects>(), settings,
             provider.GetRequiredService<CertificateCache>().HasFile, provider.GetRequiredService<TimeProvider>()));
-        services.AddSingleton<OrderSteps>().AddSingleton<CertificateSteps>().AddSingleton<CertificateWorker>();
+        services.AddSingleton<OrderSteps>().AddSingleton<CertificateSteps>().AddSingleton<CertificateWorker>()
+            .AddSingleton<RenewalInformation>();
         services.AddSingleton(static provider => ActivatorUtilities.CreateInstance<AcmeService>(
             provider, (Func<CancellationToken, Task>)provider.GetRequiredService<StoredCertificates>().RefreshAsync));
         services.AddSingleton<StoredCertificates>().AddSingleton<OpenChallenges>().AddSingleton<AlpnChallenges>();

@@ -52,7 +52,8 @@ internal sealed class CertificateOperations(
     }
 
     /// <summary>
-    /// Has DNS checked and a new certificate ordered now. The CA's Retry-After and the pace still apply.
+    /// Has DNS checked and a new certificate ordered now. For a tenant, the pace and a pause of all orders still apply,
+    /// because they protect the other tenants.
     /// </summary>
     public async Task<Refusal?> RenewAsync(Caller caller, string name, CancellationToken cancellationToken)
     {
@@ -88,9 +89,20 @@ internal sealed class CertificateOperations(
         }
 
         using var audit = caller.Audit("certificate.renew", tenant, row.Id.Subject);
+        var isHost = caller.May(Permission.ChangeHost);
+        if (isHost && (await accounts.FindAsync(cancellationToken)).Pause.Until > now)
+        {
+            _ = await accounts.ChangePauseAsync(
+                static pause => pause with
+                {
+                    PausedUntil = DateTimeOffset.UnixEpoch, HeldUntil = DateTimeOffset.UnixEpoch,
+                },
+                cancellationToken);
+        }
+
         foreach (var one in found)
         {
-            _ = await store.RequestAsync(one.Row.Id, now, cancellationToken);
+            _ = await store.RequestAsync(one.Row.Id, isPaced: !isHost, now, cancellationToken);
         }
 
         return null;

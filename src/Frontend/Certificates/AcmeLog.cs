@@ -26,4 +26,9 @@ internal static partial class AcmeLog
         "Could not load the stored certificate of {Subject}: {Problem} Its clients get the default certificate. Run "
         + "\"mailcluster certificate renew\" for it.")]
     public static partial void Unreadable(ILogger log, string subject, string problem);
+
+    [LoggerMessage(
+        4407, LogLevel.Information,
+        "The CA has moved the renewal of {Subject}, which is now due at {RenewAt:u}. Its explanation: {Explanation}")]
+    public static partial void RenewalMoved(ILogger log, string subject, DateTimeOffset renewAt, string explanation);
 }

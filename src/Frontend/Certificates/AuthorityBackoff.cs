@@ -17,7 +17,13 @@ internal static class AuthorityBackoff
 
     public static AcmePause After(AcmePause pause, AcmeException error, string subject, DateTimeOffset now)
     {
-        if (error.Failure == AcmeFailure.Unavailable)
+        if (error.Failure == AcmeFailure.ClosedAccount && pause.Failures == 0)
+        {
+            // The first closed account is replaced at once. A CA that closes every account gets the usual backoff.
+            return pause with { Failures = 1, Problem = error.Message };
+        }
+
+        if (error.Failure is AcmeFailure.Unavailable or AcmeFailure.ClosedAccount)
         {
             // Steps that ran at the same time count as one failure.
             var next = pause.PausedUntil > now ? pause : pause with

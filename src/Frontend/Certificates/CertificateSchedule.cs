@@ -11,8 +11,17 @@ internal sealed class CertificateSchedule(string directory, int renewAtPercent)
     /// </summary>
     public const int LastChancePercent = 90;
 
+    /// <summary>The default of Acme.RenewAtPercent. No CA can delay a renewal beyond a lower value.</summary>
+    public const int UsualPercent = 66;
+
+    /// <summary>The CA's renewal information cannot delay a renewal beyond this share of the lifetime.</summary>
+    public const int LatestPercent = 80;
+
     /// <summary>The CA is not asked for longer than this whether an order has finished.</summary>
     public static readonly TimeSpan OrderLifetime = TimeSpan.FromHours(6);
+
+    /// <summary>Some CAs ask for a day between polls of an order that takes seconds. Such a delay is ignored.</summary>
+    private static readonly TimeSpan PollDelayMax = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
@@ -29,7 +38,7 @@ internal sealed class CertificateSchedule(string directory, int renewAtPercent)
             return ready;
         }
 
-        var isWanted = progress.IsForced || now >= issued.At(renewAtPercent) || issued.Directory != directory
+        var isWanted = progress.IsForced || now >= RenewAt(progress, issued) || issued.Directory != directory
             || ready.Except(issued.Names).Any();
         var wouldLoseName = names.Any(name => issued.Names.Contains(name.Name) && IsInDoubt(name, now));
         return isWanted && (!wouldLoseName || now >= issued.At(LastChancePercent)) ? ready : [];
@@ -39,11 +48,12 @@ internal sealed class CertificateSchedule(string directory, int renewAtPercent)
     public CertificateStep Wait(CertificateProgress progress, IssuedCertificate? issued, DateTimeOffset now)
     {
         var names = progress.Names ?? [];
-        List<DateTimeOffset?> times = [now + Day, issued?.At(renewAtPercent), issued?.At(LastChancePercent)];
+        var renewAt = issued is null ? (DateTimeOffset?)null : RenewAt(progress, issued);
+        List<DateTimeOffset?> times = [now + Day, renewAt, issued?.At(LastChancePercent), progress.Renewal?.NextCheck];
         times.AddRange(names.Where(static name => name.Check == NameCheck.Here).Select(static name => name.RetryAt));
         if (names.Any(static name => name.Check is NameCheck.NoAddress or NameCheck.Elsewhere or NameCheck.Unknown))
         {
-            var blocksRenewal = issued is not null && now >= issued.At(renewAtPercent)
+            var blocksRenewal = issued is not null && now >= renewAt
                 && names.Any(name => name.Check == NameCheck.Unknown && issued.Names.Contains(name.Name));
             times.Add(now + Backoff(Minute, 2, progress.Checks, blocksRenewal ? ShortInterval : DnsIntervalMax));
         }
@@ -69,10 +79,10 @@ internal sealed class CertificateSchedule(string directory, int renewAtPercent)
         return progress with { Names = names, Checks = isSame ? progress.Checks + 1 : 0 };
     }
 
-    /// <summary>Applies an administrator's request to renew. It ends our backoffs, but not the CA's.</summary>
+    /// <summary>Applies an administrator's request to renew. It ends every wait of this certificate.</summary>
     public static CertificateProgress Requested(CertificateProgress progress) => progress with
     {
-        IsForced = true, RetryAt = null, Checks = 0,
+        IsForced = true, RetryAt = null, HeldUntil = null, Checks = 0,
         Names = progress.Names?.Select(static name => name with { RetryAt = null }).ToArray(),
     };
 
@@ -83,7 +93,7 @@ internal sealed class CertificateSchedule(string directory, int renewAtPercent)
         DateTimeOffset now) => new(
             progress with
             {
-                Order = null,
+                Order = null, Problem = null,
                 Names = progress.Names?.Select(name => problems.TryGetValue(name.Name, out var problem)
                     ? name with
                     {
@@ -99,11 +109,16 @@ internal sealed class CertificateSchedule(string directory, int renewAtPercent)
         CertificateProgress progress, string problem, TimeSpan? retryAfter, IssuedCertificate? issued,
         DateTimeOffset now)
     {
-        var retryAt = now + retryAfter ?? RetryAt(progress.Failures, issued, now);
+        // A short Retry-After that comes with every error must not cause a loop, and a long one must leave some tries.
+        var retryAt = retryAfter is not { } delay ? RetryAt(progress.Failures, issued, now) : now + TimeSpan.FromTicks(
+            Math.Clamp(
+                delay.Ticks, Backoff(TimeSpan.FromSeconds(1), 2, progress.Failures, ShortInterval).Ticks,
+                DelayMax(issued, now).Ticks));
         return new(
             progress with
             {
-                Failures = progress.Failures + 1, Problem = problem, RetryAt = retryAt, HeldUntil = now + retryAfter,
+                Failures = progress.Failures + 1, Problem = problem, RetryAt = retryAt,
+                HeldUntil = retryAfter is null ? null : retryAt,
             },
             retryAt, HasProblem: true);
     }
@@ -111,6 +126,7 @@ internal sealed class CertificateSchedule(string directory, int renewAtPercent)
     /// <summary>Polls an open order after a second at first, and less often as it gets older.</summary>
     public static CertificateStep Poll(CertificateProgress progress, TimeSpan? retryAfter, DateTimeOffset now)
     {
+        retryAfter = retryAfter > PollDelayMax ? null : retryAfter;
         var own = TimeSpan.FromSeconds(Math.Clamp((now - progress.Order!.Placed).TotalSeconds / 4, 1, 600));
         return new(
             progress with { Problem = null, RetryAt = null, HeldUntil = now + retryAfter },
@@ -118,18 +134,22 @@ internal sealed class CertificateSchedule(string directory, int renewAtPercent)
     }
 
     /// <summary>Closes an order that has produced a certificate.</summary>
-    public CertificateStep Obtained(CertificateProgress progress, IssuedCertificate issued, DateTimeOffset now)
+    /// <param name="hasRenewalInfo">The CA has renewal information, which is read at once (RFC 9773 §4.3).</param>
+    public CertificateStep Obtained(
+        CertificateProgress progress, IssuedCertificate issued, bool hasRenewalInfo, DateTimeOffset now)
     {
         var step = Wait(
             new(
                 progress.Names?.Select(name => issued.Names.Contains(name.Name) ? new(name.Name, name.Check) : name)
                     .ToArray(),
-                Checks: progress.Checks, LastOrder: progress.LastOrder),
+                Checks: progress.Checks, LastOrder: progress.LastOrder,
+                Renewal: hasRenewalInfo ? new(DueAtOnce: progress.Renewal?.DueAtOnce ?? 0) : null),
             issued, now);
 
         // A name may have become ready during the order, or the CA may have backdated the certificate. The delay keeps
         // the second case from becoming a loop.
-        return NamesToOrder(step.Progress, issued, now).Length > 0 ? step with { Due = now + (Minute / 2) } : step;
+        return NamesToOrder(step.Progress, issued, now).Length > 0 ? step with { Due = now + (Minute / 2) }
+            : hasRenewalInfo ? step with { Due = now } : step;
     }
 
     /// <summary>Alternates between the challenge types after each failure, because one port may be blocked.</summary>
@@ -143,13 +163,18 @@ internal sealed class CertificateSchedule(string directory, int renewAtPercent)
     /// Waits 1, 4, 16, 64 … minutes, which stays below the 5 failed validations an hour that Let's Encrypt allows. As
     /// the certificate nears its end, about ten more tries always fit in.
     /// </summary>
-    private static DateTimeOffset RetryAt(int failures, IssuedCertificate? issued, DateTimeOffset now)
-    {
-        var max = issued?.NotAfter - now is { Ticks: > 0 } left
+    private static DateTimeOffset RetryAt(int failures, IssuedCertificate? issued, DateTimeOffset now) =>
+        now + Backoff(Minute, 4, failures, DelayMax(issued, now));
+
+    private static TimeSpan DelayMax(IssuedCertificate? issued, DateTimeOffset now) =>
+        issued?.NotAfter - now is { Ticks: > 0 } left
             ? TimeSpan.FromTicks(Math.Clamp(left.Ticks / 10, ShortInterval.Ticks, Day.Ticks))
             : Day;
-        return now + Backoff(Minute, 4, failures, max);
-    }
+
+    private DateTimeOffset RenewAt(CertificateProgress progress, IssuedCertificate issued) =>
+        progress.Renewal?.RenewAt is { } advised
+            ? new[] { advised, issued.At(renewAtPercent < UsualPercent ? renewAtPercent : LatestPercent) }.Min()
+            : issued.At(renewAtPercent);
 
     private static bool IsReady(NameProgress name, DateTimeOffset now) =>
         name.Check == NameCheck.Here && !(name.RetryAt > now);

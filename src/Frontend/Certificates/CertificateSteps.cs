@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Certificates;
 /// <summary>Takes the next step for one claimed certificate: a DNS check, a new order, or a step of an order.</summary>
 internal sealed class CertificateSteps(
     AcmeHttp http, AcmeAccountStore accounts, NameChecker names, OrderSteps orders, CertificateSchedule schedule,
-    AcmeSettings settings, SecretProtector secrets, AcmeMetrics metrics, TimeProvider time,
+    RenewalInformation renewals, AcmeSettings settings, SecretProtector secrets, AcmeMetrics metrics, TimeProvider time,
     ILogger<CertificateSteps> log) : IDisposable
 {
     /// <summary>A CA limits new accounts, so the steps of one node register one at a time.</summary>
@@ -26,9 +26,30 @@ internal sealed class CertificateSteps(
             return new(progress, later, progress.Problem is not null);
         }
 
+        if (row.Requests > 0 && progress.Order is not null)
+        {
+            // A request to renew polls the open order now, and replaces it unless that brings it forward.
+            var polled = await StepAsync(row, progress, cancellationToken);
+            if (polled.Obtained is not null || (polled.Progress.Order is { } moved && moved != progress.Order))
+            {
+                return polled;
+            }
+
+            progress = CertificateSchedule.Requested(polled.Progress) with { Order = null };
+        }
+
+        return await StepAsync(row, progress, cancellationToken);
+    }
+
+    public void Dispose() => _registering.Dispose();
+
+    private async Task<CertificateStep> StepAsync(
+        CertificateRow row, CertificateProgress progress, CancellationToken cancellationToken)
+    {
         string[] wanted = [];
         if (progress.Order is null)
         {
+            progress = await renewals.RefreshAsync(row, progress, cancellationToken);
             progress = CertificateSchedule.Checked(progress, await names.CheckAsync(row.Id, cancellationToken));
             wanted = schedule.NamesToOrder(progress, row.Issued, time.GetUtcNow());
             if (wanted.Length == 0)
@@ -56,8 +77,6 @@ internal sealed class CertificateSteps(
 
         return step;
     }
-
-    public void Dispose() => _registering.Dispose();
 
     /// <summary>Most domains publish only some names, so a DNS problem is logged only for a name in use.</summary>
     private CertificateStep Wait(CertificateRow row, CertificateProgress progress)
@@ -90,10 +109,25 @@ internal sealed class CertificateSteps(
 
         using var key = new AcmeAccountKey(secrets.Unprotect(SecretColumns.AcmeAccountKey, account.Key));
         var client = new AcmeClient(http, settings.Authority.Directory, key);
-        client.AccountUrl = IsRegistered(account) ? account.Url : await RegisterAsync(client, cancellationToken);
-        var step = progress.Order is not null
-            ? await orders.AdvanceAsync(client, row, progress, cancellationToken)
-            : await PlaceAsync(client, progress, wanted, cancellationToken);
+        CertificateStep? step;
+        try
+        {
+            client.AccountUrl = IsRegistered(account) ? account.Url : await RegisterAsync(client, cancellationToken);
+            step = progress.Order is not null
+                ? await orders.AdvanceAsync(client, row, progress, cancellationToken)
+                : await PlaceAsync(client, row, progress, wanted, cancellationToken);
+        }
+        catch (AcmeException e) when (e.Failure == AcmeFailure.ClosedAccount || e.Problem?.Is("unauthorized") == true)
+        {
+            var error = e.Failure == AcmeFailure.ClosedAccount ? e : await client.BlameAsync(e, cancellationToken);
+            if (error.Failure == AcmeFailure.ClosedAccount)
+            {
+                _ = await accounts.DiscardAsync(account.Key!, cancellationToken);
+            }
+
+            throw error;
+        }
+
         if (step is not null && account.Pause != AcmePause.None)
         {
             _ = await accounts.ChangePauseAsync(
@@ -105,16 +139,34 @@ internal sealed class CertificateSteps(
     }
 
     private async Task<CertificateStep?> PlaceAsync(
-        AcmeClient client, CertificateProgress progress, string[] wanted, CancellationToken cancellationToken)
+        AcmeClient client, CertificateRow row, CertificateProgress progress, string[] wanted,
+        CancellationToken cancellationToken)
     {
         // A CA that is down must not use up the orders that the pace allows.
         _ = await client.DirectoryAsync(cancellationToken);
-        if (!await accounts.TryReserveOrderAsync(time.GetUtcNow(), cancellationToken))
+        if (!await accounts.TryReserveOrderAsync(time.GetUtcNow(), isPaced: row.Requests == 0, cancellationToken))
         {
             return null;
         }
 
-        var reply = await client.PlaceOrderAsync(wanted, cancellationToken);
+        var replaces = row.Issued?.Names.Intersect(wanted).Any() == true
+            ? await renewals.FindIdAsync(row, cancellationToken) : null;
+        AcmeReply<AcmeOrder> reply;
+        try
+        {
+            reply = await client.PlaceOrderAsync(wanted, replaces, cancellationToken);
+        }
+        catch (AcmeException e) when (wanted.Length > 1 && e.Failure == AcmeFailure.Refused
+            && RefusedNames.IsAboutName(e.Problem) && RefusedNames.In(e.Problem, wanted).Count == 0)
+        {
+            if (await ProbeAsync(client, wanted, cancellationToken) is not { Count: > 0 } refused)
+            {
+                throw;
+            }
+
+            return CertificateSchedule.Rejected(progress, refused, row.Issued, time.GetUtcNow());
+        }
+
         metrics.Count(OrderOutcome.Placed);
         var list = string.Join(", ", wanted);
         AcmeLog.Ordered(log, list);
@@ -127,6 +179,27 @@ internal sealed class CertificateSteps(
                 Problem = null, RetryAt = null, HeldUntil = null,
             },
             now);
+    }
+
+    /// <summary>Finds the refused names by ordering each alone. The accepted orders expire unused.</summary>
+    private async Task<Dictionary<string, string>> ProbeAsync(
+        AcmeClient client, string[] wanted, CancellationToken cancellationToken)
+    {
+        var refused = new Dictionary<string, string>();
+        foreach (var name in wanted)
+        {
+            try
+            {
+                _ = await client.PlaceOrderAsync([name], null, cancellationToken);
+                _ = await accounts.TryReserveOrderAsync(time.GetUtcNow(), isPaced: false, cancellationToken);
+            }
+            catch (AcmeException e) when (RefusedNames.IsAboutName(e.Problem))
+            {
+                refused[name] = RefusedNames.Reason(e.Problem!);
+            }
+        }
+
+        return refused;
     }
 
     private bool IsRegistered(AcmeAccount account) =>
@@ -154,7 +227,7 @@ internal sealed class CertificateSteps(
             AcmeLog.Registered(log, client.AccountUrl!);
             return client.AccountUrl!;
         }
-        catch (AcmeException e)
+        catch (AcmeException e) when (e.Failure != AcmeFailure.ClosedAccount)
         {
             // Pause now, so that the waiting steps do not try as well.
             _ = await PauseAsync(e, "", cancellationToken);
@@ -172,12 +245,12 @@ internal sealed class CertificateSteps(
     {
         var pause = await PauseAsync(error, row.Id.Subject, cancellationToken);
         var now = time.GetUtcNow();
-        var rejected = (error.Problem?.Subproblems ?? [])
-            .Where(problem => problem?.Identifier is { } name && wanted.Contains(name.Value))
-            .DistinctBy(static problem => problem.Identifier!.Value)
-            .ToDictionary(
-                static problem => problem.Identifier!.Value,
-                static problem => $"The CA refuses the name ({problem.Describe()}).");
+        var ordered = progress.Order?.Names ?? wanted;
+        if (now - progress.Order?.Placed >= CertificateSchedule.OrderLifetime)
+        {
+            progress = progress with { Order = null };
+        }
+
         switch (error.Failure)
         {
             case AcmeFailure.Unavailable:
@@ -185,16 +258,26 @@ internal sealed class CertificateSteps(
                 metrics.Count(OrderOutcome.Unavailable);
                 return new(
                     progress with { Problem = error.Message }, pause.Until + TimeSpan.FromSeconds(1), HasProblem: true);
-            case AcmeFailure.Refused when rejected.Count > 0:
+            case AcmeFailure.ClosedAccount:
+                metrics.Count(OrderOutcome.Failed);
+                AcmeLog.Failed(log, row.Id.Subject, error.Message, pause.Until > now ? pause.Until : now);
+                return new(progress with { Order = null, Problem = error.Message }, now, HasProblem: true);
+            case AcmeFailure.Refused when RefusedNames.In(error.Problem, ordered) is { Count: > 0 } rejected:
                 return CertificateSchedule.Rejected(progress, rejected, row.Issued, now);
+            case AcmeFailure.Refused when RefusedNames.IsAboutName(error.Problem):
+                return CertificateSchedule.Rejected(
+                    progress, RefusedNames.Suspect(error.Problem!, ordered, progress, row.Issued), row.Issued, now);
+            case AcmeFailure.RateLimited:
+                // A tenant's next request to renew is measured from this time.
+                progress = progress with { LastOrder = now };
+                break;
             case AcmeFailure.UnknownAccount:
                 await accounts.SaveRegistrationAsync("", "", cancellationToken);
                 break;
         }
 
         var isLimited = error.Failure == AcmeFailure.RateLimited;
-        var keepsOrder = isLimited || (error.Failure == AcmeFailure.Temporary
-            && now - progress.Order?.Placed < CertificateSchedule.OrderLifetime);
+        var keepsOrder = isLimited || error.Failure == AcmeFailure.Temporary;
         var step = CertificateSchedule.Failed(
             keepsOrder ? progress : progress with { Order = null }, error.Message,
             error.RetryAfter ?? (isLimited ? AuthorityBackoff.RateLimitDelay : null), row.Issued, now);

@@ -77,7 +77,8 @@ internal sealed record AcmeOptions
                 "The key of new certificates: Ecdsa is P-256. Rsa is RSA-2048, which very old clients need and whose "
                 + "handshakes cost more CPU."),
             RenewAtPercent = reader.Number("RenewAtPercent", preset.RenewAtPercent, 10, 80,
-                "The share of a certificate's lifetime after which it is renewed."),
+                "The share of a certificate's lifetime after which it is renewed. If the CA suggests a time "
+                + "(RFC 9773), that time is used instead, but a value below 66 is never exceeded."),
             MaxOrders = reader.Number("MaxOrders", preset.MaxOrders, 1, 1_000_000,
                 "The maximum number of orders within OrderWindow, for all nodes together. The defaults are the limit "
                 + "of Let's Encrypt for one account."),

@@ -48,10 +48,20 @@ internal sealed class AcmeClient(AcmeHttp http, string directoryUrl, AcmeAccount
         try
         {
             var response = await PostAsync(AccountUrl ?? directory.NewAccount, request, cancellationToken);
+            if (IsClosed(response))
+            {
+                throw Closed("The CA reports that the account is no longer valid.");
+            }
+
             AccountUrl ??= response.Location
                 ?? throw new AcmeException(AcmeFailure.Temporary, "The CA's response has no Location.");
         }
-        catch (AcmeException e) when (e.Failure != AcmeFailure.UnknownAccount || AccountUrl is null)
+        catch (AcmeException e) when (e.Problem?.Is("unauthorized") == true)
+        {
+            throw Closed($"Could not register the ACME account. {e.Message}");
+        }
+        catch (AcmeException e) when (
+            e.Failure != AcmeFailure.ClosedAccount && (e.Failure != AcmeFailure.UnknownAccount || AccountUrl is null))
         {
             throw new AcmeException(AcmeFailure.Unavailable, $"Could not register the ACME account. {e.Message}")
             {
@@ -60,18 +70,54 @@ internal sealed class AcmeClient(AcmeHttp http, string directoryUrl, AcmeAccount
         }
     }
 
-    /// <summary>The reply's Location is the order's URL.</summary>
-    public async Task<AcmeReply<AcmeOrder>> PlaceOrderAsync(
-        IEnumerable<string> names, CancellationToken cancellationToken)
+    /// <summary>
+    /// Tells whether an "unauthorized" error concerns the account, by reading the account. The same error type is used
+    /// for single names and orders.
+    /// </summary>
+    /// <returns>The error to act on.</returns>
+    public async Task<AcmeException> BlameAsync(AcmeException unauthorized, CancellationToken cancellationToken)
     {
-        var identifiers = new JsonArray(
-            [.. names.Select(static name => new JsonObject { ["type"] = "dns", ["value"] = name })]);
-        var response = await PostAsync(
-            (await DirectoryAsync(cancellationToken)).NewOrder, new() { ["identifiers"] = identifiers },
-            cancellationToken);
-        return response.Location is null
-            ? throw new AcmeException(AcmeFailure.Temporary, "The CA's response to a new order has no Location.")
-            : response.As(AcmeJson.Default.AcmeOrder);
+        try
+        {
+            return IsClosed(await PostAsync(AccountUrl!, [], cancellationToken))
+                ? Closed(unauthorized.Message) : unauthorized;
+        }
+        catch (AcmeException e)
+        {
+            return e.Problem?.Is("unauthorized") == true ? Closed(unauthorized.Message)
+                : e.Failure == AcmeFailure.UnknownAccount ? e : unauthorized;
+        }
+    }
+
+    /// <summary>The reply's Location is the order's URL.</summary>
+    /// <param name="replaces">The id of the certificate that the order renews (RFC 9773 §5), or null.</param>
+    public async Task<AcmeReply<AcmeOrder>> PlaceOrderAsync(
+        IReadOnlyList<string> names, string? replaces, CancellationToken cancellationToken)
+    {
+        var directory = await DirectoryAsync(cancellationToken);
+        var request = new JsonObject
+        {
+            ["identifiers"] = new JsonArray(
+                [.. names.Select(static name => new JsonObject { ["type"] = "dns", ["value"] = name })]),
+        };
+        if (replaces is not null && directory.RenewalInfo is not null)
+        {
+            request["replaces"] = replaces;
+        }
+
+        try
+        {
+            var response = await PostAsync(directory.NewOrder, request, cancellationToken);
+            return response.Location is null
+                ? throw new AcmeException(AcmeFailure.Temporary, "The CA's response to a new order has no Location.")
+                : response.As(AcmeJson.Default.AcmeOrder);
+        }
+        catch (AcmeException e) when (
+            request.ContainsKey("replaces") && e.Failure is AcmeFailure.Refused or AcmeFailure.Temporary)
+        {
+            // An abandoned order may have replaced the certificate already, or it belongs to an earlier account.
+            return await PlaceOrderAsync(names, null, cancellationToken);
+        }
     }
 
     public async Task<AcmeReply<AcmeOrder>> GetOrderAsync(string url, CancellationToken cancellationToken) =>
@@ -108,6 +154,12 @@ internal sealed class AcmeClient(AcmeHttp http, string directoryUrl, AcmeAccount
 
         return _directory;
     }
+
+    private static bool IsClosed(AcmeResponse account) =>
+        account.Parse(AcmeJson.Default.AcmeAccountState)?.Status is "deactivated" or "revoked";
+
+    private static AcmeException Closed(string reason) =>
+        new(AcmeFailure.ClosedAccount, $"{reason} A new account with a new key is registered.");
 
     /// <summary>Checks a response that every order needs, so that its failure is not blamed on one domain.</summary>
     private static AcmeResponse Required(AcmeResponse response) => response.IsSuccess

@@ -11,6 +11,9 @@ internal enum AcmeFailure
     /// <summary>The CA does not know the account (any more).</summary>
     UnknownAccount,
 
+    /// <summary>The account is deactivated or revoked, so its key cannot be used again (RFC 8555 §7.3.6).</summary>
+    ClosedAccount,
+
     /// <summary>This request failed, but the same request may succeed later.</summary>
     Temporary,
 

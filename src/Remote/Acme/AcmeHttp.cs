@@ -56,8 +56,10 @@ internal sealed class AcmeHttp(HttpMessageHandler handler, TimeProvider time) : 
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The longest rate limit of Let's Encrypt lasts a week. A larger value is taken for a mistake.</summary>
-    public static readonly TimeSpan RetryAfterMax = TimeSpan.FromDays(7);
+    /// <summary>A longer wait could outlast a certificate, and one request a day burdens no CA.</summary>
+    public static readonly TimeSpan RetryAfterMax = TimeSpan.FromDays(1);
+
+    private static readonly TimeSpan RetryAfterMin = TimeSpan.FromSeconds(1);
 
     private const int ResponseBytesMax = 256 * 1024;
 
@@ -113,7 +115,7 @@ internal sealed class AcmeHttp(HttpMessageHandler handler, TimeProvider time) : 
 
     /// <summary>The field holds seconds or a date (RFC 9110 §10.2.3).</summary>
     private TimeSpan? RetryAfterOf(HttpResponseHeaders headers) =>
-        (headers.RetryAfter?.Delta ?? (headers.RetryAfter?.Date - time.GetUtcNow())) is { Ticks: > 0 } delay
-            ? delay < RetryAfterMax ? delay : RetryAfterMax
+        (headers.RetryAfter?.Delta ?? (headers.RetryAfter?.Date - time.GetUtcNow())) is { } delay
+            ? TimeSpan.FromTicks(Math.Clamp(delay.Ticks, RetryAfterMin.Ticks, RetryAfterMax.Ticks))
             : null;
 }

@@ -126,6 +126,9 @@ internal sealed class AcmeRig : IAsyncDisposable
         Array.ForEach(labels, label => Dns.Add($"{label}.{Shared.Text.DomainName.ToAscii(domain)}", Here));
     }
 
+    public async Task<Caller> TenantAsync(string name) =>
+        new(Role.TenantAdministrator, (await Store.Tenants.FindAsync(name, Token))!.Id, "boss");
+
     /// <summary>Lets time pass, and takes each step at the time at which it is due.</summary>
     public async Task RunAsync(TimeSpan? duration = null)
     {

@@ -75,7 +75,8 @@ public sealed class AuthorityFaultTests
     [InlineData(429, false)]
     [InlineData(429, true)]
     [InlineData(503, false)]
-    public async Task Retry_after_for_the_account_outlasts_a_restart_and_a_forced_renewal(int status, bool isDate)
+    public async Task Retry_after_for_the_account_outlasts_a_restart_and_a_tenants_renewal(
+        int status, bool isDate)
     {
         await using var rig = await AcmeRig.StartAsync();
         await rig.AddDomainAsync("a.test", "mail");
@@ -91,7 +92,8 @@ public sealed class AuthorityFaultTests
         rig.Ca.Requests.Clear();
 
         await rig.RestartAsync();
-        Assert.Null(await rig.Get<CertificateOperations>().RenewAsync(Caller.Host, "a.test", Token));
+        var tenant = await rig.TenantAsync("a.test");
+        Assert.Null(await rig.Get<CertificateOperations>().RenewAsync(tenant, "a.test", Token));
         await rig.RunAsync(4 * Hour);
 
         Assert.Equal(until, rig.Ca.Requests[0].At);
@@ -120,7 +122,7 @@ public sealed class AuthorityFaultTests
         await rig.AssertStateAsync("mail.a.test", "failed", detail);
         Assert.Null(await rig.Get<CertificateOperations>().RenewAsync(Caller.Host, "a.test", Token));
         await rig.RunAsync();
-        Assert.Equal(status == 429 ? 1 : 2, tries);
+        Assert.Equal(2, tries);
     }
 
     [Fact]

@@ -29,8 +29,18 @@ internal sealed class MockCa(TimeProvider time) : HttpMessageHandler
 
     public TimeSpan Lifetime { get; set; } = TimeSpan.FromDays(90);
 
+    /// <summary>If set, a failed validation leaves its order pending, and its challenge has this status.</summary>
+    public string? FailedChallengeStatus { get; set; }
+
+    public bool HasRenewalInfo { get; set; }
+
+    /// <summary>The path and the protected header of the request that is being answered.</summary>
+    public (string Path, JsonNode? Signer) Current { get; private set; }
+
     public sealed record Order(string[] Names, DateTimeOffset At)
     {
+        public string? Replaces { get; init; }
+
         public Dictionary<string, (string Type, bool IsValid)> Results { get; } = [];
 
         public string? Certificate { get; set; }
@@ -54,10 +64,14 @@ internal sealed class MockCa(TimeProvider time) : HttpMessageHandler
         HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var path = request.RequestUri!.AbsolutePath.Split('/')[1..];
-        var payload = request.Content is null ? "" : System.Text.Encoding.UTF8.GetString(Base64Url.DecodeFromChars(
-            (string)JsonNode.Parse(await request.Content.ReadAsStringAsync(cancellationToken))!["payload"]!));
+        var jws = request.Content is null ? null
+            : JsonNode.Parse(await request.Content.ReadAsStringAsync(cancellationToken));
+        var payload = System.Text.Encoding.UTF8.GetString(Base64Url.DecodeFromChars((string?)jws?["payload"]));
         lock (Orders)
         {
+            Current = (
+                request.RequestUri.AbsolutePath,
+                jws is null ? null : JsonNode.Parse(Base64Url.DecodeFromChars((string)jws["protected"]!)));
             Requests.Add((path[0], time.GetUtcNow()));
             var response = Fault(path[0], payload) ?? Answer(path, payload);
             response.Headers.Add("Replay-Nonce", $"nonce{Requests.Count}");
@@ -78,13 +92,17 @@ internal sealed class MockCa(TimeProvider time) : HttpMessageHandler
         switch (path)
         {
             case ["directory"]:
-                return Json(new { newNonce = At("nonce"), newAccount = At("account"), newOrder = At("new") });
+                return Json(new
+                {
+                    newNonce = At("nonce"), newAccount = At("account"), newOrder = At("new"),
+                    renewalInfo = HasRenewalInfo ? At("renewal") : null,
+                });
             case ["nonce" or "account", ..]:
                 return Json(new { }, At("account/1"));
             case ["new"]:
                 Orders.Add(new(
                     [.. JsonNode.Parse(payload)!["identifiers"]!.AsArray().Select(one => (string)one!["value"]!)],
-                    time.GetUtcNow()));
+                    time.GetUtcNow()) { Replaces = (string?)JsonNode.Parse(payload)!["replaces"] });
                 return Describe(Orders.Count - 1);
         }
 
@@ -114,7 +132,8 @@ internal sealed class MockCa(TimeProvider time) : HttpMessageHandler
             new
             {
                 status = order.Certificate is not null ? "valid"
-                    : order.Results.Values.Any(result => !result.IsValid) ? "invalid"
+                    : order.Results.Values.Any(result => !result.IsValid)
+                        ? FailedChallengeStatus is null ? "invalid" : "pending"
                     : order.Results.Count == order.Names.Length ? "ready" : "pending",
                 authorizations = order.Names.Select(name => At($"authorization/{number}/{name}")),
                 finalize = At($"finalize/{number}"),
@@ -131,11 +150,12 @@ internal sealed class MockCa(TimeProvider time) : HttpMessageHandler
         return Json(new
         {
             identifier = new { type = "dns", value = name },
-            status,
+            status = status == "invalid" && FailedChallengeStatus is not null ? "pending" : status,
             challenges = types.Select(type => new
             {
                 type,
-                status,
+                status = status != "invalid" ? status
+                    : type == result.Type ? FailedChallengeStatus ?? status : "pending",
                 url = At($"challenge/{number}/{name}/{type}"),
                 token = $"token-{number}-{name}",
                 error = status == "invalid" && type == result.Type
@@ -149,6 +169,8 @@ internal sealed class MockCa(TimeProvider time) : HttpMessageHandler
     {
         var request = CertificateRequest.LoadSigningRequest(
             signingRequest, HashAlgorithmName.SHA256, CertificateRequestLoadOptions.UnsafeLoadCertificateExtensions);
+        request.CertificateExtensions.Add(
+            X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier([1, 2, 3]));
         using var certificate = request.Create(
             new("CN=Mock CA"), X509SignatureGenerator.CreateForECDsa(_key), time.GetUtcNow(),
             time.GetUtcNow() + Lifetime, RandomNumberGenerator.GetBytes(8));

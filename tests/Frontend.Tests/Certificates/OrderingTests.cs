@@ -146,7 +146,8 @@ public sealed class OrderingTests
         await rig.RunAsync();
         Assert.Equal(2, rig.Ca.Orders.Count(order => order.Certificate is not null));
         Assert.Contains("paced", (await rig.ListAsync()).Paused, StringComparison.Ordinal);
-        Assert.Null(await rig.Get<CertificateOperations>().RenewAsync(Caller.Host, AcmeRig.Host, Token));
+        Assert.True(await rig.Get<CertificateStore>().RequestAsync(
+            new(0, AcmeRig.Host), isPaced: true, rig.Clock.Now, Token));
 
         await rig.RunAsync(TimeSpan.FromHours(4));
         Assert.Equal([AcmeRig.Host], rig.Ca.Orders[2].Names);

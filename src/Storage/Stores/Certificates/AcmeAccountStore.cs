@@ -64,6 +64,13 @@ internal sealed class AcmeAccountStore(ISqlEngine engine, AcmeAuthority authorit
         },
         cancellationToken);
 
+    /// <summary>Forgets a closed account, unless another step has replaced its key already.</summary>
+    public Task<int> DiscardAsync(byte[] key, CancellationToken cancellationToken) => engine.WriteAsync(
+        session => session.RunAsync(
+            "UPDATE acme_account SET private_key = NULL, url = '' WHERE directory = $1 AND private_key = $2",
+            authority.Directory, key),
+        cancellationToken);
+
     /// <param name="url">Empty to register again.</param>
     public Task SaveRegistrationAsync(string url, string contact, CancellationToken cancellationToken) =>
         engine.WriteAsync(
@@ -89,12 +96,13 @@ internal sealed class AcmeAccountStore(ISqlEngine engine, AcmeAuthority authorit
             cancellationToken);
 
     /// <summary>Counts one order, unless the window is full or the CA must not be contacted.</summary>
-    public Task<bool> TryReserveOrderAsync(DateTimeOffset now, CancellationToken cancellationToken) =>
+    /// <param name="isPaced">If false, the order is counted even if the window is full.</param>
+    public Task<bool> TryReserveOrderAsync(DateTimeOffset now, bool isPaced, CancellationToken cancellationToken) =>
         engine.WriteAsync(
             async session =>
             {
                 var account = await FindAsync(session, Select + " FOR UPDATE").ConfigureAwait(false);
-                if (account.NextOrder > now || account.Pause.Until > now)
+                if ((isPaced && account.NextOrder > now) || account.Pause.Until > now)
                 {
                     return false;
                 }

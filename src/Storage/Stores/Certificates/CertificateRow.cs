@@ -24,7 +24,7 @@ internal readonly record struct CertificateId(long Domain, string Subject)
 /// <summary>The order in which due certificates are worked on.</summary>
 internal enum CertificateQueue
 {
-    /// <summary>An order is open. It continues even when no new order may be placed.</summary>
+    /// <summary>An order is open, or the host has requested one. The pace of new orders does not apply.</summary>
     Open,
 
     /// <summary>Renewals and the host's names, which must not wait behind thousands of new domains.</summary>
@@ -59,8 +59,19 @@ internal sealed record NameProgress(
     string? Problem = null, DateTimeOffset? RetryAt = null);
 
 /// <param name="IsAccepted">The CA has been told to validate all challenges.</param>
+/// <param name="IsFinalized">The CA has received the signing request.</param>
 internal sealed record OpenOrder(
-    string Url, string Directory, string[] Names, string ChallengeType, DateTimeOffset Placed, bool IsAccepted = false);
+    string Url, string Directory, string[] Names, string ChallengeType, DateTimeOffset Placed, bool IsAccepted = false,
+    bool IsFinalized = false);
+
+/// <summary>The CA's renewal information for the current certificate (RFC 9773).</summary>
+/// <param name="NextCheck">When to read it again. Null before the first time.</param>
+/// <param name="RenewAt">The time that was chosen in the CA's window. Null if the CA has given none.</param>
+/// <param name="Failures">The number of temporary errors in a row.</param>
+/// <param name="DueAtOnce">The number of certificates in a row whose window was open when they were issued.</param>
+internal sealed record RenewalAdvice(
+    DateTimeOffset? NextCheck = null, DateTimeOffset? RenewAt = null, DateTimeOffset? WindowStart = null,
+    DateTimeOffset? WindowEnd = null, int Failures = 0, int DueAtOnce = 0);
 
 /// <summary>The state of the work on one certificate. It is stored as JSON.</summary>
 /// <param name="Names">Null before the first DNS check.</param>
@@ -68,13 +79,13 @@ internal sealed record OpenOrder(
 /// <param name="Failures">The number of failures in a row that are not tied to one name.</param>
 /// <param name="Problem">The last such failure.</param>
 /// <param name="RetryAt">The end of the backoff after that failure.</param>
-/// <param name="HeldUntil">The CA's Retry-After, which an administrator cannot override.</param>
-/// <param name="LastOrder">When the last order was placed.</param>
+/// <param name="HeldUntil">The end of the CA's Retry-After.</param>
+/// <param name="LastOrder">When the last order was placed, or refused by a rate limit.</param>
 /// <param name="IsForced">An administrator has requested a renewal.</param>
 internal sealed record CertificateProgress(
     NameProgress[]? Names = null, OpenOrder? Order = null, int Checks = 0, int Failures = 0, string? Problem = null,
     DateTimeOffset? RetryAt = null, DateTimeOffset? HeldUntil = null, DateTimeOffset? LastOrder = null,
-    bool IsForced = false);
+    bool IsForced = false, RenewalAdvice? Renewal = null);
 
 /// <param name="Directory">The directory URL of the CA that issued the certificate.</param>
 internal sealed record IssuedCertificate(

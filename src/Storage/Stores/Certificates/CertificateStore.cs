@@ -24,6 +24,10 @@ internal sealed class CertificateStore(ISqlEngine engine)
         "UPDATE certificate SET requests = requests + 1, due = CASE WHEN claim = 0 THEN $3 ELSE due END "
         + "WHERE domain = $1 AND subject = $2";
 
+    private const string RequestUnpaced =
+        "UPDATE certificate SET requests = requests + 1, queue = 0, due = CASE WHEN claim = 0 THEN $3 ELSE due END "
+        + "WHERE domain = $1 AND subject = $2";
+
     // The rows of new domains are added in the background, which may not have happened yet.
     private const string AddDomain =
         "INSERT INTO certificate (domain, subject, folded, queue, due) SELECT id, $2, folded, $4, $3 FROM domain "
@@ -67,8 +71,18 @@ internal sealed class CertificateStore(ISqlEngine engine)
     }
 
     /// <summary>Requests a new certificate now, even if the current one is not due.</summary>
-    public Task<bool> RequestAsync(CertificateId id, DateTimeOffset now, CancellationToken cancellationToken) =>
-        WakeAsync(Request, id, now, cancellationToken);
+    /// <param name="isPaced">If false, the row goes to <see cref="CertificateQueue.Open"/>.</param>
+    public Task<bool> RequestAsync(
+        CertificateId id, bool isPaced, DateTimeOffset now, CancellationToken cancellationToken) =>
+        WakeAsync(isPaced ? Request : RequestUnpaced, id, now, cancellationToken);
+
+    /// <summary>Returns the current certificate and its chain in PEM form.</summary>
+    public ValueTask<string?> FindChainAsync(CertificateId id, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.FindAsync(
+                "SELECT chain FROM certificate_key WHERE domain = $1 AND subject = $2 AND chain IS NOT NULL",
+                static row => row.Text(0), id.Domain, id.Subject),
+            cancellationToken);
 
     /// <summary>Has DNS checked now. This shortens no backoff.</summary>
     public Task<bool> RecheckAsync(CertificateId id, DateTimeOffset now, CancellationToken cancellationToken) =>
