@@ -26,6 +26,9 @@ internal interface IObjectStore : IDisposable
 
     /// <summary>Returns the next objects with this prefix in ordinal order. The list is empty at the end.</summary>
     Task<IReadOnlyList<ListedObject>> ListAsync(string prefix, string? after, CancellationToken cancellationToken);
+
+    /// <summary>Returns what the operator should change in the bucket's settings, or null. It never fails.</summary>
+    Task<string?> AdviseAsync(CancellationToken cancellationToken) => Task.FromResult<string?>(null);
 }
 
 internal static class ObjectStores
@@ -37,7 +40,7 @@ internal static class ObjectStores
     public const string MarkerName = "mailcluster-owner.json";
 
     /// <summary>Creates the client without sending a request.</summary>
-    /// <exception cref="ObjectStoreException">The credentials cannot be read.</exception>
+    /// <exception cref="ObjectStoreException">The credentials or the CA file cannot be read.</exception>
     public static IObjectStore Open(ObjectStoreOptions options) => options.Kind == ObjectStoreKind.S3
         ? new S3ObjectStore(options)
         : new DirectoryObjectStore(options.Directory) { Timeout = options.Timeout };

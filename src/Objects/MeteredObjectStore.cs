@@ -31,6 +31,8 @@ internal sealed class MeteredObjectStore(IObjectStore inner, ObjectMetrics metri
         string prefix, string? after, CancellationToken cancellationToken) =>
         MeasureAsync("list", () => inner.ListAsync(prefix, after, cancellationToken));
 
+    public Task<string?> AdviseAsync(CancellationToken cancellationToken) => inner.AdviseAsync(cancellationToken);
+
     public void Dispose() => inner.Dispose();
 
     private static async Task<bool> DoneAsync(Task request)

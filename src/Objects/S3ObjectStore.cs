@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -14,14 +15,18 @@ namespace MailCluster.Objects;
 /// </summary>
 internal sealed class S3ObjectStore : IObjectStore
 {
-    private const int ConnectionsMax = 64;
     private const int OctetsPerSecondMin = 1024 * 1024;
 
     /// <summary>The pauses before a request is repeated after 503 SlowDown or a similar failure.</summary>
     private static readonly TimeSpan[] Backoff = [TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(400)];
 
+    /// <summary>Cloudflare R2 and Google Cloud Storage accept one write a second for each key.</summary>
+    private static readonly TimeSpan WriteInterval = TimeSpan.FromMilliseconds(1100);
+
+    private readonly SemaphoreSlim _markerWrites = new(1);
     private readonly ObjectStoreOptions _options;
     private readonly AmazonS3Client _client;
+    private long _markerWritten;
 
     public S3ObjectStore(ObjectStoreOptions options)
     {
@@ -36,7 +41,7 @@ internal sealed class S3ObjectStore : IObjectStore
             IgnoreConfiguredEndpointUrls = true,
             MaxErrorRetry = 0,
             AllowAutoRedirect = false,
-            HttpClientFactory = new DirectClients(),
+            HttpClientFactory = new S3Connections(options.CaFile),
 
             // Several servers, such as Garage, refuse the checksum trailers that the SDK sends by default.
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
@@ -44,28 +49,9 @@ internal sealed class S3ObjectStore : IObjectStore
         });
     }
 
-    public async Task PutAsync(string name, Stream content, CancellationToken cancellationToken)
-    {
-        content.Position = 0;
-#pragma warning disable CA5351 // Content-MD5 detects damage in transit, and every S3 server checks it.
-        var digest = Convert.ToBase64String(MD5.HashData(content));
-#pragma warning restore CA5351
-        _ = await SendAsync(
-            stop =>
-            {
-                content.Position = 0;
-                return _client.PutObjectAsync(
-                    new PutObjectRequest
-                    {
-                        BucketName = _options.Bucket, Key = name, InputStream = content, AutoCloseStream = false,
-                        ContentType = "application/octet-stream", MD5Digest = digest, UseChunkEncoding = false,
-                        DisablePayloadSigning =
-                            _options.Endpoint.StartsWith("https:", StringComparison.OrdinalIgnoreCase),
-                    },
-                    stop);
-            },
-            content.Length, cancellationToken).ConfigureAwait(false);
-    }
+    public Task PutAsync(string name, Stream content, CancellationToken cancellationToken) =>
+        name == ObjectStores.MarkerName
+            ? PutMarkerAsync(content, cancellationToken) : WriteAsync(name, content, cancellationToken);
 
     public Task<long?> GetAsync(
         string name, long offset, long octets, Stream target, CancellationToken cancellationToken) => SendAsync<long?>(
@@ -100,8 +86,21 @@ internal sealed class S3ObjectStore : IObjectStore
     public Task<long?> SizeAsync(string name, CancellationToken cancellationToken) =>
         SendAsync(stop => FindSizeAsync(name, stop), 0, cancellationToken);
 
-    public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
-        SendAsync(stop => _client.DeleteObjectAsync(_options.Bucket, name, stop), 0, cancellationToken);
+    public Task DeleteAsync(string name, CancellationToken cancellationToken) => SendAsync(
+        async stop =>
+        {
+            try
+            {
+                return await _client.DeleteObjectAsync(_options.Bucket, name, stop).ConfigureAwait(false);
+            }
+            catch (AmazonS3Exception refusal) when (
+                refusal is { StatusCode: HttpStatusCode.NotFound, ErrorCode: not "NoSuchBucket" })
+            {
+                // S3 answers 204 for a missing key, but Google Cloud Storage answers 404.
+                return null;
+            }
+        },
+        0, cancellationToken);
 
     public async Task<IReadOnlyList<ListedObject>> ListAsync(
         string prefix, string? after, CancellationToken cancellationToken)
@@ -124,7 +123,24 @@ internal sealed class S3ObjectStore : IObjectStore
         }
     }
 
-    public void Dispose() => _client.Dispose();
+    public async Task<string?> AdviseAsync(CancellationToken cancellationToken)
+    {
+        // A key that may only use objects cannot read the setting, but it sees the version ids of objects.
+        var isVersioned = await TryAsync(
+            stop => _client.GetBucketVersioningAsync(_options.Bucket, stop), cancellationToken).ConfigureAwait(false)
+            is { } versioning
+            ? versioning.VersioningConfig?.Status == VersionStatus.Enabled
+            : await TryAsync(
+                stop => _client.GetObjectMetadataAsync(_options.Bucket, ObjectStores.MarkerName, stop),
+                cancellationToken).ConfigureAwait(false) is { VersionId: not (null or "" or "null") };
+        return BucketAdvice.Of(isVersioned, await TryAsync(ReadRulesAsync, cancellationToken).ConfigureAwait(false));
+    }
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _markerWrites.Dispose();
+    }
 
     private static bool MayPass(Exception failure) => failure is AmazonServiceException { StatusCode: > 0 } refusal
         ? refusal.StatusCode is HttpStatusCode.TooManyRequests or HttpStatusCode.InternalServerError
@@ -138,8 +154,82 @@ internal sealed class S3ObjectStore : IObjectStore
             $"The server answered {(int)refusal.StatusCode} {refusal.ErrorCode}: {refusal.Message.TrimEnd('.')}.")
             + (refusal.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized
                 ? " Check the credentials, their permissions and the bucket's quota." : ""),
+        { InnerException: AuthenticationException { InnerException: null } } =>
+            "The server's TLS certificate is not trusted or is for another name. For a private CA, set "
+            + "Store.Objects.CaFile.",
         _ => $"{failure.GetBaseException().Message.TrimEnd('.')}.",
     };
+
+    /// <summary>The marker is the only object that is written more than once.</summary>
+    private async Task PutMarkerAsync(Stream content, CancellationToken cancellationToken)
+    {
+        var time = TimeProvider.System;
+        await _markerWrites.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            if (_markerWritten != 0 && WriteInterval - time.GetElapsedTime(_markerWritten) is { Ticks: > 0 } wait)
+            {
+                await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
+            }
+
+            await WriteAsync(ObjectStores.MarkerName, content, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            _markerWritten = time.GetTimestamp();
+            _ = _markerWrites.Release();
+        }
+    }
+
+    private async Task WriteAsync(string name, Stream content, CancellationToken cancellationToken)
+    {
+        content.Position = 0;
+#pragma warning disable CA5351 // Content-MD5 detects damage in transit, and every S3 server checks it.
+        var digest = Convert.ToBase64String(MD5.HashData(content));
+#pragma warning restore CA5351
+        _ = await SendAsync(
+            stop =>
+            {
+                content.Position = 0;
+                return _client.PutObjectAsync(
+                    new PutObjectRequest
+                    {
+                        BucketName = _options.Bucket, Key = name, InputStream = content, AutoCloseStream = false,
+                        ContentType = "application/octet-stream", MD5Digest = digest, UseChunkEncoding = false,
+                        DisablePayloadSigning =
+                            _options.Endpoint.StartsWith("https:", StringComparison.OrdinalIgnoreCase),
+                    },
+                    stop);
+            },
+            content.Length, isRewrite: name == ObjectStores.MarkerName, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<List<LifecycleRule>> ReadRulesAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await _client.GetLifecycleConfigurationAsync(_options.Bucket, cancellationToken)
+                .ConfigureAwait(false)).Configuration?.Rules ?? [];
+        }
+        catch (AmazonS3Exception refusal) when (refusal.ErrorCode == "NoSuchLifecycleConfiguration")
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Returns null if the request fails.</summary>
+    private async Task<T?> TryAsync<T>(Func<CancellationToken, Task<T>> send, CancellationToken cancellationToken)
+        where T : class
+    {
+        try
+        {
+            return await SendAsync(send, 0, cancellationToken).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException)
+        {
+            return null;
+        }
+    }
 
     private async Task<long?> FindSizeAsync(string name, CancellationToken cancellationToken)
     {
@@ -154,15 +244,22 @@ internal sealed class S3ObjectStore : IObjectStore
         }
     }
 
+    private Task<T> SendAsync<T>(
+        Func<CancellationToken, Task<T>> send, long octets, CancellationToken cancellationToken) =>
+        SendAsync(send, octets, isRewrite: false, cancellationToken);
+
     /// <summary>Sends a request, and repeats it after a transient failure, all within one time limit.</summary>
+    /// <param name="isRewrite">Other nodes write the same key.</param>
     private async Task<T> SendAsync<T>(
-        Func<CancellationToken, Task<T>> send, long octets, CancellationToken cancellationToken)
+        Func<CancellationToken, Task<T>> send, long octets, bool isRewrite, CancellationToken cancellationToken)
     {
+        var since = TimeProvider.System.GetTimestamp();
         var limit = _options.Timeout + TimeSpan.FromSeconds(octets / OctetsPerSecondMin);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(limit);
         for (var attempt = 0; ; attempt++)
         {
+            TimeSpan pause;
             try
             {
                 return await send(deadline.Token).ConfigureAwait(false);
@@ -178,35 +275,17 @@ internal sealed class S3ObjectStore : IObjectStore
                         FormattableString.Invariant($"The server did not answer within {limit.TotalSeconds:0.#} s."));
                 }
 
-                if (attempt == Backoff.Length || !MayPass(failure))
+                // The random part separates nodes that have written at the same time.
+                pause = isRewrite || failure is AmazonServiceException { StatusCode: HttpStatusCode.TooManyRequests }
+                    ? WriteInterval * (1 + (Random.Shared.NextDouble() / 2)) : Backoff[Math.Min(attempt, 1)];
+                if (attempt == Backoff.Length || !MayPass(failure)
+                    || TimeProvider.System.GetElapsedTime(since) + pause >= limit)
                 {
                     throw new ObjectStoreException(ObjectFault.Unavailable, Explain(failure), failure);
                 }
             }
 
-            await Task.Delay(Backoff[attempt], TimeProvider.System, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(pause, TimeProvider.System, cancellationToken).ConfigureAwait(false);
         }
-    }
-
-    /// <summary>Connects to the endpoint itself, without a proxy, and follows changes of its address.</summary>
-    private sealed class DirectClients : HttpClientFactory
-    {
-        public override HttpClient CreateHttpClient(IClientConfig clientConfig) => new(new SocketsHttpHandler
-        {
-            UseProxy = false,
-            AllowAutoRedirect = false,
-            MaxConnectionsPerServer = ConnectionsMax,
-            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-            ConnectTimeout = TimeSpan.FromSeconds(10),
-        })
-        {
-            Timeout = Timeout.InfiniteTimeSpan,
-        };
-
-        public override bool UseSDKHttpClientCaching(IClientConfig clientConfig) => true;
-
-        public override bool DisposeHttpClientsAfterUse(IClientConfig clientConfig) => false;
-
-        public override string GetConfigUniqueString(IClientConfig clientConfig) => nameof(DirectClients);
     }
 }

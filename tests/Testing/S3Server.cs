@@ -19,11 +19,14 @@ public sealed class S3Server : IDisposable
 
     private readonly string _root = Directory.CreateTempSubdirectory("mailcluster-s3-").FullName;
     private readonly int _port = UnusedPort();
+    private readonly TlsProxy _proxy;
     private Process? _process;
     private int _buckets;
 
     public S3Server()
     {
+        _proxy = new(_port);
+        File.WriteAllText(CaFile, _proxy.RootPem);
         var rpc = UnusedPort();
         File.WriteAllText(Configuration, FormattableString.Invariant($"""
             metadata_dir = "{_root}/meta"
@@ -60,6 +63,11 @@ public sealed class S3Server : IDisposable
     public static string? Missing => Program is null ? "needs garage: tests/install-tools.sh objects" : null;
 
     public string Endpoint => FormattableString.Invariant($"http://127.0.0.1:{_port}");
+
+    /// <summary>Garage has no TLS of its own, so this is a proxy. Its CA is in <see cref="CaFile"/>.</summary>
+    public string SecureEndpoint => _proxy.Url;
+
+    public string CaFile => Path.Combine(_root, "ca.pem");
 
     public string AccessKey { get; } = "GK" + RandomNumberGenerator.GetHexString(24, lowercase: true);
 
@@ -115,6 +123,7 @@ public sealed class S3Server : IDisposable
     public void Dispose()
     {
         Kill();
+        _proxy.Dispose();
         Directory.Delete(_root, recursive: true);
     }
 

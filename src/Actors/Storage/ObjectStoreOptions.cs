@@ -21,6 +21,9 @@ internal sealed record ObjectStoreOptions(ObjectStoreKind Kind)
     /// <summary>If null, the credentials come from the environment.</summary>
     public string? CredentialsFile { get; init; }
 
+    /// <summary>The only CAs to trust for the endpoint. If null, the system's are trusted.</summary>
+    public string? CaFile { get; init; }
+
     public string Directory { get; init; } = "";
 
     public bool ReadOnly { get; init; }

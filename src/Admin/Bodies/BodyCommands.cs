@@ -143,6 +143,10 @@ internal sealed class BodyCommands(Terminal terminal)
             ["Waiting to be moved", Invariant($"{store.Unmoved}")],
             ["Kept for backups", Invariant($"{store.AwaitingDeletion}")],
         ], "");
+        if (store.Advice is { } advice)
+        {
+            terminal.Line($"Warning: {advice}");
+        }
     }
 
     private void Report(ParseResult arguments, StoreStepView all, string summary)

@@ -11,7 +11,8 @@ internal sealed record StoreView(
     [property: Description("Why this node cannot use the object store")] string? Problem,
     [property: Description("True if bodies in the database are compressed and encrypted too")] bool SealsBodies,
     [property: Description("Bodies that wait in the database to become objects, up to 100,000")] long Unmoved,
-    [property: Description("Unused objects that are kept for backups, up to 100,000")] long AwaitingDeletion);
+    [property: Description("Unused objects that are kept for backups, up to 100,000")] long AwaitingDeletion,
+    [property: Description("What to change in the bucket's versioning or lifecycle rules")] string? Advice = null);
 
 internal sealed record StoreFindingView(
     [property: Description("missing, damaged or orphaned")] string Kind,

@@ -30,7 +30,9 @@ internal sealed class BodyOperations(BodyStorage storage, AuditLog log, TimeProv
             (storage.Bucket?.Options.Kind ?? ObjectStoreKind.None).ToString().ToLowerInvariant(),
             storage.Bucket?.Options.Location, storage.Bucket?.State.IsWritable == true, storage.Bucket?.State.Problem,
             storage.Settings.SealsAll, await storage.Unmoved.CountAsync(cancellationToken),
-            await storage.Bodies.Rows.Engine.ReadAsync(LooseObjects.CountReleasedAsync, cancellationToken));
+            await storage.Bodies.Rows.Engine.ReadAsync(LooseObjects.CountReleasedAsync, cancellationToken),
+            storage.Bucket is { State.Problem: null } bucket ? await bucket.Objects.AdviseAsync(cancellationToken)
+                : null);
 
     public async Task<Outcome<StoreStepView>> MoveAsync(
         Caller caller, string? to, string? after, long? rate, CancellationToken cancellationToken)

@@ -38,6 +38,9 @@ internal static class ObjectOptions
             CredentialsFile = reader.OptionalText("CredentialsFile",
                 "A file with the lines `aws_access_key_id = ...` and `aws_secret_access_key = ...`. It is read again "
                 + "when it changes. If null, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment are used."),
+            CaFile = reader.OptionalText("CaFile",
+                "A file with the root CA of an https Endpoint, in PEM or DER. Only its CAs are trusted. If null, the "
+                + "system's are."),
             Directory = Text("Directory",
                 "An existing directory to use instead of S3. In a cluster, all nodes must mount the same one."),
             ReadOnly = reader.Flag("ReadOnly", false,

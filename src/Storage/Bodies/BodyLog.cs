@@ -27,4 +27,7 @@ internal static partial class BodyLog
     [LoggerMessage(
         4906, LogLevel.Warning, "A temporary file cannot be written, so a body is staged in the database: {Problem}")]
     public static partial void NoLocalFile(ILogger log, string problem);
+
+    [LoggerMessage(4907, LogLevel.Warning, "The object store {Location} needs a change: {Advice}")]
+    public static partial void Advised(ILogger log, string location, string advice);
 }

@@ -97,7 +97,7 @@ internal sealed class BodyStorage : IDisposable
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(RetryInterval, _time);
-        var (last, isBusy) = (0L, true);
+        var (last, isBusy, isAdvised) = (0L, true, false);
         while (await timer.WaitForNextTickAsync(cancellationToken).ConfigureAwait(false))
         {
             var isDue = last == 0 || _time.GetElapsedTime(last) >= BucketOwnership.RenewalInterval;
@@ -112,6 +112,15 @@ internal sealed class BodyStorage : IDisposable
                 {
                     last = _time.GetTimestamp();
                     await CheckAsync(cancellationToken).ConfigureAwait(false);
+                }
+
+                if (!isAdvised && Bucket?.State.IsWritable == true)
+                {
+                    isAdvised = true;
+                    if (await Bucket.Objects.AdviseAsync(cancellationToken).ConfigureAwait(false) is { } advice)
+                    {
+                        BodyLog.Advised(_log, Bucket.Options.Location, advice);
+                    }
                 }
 
                 isBusy = await MaintainAsync(cancellationToken).ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 
 namespace MailCluster.Storage.Bodies;
@@ -9,7 +10,11 @@ internal sealed class ObjectCollector(
 {
     private const int ParallelRequests = 8;
 
+    /// <summary>After this many failed deletions in a row, the failure is taken for an outage.</summary>
+    private const int FailuresMax = 32;
+
     /// <summary>Deletes one batch, if this database owns the bucket. Returns the number of deleted objects.</summary>
+    /// <exception cref="ObjectStoreException">No object could be deleted.</exception>
     public async Task<int> DeleteAsync(CancellationToken cancellationToken)
     {
         if ((await ListDueAsync(cancellationToken).ConfigureAwait(false)).Length == 0
@@ -20,14 +25,36 @@ internal sealed class ObjectCollector(
 
         // The list is read again, because a claim may have restarted the retention before the check succeeded.
         var due = await ListDueAsync(cancellationToken).ConfigureAwait(false);
-        foreach (var some in due.Chunk(ParallelRequests))
+        var (deleted, failures) = (new List<string>(), new List<ObjectStoreException>());
+        foreach (var some in due.Chunk(ParallelRequests).TakeWhile(_ => failures.Count < FailuresMax))
         {
-            await Task.WhenAll(some.Select(name => objects.DeleteAsync(name, cancellationToken))).ConfigureAwait(false);
+            var results = await Task.WhenAll(some.Select(TryDeleteAsync)).ConfigureAwait(false);
+            deleted.AddRange(some.Where((_, index) => results[index] is null));
+            failures = results.Contains(null) ? [] : [.. failures, .. results.OfType<ObjectStoreException>()];
         }
 
-        _ = await engine.WriteAsync(session => LooseObjects.ForgetAsync(session, due), cancellationToken)
+        if (deleted.Count == 0 && failures.Count > 0)
+        {
+            throw failures[0];
+        }
+
+        _ = await engine.WriteAsync(session => LooseObjects.ForgetAsync(session, [.. deleted]), cancellationToken)
             .ConfigureAwait(false);
-        return due.Length;
+        return deleted.Count;
+
+        // An object that the server will not delete, such as a locked one, must not keep all others.
+        async Task<ObjectStoreException?> TryDeleteAsync(string name)
+        {
+            try
+            {
+                await objects.DeleteAsync(name, cancellationToken).ConfigureAwait(false);
+                return null;
+            }
+            catch (ObjectStoreException failure)
+            {
+                return failure;
+            }
+        }
     }
 
     /// <summary>Checks one page of the bucket.</summary>

@@ -10,6 +10,10 @@ public sealed class S3BodyTests(S3Fixture s3)
     : SealedBodySuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
 
 [Trait("Group", "objects")]
+public sealed class S3HttpsBodyTests(S3Fixture s3)
+    : SealedBodySuite(new(new SqliteEngine(), s3, isSecure: true)), IClassFixture<S3Fixture>;
+
+[Trait("Group", "objects")]
 public sealed class S3CommitTests(S3Fixture s3)
     : CommitSuite(new SealingEngine(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
 

@@ -26,6 +26,22 @@ public sealed class S3ObjectStoreTests(S3Fixture s3) : IClassFixture<S3Fixture>
     }
 
     [Fact]
+    public async Task A_private_CA_is_trusted_only_where_it_is_set()
+    {
+        var options = s3.NewBucket(isSecure: true);
+        using var objects = ObjectStores.Open(options);
+        await objects.PutAsync(ObjectStores.MarkerName, new MemoryStream([1]), Token);
+
+        Assert.Null(await objects.AdviseAsync(Token));
+        await AssertRefusedAsync(options with { CaFile = null }, "set Store.Objects.CaFile");
+        Assert.Contains(
+            "must contain certificates",
+            Assert.Throws<ObjectStoreException>(
+                () => ObjectStores.Open(options with { CaFile = options.CredentialsFile })).Message,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_full_or_read_only_bucket_refuses_writes_and_is_still_read()
     {
         var options = s3.NewBucket();

@@ -124,6 +124,22 @@ public abstract class SealedBodySuite(SealingEngine sealing) : BodySuite(sealing
     }
 
     [Fact]
+    public async Task An_object_that_cannot_be_deleted_does_not_keep_the_others()
+    {
+        var bucket = Storage.Bucket!;
+        string[] names =
+            [.. Enumerable.Range(1, 20).Select(id => ObjectNames.InObjectStore(bucket.Ownership.Store, id))];
+        var collector = new ObjectCollector(
+            Storage.Bodies.Rows.Engine, new LockedObject(names[0]), bucket.Ownership, TimeSpan.Zero, Time);
+        await collector.ReleaseAsync([.. names.Select(static name => new ListedObject(name, 1))], Token);
+        Time.Move(TimeSpan.FromHours(1));
+
+        Assert.Equal(19, await collector.DeleteAsync(Token));
+        Assert.Equal([names[0]], await Engine.QueryAsync("SELECT name FROM loose_object"));
+        await Assert.ThrowsAsync<ObjectStoreException>(() => collector.DeleteAsync(Token));
+    }
+
+    [Fact]
     public async Task A_body_cannot_be_committed_once_its_object_has_been_released()
     {
         var body = await StageAsync(Text(Large), BodyLayout.HeadOctetsMax);
@@ -322,4 +338,27 @@ public abstract class SealedBodySuite(SealingEngine sealing) : BodySuite(sealing
     }
 
     private sealed record Mail(BodyId Id, byte[] Octets);
+
+    private sealed class LockedObject(string locked) : IObjectStore
+    {
+        public Task DeleteAsync(string name, CancellationToken cancellationToken) => name == locked
+            ? Task.FromException(new ObjectStoreException(ObjectFault.Unavailable, "Locked.")) : Task.CompletedTask;
+
+        public Task<long?> GetAsync(
+            string name, long offset, long octets, Stream target, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
+        public Task PutAsync(string name, Stream content, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
+        public Task<long?> SizeAsync(string name, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
+        public Task<IReadOnlyList<ListedObject>> ListAsync(
+            string prefix, string? after, CancellationToken cancellationToken) => throw new NotSupportedException();
+
+        public void Dispose()
+        {
+        }
+    }
 }

@@ -22,9 +22,10 @@ public sealed class S3Fixture : IDisposable
         }
     }
 
-    internal ObjectStoreOptions NewBucket() => new(ObjectStoreKind.S3)
+    internal ObjectStoreOptions NewBucket(bool isSecure = false) => new(ObjectStoreKind.S3)
     {
-        Endpoint = Server.Endpoint,
+        Endpoint = isSecure ? Server.SecureEndpoint : Server.Endpoint,
+        CaFile = isSecure ? Server.CaFile : null,
         Bucket = Server.NewBucket(),
         Region = S3Server.Region,
         CredentialsFile = Server.CredentialsFile,
@@ -45,10 +46,10 @@ public sealed class SealingEngine : IStoreEngine
     private BodyStorage? _storage;
 
     /// <param name="s3">If null, the objects are in a directory.</param>
-    public SealingEngine(IStoreEngine inner, S3Fixture? s3)
+    public SealingEngine(IStoreEngine inner, S3Fixture? s3, bool isSecure = false)
     {
         (_inner, _s3) = (inner, s3);
-        Options = s3?.NewBucket() ?? new(ObjectStoreKind.Directory)
+        Options = s3?.NewBucket(isSecure) ?? new(ObjectStoreKind.Directory)
         {
             Directory = Directory.CreateDirectory(Path.Combine(_root, "bucket")).FullName,
             Timeout = TimeSpan.FromMinutes(1),

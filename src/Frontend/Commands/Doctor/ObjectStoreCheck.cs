@@ -30,7 +30,8 @@ internal sealed class ObjectStoreCheck(DoctorContext context)
 
             Finding?[] findings =
             [
-                await CheckCredentialsFileAsync(options.CredentialsFile),
+                await CheckFileAsync(options.CredentialsFile, "Store.Objects.CredentialsFile"),
+                await CheckFileAsync(options.CaFile, "Store.Objects.CaFile"),
                 await CheckBucketAsync(options, store, cancellationToken),
                 store is null ? null : await CheckUnmovedAsync(store, cancellationToken),
             ];
@@ -47,8 +48,8 @@ internal sealed class ObjectStoreCheck(DoctorContext context)
     }
 
     /// <summary>A missing file is reported when the client is created.</summary>
-    private async Task<Finding?> CheckCredentialsFileAsync(string? file) => File.Exists(file)
-        ? await context.CheckReadableAsync(file, "Store.Objects.CredentialsFile")
+    private async Task<Finding?> CheckFileAsync(string? file, string setting) => File.Exists(file)
+        ? await context.CheckReadableAsync(file, setting)
         : null;
 
     private async Task<Finding> CheckBucketAsync(
@@ -70,6 +71,8 @@ internal sealed class ObjectStoreCheck(DoctorContext context)
                 : problem is not null
                     ? Finding.Error(
                         location, problem, "Until this is corrected, new bodies are kept in the database.")
+                : await objects.AdviseAsync(cancellationToken) is { } advice
+                    ? Finding.Warning(location, advice, "Change the bucket's lifecycle rules at its provider.")
                 : Finding.Ok(location, store is null
                     ? "The object store answers."
                     : "The object store answers, and no other database owns it.");
