@@ -41,6 +41,12 @@ internal static class PublicServices
             discovery.Web.Port ?? 443, exchangers, discovery.MtaStsMode, discovery.MtaStsMaxAge)
         {
             ServesDav = options.Dav.Enabled,
+            ResolvesAliases = discovery.ResolveAliases,
+            OtherNames =
+            [
+                .. options.Acme.Names.Append(options.Node.Name).Append(RemoteMail.HostNameOf(options))
+                    .Select(AcmeOptions.Normalized),
+            ],
         };
     }
 

@@ -119,6 +119,49 @@ public sealed class AccountDirectory : IDisposable
     }
 
     /// <summary>
+    /// Finds the one user whom an address stands for, through tags, aliases and domain aliases within its tenant. A
+    /// list and a catch-all stand for nobody.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<AccountRecord?> FindOwnerAsync(string address, CancellationToken cancellationToken)
+    {
+        if (!AddressName.TryParse(address, out var name)
+            || await FindDomainAsync(name.Domain, cancellationToken) is not { Tenant: var tenant })
+        {
+            return null;
+        }
+
+        for (var depth = 0; depth <= _options.AliasDepthMax; depth++)
+        {
+            var entry = await FindRecipientAsync(name, cancellationToken);
+            if (entry is not { Account: null, Alias: { } alias })
+            {
+                return entry.Account;
+            }
+
+            List<AddressName> hosted = [];
+            foreach (var target in alias.Targets.TakeWhile(_ => hosted.Count < 2))
+            {
+                if (AddressName.TryParse(target, out var next)
+                    && (await FindDomainAsync(next.Domain, cancellationToken))?.Tenant == tenant)
+                {
+                    hosted.Add(next);
+                }
+            }
+
+            var isCatchAll = alias.LocalPart == AliasRecord.CatchAll;
+            if (hosted is not [var only] || isCatchAll != (only.LocalPart == AliasRecord.CatchAll))
+            {
+                return null;
+            }
+
+            name = isCatchAll ? only with { LocalPart = name.LocalPart } : only;
+        }
+
+        return null;
+    }
+
+    /// <summary>
     /// Stores SCRAM credentials that were upgraded during a login. A failure does not affect that login; the next login
     /// tries again.
     /// </summary>

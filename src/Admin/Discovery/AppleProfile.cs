@@ -49,8 +49,8 @@ internal static class AppleProfile
             ($"{protocol}HostName", endpoints.WebHostName!),
             ($"{protocol}Port", endpoints.WebPort),
             ($"{protocol}UseSSL", true),
-            ($"{protocol}Username", address.Address),
-            ($"{protocol}PrincipalURL", $"/dav/principals/{PublicEndpoints.Segment(address.Address)}/"),
+            ($"{protocol}Username", address.Login),
+            ($"{protocol}PrincipalURL", $"/dav/principals/{PublicEndpoints.Segment(address.Login)}/"),
         ]);
 
     /// <summary>
@@ -77,7 +77,7 @@ internal static class AppleProfile
         ($"{direction}MailServerPortNumber", server.Port),
         ($"{direction}MailServerUseSSL", server.Tls != ClientTls.None),
         ($"{direction}MailServerAuthentication", "EmailAuthPassword"),
-        ($"{direction}MailServerUsername", address.Address),
+        ($"{direction}MailServerUsername", address.Login),
     ];
 
     private static XElement Dictionary((string Key, object Value)[] entries) => new(

@@ -6,23 +6,27 @@ namespace MailCluster.Frontend.Admin;
 /// <summary>Thunderbird's "config-v1.1.xml" (draft-ietf-mailmaint-autoconfig).</summary>
 internal static class AutoconfigDocument
 {
-    /// <summary>The client fills in the address, so the document is the same for every user of a domain.</summary>
+    /// <summary>The client replaces this with the address that the user has entered.</summary>
+    public const string OwnAddress = "%EMAILADDRESS%";
+
     /// <param name="domain">With A-labels.</param>
-    public static XDocument Of(string domain, PublicEndpoints endpoints) => new(
+    public static XDocument Of(string domain, string login, PublicEndpoints endpoints) => new(
         new XElement(
             "clientConfig", new XAttribute("version", "1.1"),
             new XElement(
                 "emailProvider", new XAttribute("id", domain), new XElement("domain", domain),
                 new XElement("displayName", DomainName.ToUnicode(domain)),
                 new XElement("displayShortName", DomainName.ToUnicode(domain)),
-                endpoints.Servers.Select(ServerOf)),
-            DavServer("addressBook", "carddav", endpoints.DavUrl), DavServer("calendar", "caldav", endpoints.DavUrl)));
+                endpoints.Servers.Select(server => ServerOf(server, login))),
+            DavServer("addressBook", "carddav", endpoints.DavUrl, login),
+            DavServer("calendar", "caldav", endpoints.DavUrl, login)));
 
-    private static XElement? DavServer(string element, string type, string? url) => url is null ? null : new(
-        element, new XAttribute("type", type), new XElement("username", "%EMAILADDRESS%"),
-        new XElement("authentication", "http-basic"), new XElement("serverURL", url));
+    private static XElement? DavServer(string element, string type, string? url, string login) =>
+        url is null ? null : new(
+            element, new XAttribute("type", type), new XElement("username", login),
+            new XElement("authentication", "http-basic"), new XElement("serverURL", url));
 
-    private static XElement ServerOf(ClientServer server) => new(
+    private static XElement ServerOf(ClientServer server, string login) => new(
         server.Protocol == ClientProtocol.Smtp ? "outgoingServer" : "incomingServer",
         new XAttribute("type", server.Protocol.ToString().ToLowerInvariant()),
         new XElement("hostname", server.HostName),
@@ -30,6 +34,6 @@ internal static class AutoconfigDocument
         new XElement(
             "socketType",
             server.Tls switch { ClientTls.Implicit => "SSL", ClientTls.StartTls => "STARTTLS", _ => "plain" }),
-        new XElement("username", "%EMAILADDRESS%"),
+        new XElement("username", login),
         new XElement("authentication", "password-cleartext"));
 }

@@ -87,7 +87,7 @@ internal static class AutodiscoverDocument
         Field("Type", server.Protocol.ToString().ToUpperInvariant()),
         Field("Server", server.HostName),
         Field("Port", server.Port),
-        Field("LoginName", address.Address),
+        Field("LoginName", address.Login),
         Field("DomainRequired", "off"),
         Field("SPA", "off"),
         Field("SSL", server.Tls == ClientTls.None ? "off" : "on"),

@@ -9,6 +9,9 @@ internal sealed record ClientAddress(string Address, string Domain)
 {
     private const int LengthMax = 320;
 
+    /// <summary>The name to log in with. For an alias, it is the address of its user.</summary>
+    public string Login { get; init; } = Address;
+
     public static ClientAddress? Parse(string? text) =>
         text?.Trim() is { Length: <= LengthMax } address && IsXml(address)
         && MailAddressText.TrySplit(address, out _, out var domain, out _)

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Xml;
 using System.Xml.Linq;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 using Microsoft.AspNetCore.Http.Features;
@@ -10,9 +11,10 @@ namespace MailCluster.Frontend.Admin;
 
 /// <summary>
 /// Answers the requests by which mail clients find their settings and senders find a domain's MTA-STS policy. They need
-/// no login. It looks up only domains, so neither an answer nor its timing can reveal whether a user exists.
+/// no login. The answer is the same for a user and for an unknown name. Only an alias gets another login name.
 /// </summary>
-internal sealed class DiscoveryHandler(PublicEndpoints endpoints, HostedDomains domains, TimeProvider time)
+internal sealed class DiscoveryHandler(
+    PublicEndpoints endpoints, HostedDomains domains, AccountDirectory accounts, TimeProvider time)
 {
     private const string Autodiscover = "/autodiscover/autodiscover.xml";
     private const string Pointer = "/autodiscover/autodiscover.json";
@@ -97,13 +99,51 @@ internal sealed class DiscoveryHandler(PublicEndpoints endpoints, HostedDomains 
     private async Task<IResult> AutoconfigAsync(HttpRequest request, CancellationToken cancellationToken)
     {
         var given = request.Query["emailaddress"].ToString();
-        var domain = given.Length > 0 ? ClientAddress.FromQuery(given)?.Domain
-            : Below("autoconfig", request) ?? HostOf(request);
-        return domain is null ? Text(StatusCodes.Status400BadRequest, NoAddress)
-            : await domains.FindAsync(domain, cancellationToken) is not null
-                ? Xml(AutoconfigDocument.Of(domain, endpoints))
-            : Text(StatusCodes.Status404NotFound, given.Length > 0 ? NotHosted : $"{NotHosted} {NoAddress}");
+        if (given.Length == 0)
+        {
+            return await DomainOfHostAsync(HostOf(request), cancellationToken) is { } domain
+                ? Xml(AutoconfigDocument.Of(domain, AutoconfigDocument.OwnAddress, endpoints))
+                : Text(StatusCodes.Status404NotFound, $"{NotHosted} {NoAddress}");
+        }
+
+        if (ClientAddress.FromQuery(given) is not { } address)
+        {
+            return Text(StatusCodes.Status400BadRequest, NoAddress);
+        }
+
+        if (await domains.FindAsync(address.Domain, cancellationToken) is null)
+        {
+            return Text(StatusCodes.Status404NotFound, NotHosted);
+        }
+
+        var login = (await WithLoginAsync(address, cancellationToken)).Login;
+        return Xml(AutoconfigDocument.Of(
+            address.Domain, login == address.Address ? AutoconfigDocument.OwnAddress : login, endpoints));
     }
+
+    /// <summary>Returns the hosted domain or the provider's domain that a Host belongs to, or null.</summary>
+    private async Task<string?> DomainOfHostAsync(string host, CancellationToken cancellationToken)
+    {
+        string[] candidates = host.Split('.', 2) is ["autoconfig" or "autodiscover" or "mail", var parent]
+            ? [parent, host] : [host];
+        foreach (var candidate in candidates)
+        {
+            if (endpoints.IsProviders(candidate) || await domains.FindAsync(candidate, cancellationToken) is not null)
+            {
+                return candidate;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Aliases and tagged addresses cannot log in.</summary>
+    private async Task<ClientAddress> WithLoginAsync(ClientAddress address, CancellationToken cancellationToken) =>
+        endpoints.ResolvesAliases
+        && await accounts.FindOwnerAsync(address.Address, cancellationToken) is { Suspended: false } owner
+        && await accounts.FindLoginAsync(address.Address, cancellationToken) is null
+        && ClientAddress.Parse(owner.Address) is { } login
+            ? address with { Login = login.Address } : address;
 
     private async Task<IResult> ProfileAsync(HttpRequest request, CancellationToken cancellationToken)
     {
@@ -117,7 +157,7 @@ internal sealed class DiscoveryHandler(PublicEndpoints endpoints, HostedDomains 
             return Text(StatusCodes.Status404NotFound, NotHosted);
         }
 
-        if (AppleProfile.Of(address, endpoints) is not { } profile)
+        if (AppleProfile.Of(await WithLoginAsync(address, cancellationToken), endpoints) is not { } profile)
         {
             return Text(StatusCodes.Status404NotFound, "This host has no listeners for reading and submitting mail.");
         }
@@ -160,7 +200,7 @@ internal sealed class DiscoveryHandler(PublicEndpoints endpoints, HostedDomains 
                 ? Error(AutodiscoverDocument.UnknownSchema, "This server offers IMAP, POP3 and SMTP only.")
             : await domains.FindAsync(address.Domain, cancellationToken) is null
                 ? Error(AutodiscoverDocument.UnknownAddress, NotHosted)
-            : Xml(AutodiscoverDocument.Settings(address, endpoints.Servers));
+            : Xml(AutodiscoverDocument.Settings(await WithLoginAsync(address, cancellationToken), endpoints.Servers));
     }
 
     /// <summary>The answer does not depend on the address, which is either in the query or in the path.</summary>

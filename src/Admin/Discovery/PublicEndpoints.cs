@@ -39,11 +39,22 @@ internal sealed record PublicEndpoints(
     public string? WebOrigin => WebHostName is null ? null
         : WebPort == 443 ? $"https://{WebHostName}" : FormattableString.Invariant($"https://{WebHostName}:{WebPort}");
 
+    /// <summary>Names of the host that are not announced to clients.</summary>
+    public ImmutableArray<string> OtherNames { get; init; } = [];
+
+    /// <summary>Whether a client that asks for an alias is told the login name of its user.</summary>
+    public bool ResolvesAliases { get; init; }
+
     /// <summary>Whether the web listener serves CalDAV and CardDAV.</summary>
     public bool ServesDav { get; init; }
 
     /// <summary>The URL from which CalDAV and CardDAV clients find a user's collections, or null.</summary>
     public string? DavUrl => ServesDav && WebOrigin is { } origin ? $"{origin}/dav/" : null;
+
+    /// <summary>True for one of the host's names, and for the domains above them except the top-level one.</summary>
+    public bool IsProviders(string name) => HostNames.Concat(OtherNames).Any(own =>
+        own.Equals(name, StringComparison.OrdinalIgnoreCase)
+        || (name.Contains('.') && own.EndsWith($".{name}", StringComparison.OrdinalIgnoreCase)));
 
     /// <summary>Escapes a path segment. It may contain "@" (RFC 3986 §3.3), which keeps addresses readable.</summary>
     public static string Segment(string text) =>

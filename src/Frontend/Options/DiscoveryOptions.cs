@@ -38,6 +38,8 @@ internal sealed record DiscoveryOptions
 
     public PublicServiceOptions Web { get; init; } = new();
 
+    public bool ResolveAliases { get; init; } = true;
+
     public StsMode MtaStsMode { get; init; } = StsMode.Testing;
 
     public TimeSpan MtaStsMaxAge { get; init; } = TimeSpan.FromDays(7);
@@ -60,6 +62,9 @@ internal sealed record DiscoveryOptions
                         "The name that the CNAME records of hosted domains point to. If null, Discovery.HostName."),
                     web.Number("Port", 443, 1, 65535,
                         "The public HTTPS port, for links and SRV records. Clients look only at 443 by themselves."))),
+            ResolveAliases = reader.Flag("ResolveAliases", preset.ResolveAliases,
+                "Gives a client that asks for an alias the login name of the alias's user. Anybody can ask, so turn "
+                + "it off if that must stay private."),
             MtaStsMode = reader.Choice("MtaStsMode", preset.MtaStsMode,
                 "The mode of the MTA-STS policy of domains that have none of their own. With Enforce, senders deliver "
                 + "only if the MX host has a valid certificate."),

@@ -29,6 +29,10 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
     [InlineData($"/.well-known/autoconfig{Autoconfig}?emailaddress=a+b@Example.ORG", "example.org", "example.org")]
     [InlineData("/Mail/Config-v1.1.XML", "Autoconfig.Example.org:443", "example.org")]
     [InlineData($"/.well-known/autoconfig{Autoconfig}", "example.org", "example.org")]
+    [InlineData(Autoconfig, "autodiscover.example.org", "example.org")]
+    [InlineData(Autoconfig, "autoconfig.provider.test", "provider.test")]
+    [InlineData(Autoconfig, "autodiscover.provider.test", "provider.test")]
+    [InlineData(Autoconfig, "mx.provider.test", "mx.provider.test")]
     [InlineData($"{Autoconfig}?emailaddress=a@b%C3%BCcher.example", "provider.test", "xn--bcher-kva.example")]
     public async Task Autoconfig_lists_the_public_servers(string target, string host, string domain)
     {
@@ -68,6 +72,34 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
             answer.Xml.Descendants(outlook + "Protocol").Select(
                 protocol => string.Join(' ', fields.Select(name => protocol.Element(outlook + name)!.Value))));
         Assert.Equal($"https://mail.provider.test{Autodiscover}", (string?)JsonNode.Parse(pointer.Text)!["Url"]);
+    }
+
+    [Theory]
+    [InlineData("help@names.test", "postmaster@names.test")]
+    [InlineData("desk+x@names.test", "postmaster@names.test")]
+    [InlineData("postmaster+x@names.test", "postmaster@names.test")]
+    [InlineData("postmaster@twin.test", null)]
+    [InlineData("help@twin.test", "postmaster@names.test")]
+    [InlineData("team@names.test", null)]
+    [InlineData("other@names.test", null)]
+    [InlineData("loop@names.test", null)]
+    [InlineData("unknown@names.test", null)]
+    public async Task An_alias_of_one_user_gets_that_users_login_name(string address, string? login)
+    {
+        var query = $"?emailaddress={Uri.EscapeDataString(address)}";
+
+        var autoconfig = (await SendAsync(Autoconfig + query)).Xml;
+        var outlook = (await SendAsync(Autodiscover, body: Request(address))).Xml;
+        var apple = (await SendAsync(Profile + query)).Xml;
+
+        Assert.Equal(
+            [login ?? "%EMAILADDRESS%"], autoconfig.Descendants("username").Select(one => one.Value).Distinct());
+        Assert.Equal(
+            [login ?? address],
+            outlook.Descendants().Where(static one => one.Name.LocalName == "LoginName")
+                .Concat(apple.Descendants("key").Where(key => key.Value.EndsWith("Username", StringComparison.Ordinal))
+                    .Select(static key => key.ElementsAfterSelf().First()))
+                .Select(static one => one.Value).Distinct());
     }
 
     [Fact]
@@ -326,6 +358,20 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
             await Running.InitializeAsync();
             await Running.Node.Store.Directory.AddDomainAsync("tenant", "example.org", CancellationToken.None);
             await Running.Node.Store.Directory.AddDomainAsync("tenant", "bücher.example", CancellationToken.None);
+            var directory = Running.Node.Store.Directory;
+            await directory.AddDomainAsync("names", "names.test", CancellationToken.None);
+            await directory.AddDomainAsync("names", "twin.test", CancellationToken.None);
+            await directory.AddAliasAsync("*", "twin.test", ["*@names.test"], CancellationToken.None);
+            (string Name, string Targets)[] aliases =
+            [
+                ("help", "postmaster@names.test copy@far.test"), ("desk", "help@names.test"),
+                ("team", "postmaster@names.test postmaster@twin.test"), ("other", "postmaster@example.org"),
+                ("loop", "loop@twin.test"), ("*", "postmaster@names.test"),
+            ];
+            foreach (var (name, targets) in aliases)
+            {
+                await directory.AddAliasAsync(name, "names.test", [.. targets.Split(' ')], CancellationToken.None);
+            }
         }
 
         public async ValueTask DisposeAsync()
